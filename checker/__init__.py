@@ -2,6 +2,6 @@
 
 import sys
 
-from .moved import MovedModules
+from precede.checker.support.compat import MovedModules
 
 sys.meta_path.insert(0, MovedModules())

@@ -5,22 +5,22 @@ The theorems are ordered by paper, followed by those that justify the histories 
 
 from __future__ import annotations
 
-from . import (
-    acknowledged,
+from .framework.theorem import Theorem
+from .papers.baselines import (
     bss_groups_theorems,
     bss_theorems,
-    centralised,
-    gk_definitions,
-    gk_ks_theorems,
-    gk_liveness,
-    gk_theorems,
-    hierarchical_theorems,
-    histories_exact_theorems,
-    histories_theorems,
-    isolated_buffers,
-    jang_sizes,
-    jang_theorems,
     kimkim_theorems,
+    prs_theorems,
+    psync,
+    rst_theorems,
+    ses_theorems,
+)
+from .papers.gk import gk_definitions, gk_ks_theorems, gk_liveness, gk_theorems
+from .papers.jang import jang_sizes, jang_theorems
+from .papers.ks import (
+    acknowledged,
+    centralised,
+    hierarchical_theorems,
     ks_broadcast,
     ks_chains_theorems,
     ks_constraints,
@@ -35,17 +35,11 @@ from . import (
     ks_serialised_multicast,
     ks_short_chains_theorems,
     ks_sizes,
-    permission,
-    permits,
-    prs_theorems,
-    psync,
-    rst_theorems,
-    sa_size,
-    sa_theorems,
-    ses_theorems,
     synchronous,
 )
-from .claims import Theorem
+from .papers.sa import sa_size, sa_theorems
+from .papers.sender_side import isolated_buffers, permission, permits
+from .reduction import histories_exact_theorems, histories_theorems
 
 MODULES = (
     ks_constraints,
@@ -108,7 +102,10 @@ liveness: with finitely many sends the undelivered copies have a minimal one, so
 predecessors are delivered is eventually delivered."""
 
 OPEN: tuple[tuple[str, str], ...] = (
-    ("C-GK-FC", "counts of pairs of events: functions of the checker (checker/claims/gk_events.py) only"),
+    (
+        "C-GK-FC",
+        "counts of pairs of events: functions of the checker (checker/core/paper_properties/gk_events.py) only",
+    ),
     ("C-GK-SZ", "a count of the fields of a copy; sizes are measured by `precede sizes`"),
     (
         "C-KS-T8-any",

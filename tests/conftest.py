@@ -17,9 +17,9 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-import one_spark
+import shared_spark
 from browser import start_browser, unavailable_reason
-from precede.checker.bounds import Bounds
+from precede.checker.core.bounds import Bounds
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -62,26 +62,26 @@ def pytest_make_parametrize_id(val: object) -> str | None:
     return ", ".join(f"{name}={value}" for name, value in told.items())
 
 
-def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> one_spark.Scheduling:
+def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> shared_spark.Scheduling:
     """Return the scheduler that puts all tests of the shared Spark session on one worker."""
-    return one_spark.Scheduling(config, log)
+    return shared_spark.Scheduling(config, log)
 
 
 @pytest.fixture(scope="module")
 def spark(tmp_path_factory: pytest.TempPathFactory) -> SparkSession:
     """The shared Spark session, for the test files listed in `shared_spark`."""
-    return one_spark.session(tmp_path_factory.mktemp("default"), tmp_path_factory.getbasetemp())
+    return shared_spark.session(tmp_path_factory.mktemp("default"), tmp_path_factory.getbasetemp())
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """End the shared session before tests that do not share it."""
-    if item.path.name not in one_spark.FILES:
-        one_spark.end()
+    if item.path.name not in shared_spark.FILES:
+        shared_spark.end()
 
 
 def pytest_sessionfinish() -> None:
     """End the shared session."""
-    one_spark.end()
+    shared_spark.end()
 
 
 @pytest.fixture(scope="session")

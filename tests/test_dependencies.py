@@ -12,7 +12,7 @@ import pytest
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
-from precede.checker.building.occasions import format_sample_log
+from precede.checker.cli.build_kernels.workloads import format_sample_log
 
 ROOT = Path(__file__).parent.parent
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
@@ -30,7 +30,7 @@ COMMANDS = {
 
 COMPILE = """
 import numpy
-from precede.checker.engine.compiled import flat, kernel, prefetch
+from precede.checker.support.native.kernels import flat, kernel, prefetch
 def last(values):
     prefetch(values, 0)
     return flat(values)[-1]
@@ -41,7 +41,7 @@ print(kernel(last)(numpy.arange(6).reshape(2, 3)))
 DIGESTS = """
 from pathlib import Path
 from precede import checker
-from precede.checker.engine import ahead, native, origins, packaged
+from precede.checker.search.explicit import ahead, native, origins, packaged
 for file in sorted(Path(checker.__file__).parent.rglob(packaged.FILE)):
     for listed in packaged.packaged(file.parent).values():
         if found := ahead._current(listed.kernel, listed.kinds):

@@ -13,7 +13,7 @@ from pathlib import Path
 import numpy
 import pytest
 
-from precede.checker.version import VERSION
+from precede.checker.support.version import VERSION
 
 ROOT = Path(__file__).parent.parent
 pytestmark = [pytest.mark.sweep, pytest.mark.skipif(not (ROOT / ".git").exists(), reason="needs a git checkout")]

@@ -34,7 +34,7 @@ def test_no_text_names_the_machine_it_was_written_on():
 
 
 def test_a_slow_test_runs_when_it_is_named():
-    named = "tests/pipeline/test_session.py::test_nothing_is_said_and_nothing_is_left_behind"
+    named = "tests/spark/test_session.py::test_nothing_is_said_and_nothing_is_left_behind"
     command = [sys.executable, "-m", "pytest", "-n", "0", "-p", "no:cacheprovider", "--collect-only", "-q"]
     done = subprocess.run(
         [*command, named, "tests/models/test_bss_groups.py"], cwd=ROOT, capture_output=True, text=True

@@ -15,10 +15,10 @@ import pytest
 
 from manuals import BLOCK, FILE_HEADER, Command, create_inputs, extract_files, parse_commands, run_and_compare
 from precede.checker.cli import cli
-from precede.checker.loading.labels import LABEL
-from precede.checker.pipeline import session
-from precede.checker.pipeline.explore.jobs import SPARK_SETTINGS
-from precede.checker.tlc.tools import find_jar
+from precede.checker.core.loading.labels import LABEL
+from precede.checker.spark import session
+from precede.checker.spark.explore.jobs import SPARK_SETTINGS
+from precede.checker.support.java import find_jar
 from precede.models.catalog import CLASSES
 
 ROOT = Path(__file__).parent.parent

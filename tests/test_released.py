@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from precede import Bounds, check, read_trace
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import load_model
-from precede.checker.moved import MODULES, NAMES, PACKAGE
-from precede.checker.trace.replay import replay
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.trace.replay import replay
+from precede.checker.support.compat import MODULES, NAMES, PACKAGE
 
 RELEASED = Path(__file__).parent / "released"
 
@@ -44,7 +44,7 @@ def test_a_moved_function_is_still_found_in_its_old_module():
 def test_the_old_signature_of_examine_still_works():
     sys.modules.pop(f"{PACKAGE}choosing", None)
     with pytest.warns(DeprecationWarning, match="exploration"):
-        from precede.checker.choosing import examine
+        from precede.checker.search.legacy import examine
     bounds = Bounds(3, 2)
     result = examine(ModelCalls(load_model("rst"), bounds), bounds, ("CausalOrder",), engine="states", search="dfs")
     assert (result.verdict, result.distinct_states, result.search) == ("holds", 484, "dfs")

@@ -10,14 +10,13 @@ from typing import Any
 
 from rich.text import Text
 
-from ..engine import Limits
-from ..errors import ConfigurationError, ModelError
-from ..progress import Progress, format_progress
-from ..question import Problem
-from ..report import describe_bounds, format_readings, format_table
-from ..trace import record_trace, write_trace
-from .ablation import Ablation, AblationResult, as_json, default_properties, exit_code
-from .redundancy import add_joint_purposes
+from precede.checker.core.problem import Problem
+from precede.checker.core.report import describe_bounds, format_readings, format_table
+from precede.checker.core.trace import record_trace, write_trace
+from precede.checker.search.explicit import Limits
+from precede.checker.support.errors import ConfigurationError, ModelError
+from precede.checker.support.progress import Progress, format_progress
+from .ablation import Ablation, AblationResult, add_joint_purposes, as_json, default_properties, exit_code
 
 
 class AblationReport:

@@ -14,24 +14,23 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.bounds import SELF_ADDRESSING_MODES, Bounds
+from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.report import STYLES, format_table
+from precede.checker.core.result import Result
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit import Limits
+from precede.checker.search.vacuity_checks import add_sending_report
+from precede.checker.support.errors import ConfigurationError, EnvironmentProblem, ModelError, UsageError
+from precede.checker.support.files import read_bytes
+from precede.checker.support.formats import ASSUMPTIONS
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.version import TOOL
 from precede.models import Model
 from precede.models.catalog import CATALOG
-
-from ..bounds import SELF_ADDRESSING_MODES, Bounds
-from ..calls import ModelCalls
-from ..engine import Limits
-from ..errors import ConfigurationError, EnvironmentProblem, ModelError, UsageError
-from ..exploration import model_check
-from ..files import read_bytes
-from ..formats import ASSUMPTIONS
-from ..loading import LoadedModel, load_model
-from ..progress import Progress
-from ..question import STATE_SEARCH, Problem
-from ..report import STYLES, format_table
-from ..result import Result
-from ..stop_reason import raise_if_interrupted
-from ..vacuity import add_sending_report
-from ..version import TOOL
 
 STORED_TABLE = Path(__file__).parents[1] / "assumptions.json"
 """The file with the computed table of all built-in models."""

@@ -13,13 +13,13 @@ from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any, NamedTuple
 
-from ..bounds import Bounds
-from ..errors import EnvironmentProblem, PrecedeError, UsageError
-from ..formats import BENCH
-from ..portable import run_measured
-from ..progress import format_bytes
-from ..stop_reason import raise_if_interrupted
-from ..version import VERSION
+from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
+from precede.checker.support.formats import BENCH
+from precede.checker.support.portable import run_measured
+from precede.checker.support.progress import format_bytes
+from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.support.version import VERSION
 
 BASELINE_BOUNDS = Bounds(processes=2, sends=1)
 
@@ -96,7 +96,7 @@ def run_child(command: Sequence[str], complete: bool = True) -> ChildResult:
     Raises ChildFailed if the command prints no result. With `complete`, raises UsageError if a property is violated,
     and EnvironmentProblem if the command explores less than the bound.
     """
-    from ..engine.compiled import list_cached_kernels
+    from precede.checker.support.native.kernels import list_cached_kernels
 
     compiled = list_cached_kernels()
     child = _run_timed(command)
@@ -145,9 +145,9 @@ def measure_tlc(
     model: str, bounds: Bounds, workers: int, on_progress: Callable[[Any], None] | None = None
 ) -> Measurement:
     """Measure TLC on the model's specification, checking the same properties as precede."""
-    from ..loading import load_model
-    from ..properties import select_properties
-    from ..tlc import run_tlc
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.properties import select_properties
+    from precede.checker.tlc import run_tlc
 
     loaded = load_model(model)
     properties = select_properties((), loaded.model)

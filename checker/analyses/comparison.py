@@ -10,21 +10,20 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any
 
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.result import Result, Schedule
+from precede.checker.core.semantics import Run
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit import Limits
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import Progress
 from precede.models import Fact, Packet
-
-from ..bounds import Bounds
-from ..calls import ModelCalls
-from ..calls.packet_size import packet_size
-from ..engine import Limits
-from ..errors import UsageError
-from ..exploration import model_check
-from ..loading import LoadedModel
-from ..progress import Progress
-from ..properties import UserProperty
-from ..question import STATE_SEARCH, Problem
-from ..result import Result, Schedule
-from ..run import Run
-from .joint_run import SIDES, Diverged, Pair, ProductModel, project_packet
+from .product_model import SIDES, Diverged, Pair, ProductModel, project_packet
 
 PACKET_MEASURES = ("facts", "units", "bytes")
 STATE_FACTS = "state facts"

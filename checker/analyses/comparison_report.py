@@ -7,12 +7,12 @@ from typing import Any
 
 from rich.text import Text
 
-from ..errors import HOLDS, INCOMPLETE
-from ..formats import COMPARE
-from ..loading import LoadedModel
-from ..question import Problem
-from ..report import describe_bounds, format_table
-from ..trace import record_trace
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.problem import Problem
+from precede.checker.core.report import describe_bounds, format_table
+from precede.checker.core.trace import record_trace
+from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.formats import COMPARE
 from .comparison import Comparison, Difference
 from .sizes import NO_SIZE
 

@@ -10,10 +10,10 @@ from dataclasses import asdict, dataclass, replace
 from statistics import median
 from typing import Any
 
-from ..bounds import Bounds
-from ..errors import HOLDS, USAGE, PrecedeError
-from ..formats import GROWTH
-from ..progress import format_bytes
+from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import HOLDS, USAGE, PrecedeError
+from precede.checker.support.formats import GROWTH
+from precede.checker.support.progress import format_bytes
 from . import benchmark
 from .benchmark import describe_machine, run_child
 
@@ -119,9 +119,9 @@ def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, eng
 
 
 def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: float) -> GrowthRow:
-    from ..loading import load_model
-    from ..properties import select_properties
-    from ..tlc import run_tlc
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.properties import select_properties
+    from precede.checker.tlc import run_tlc
 
     loaded = load_model(model, readings)
     properties = select_properties((), loaded.model)

@@ -6,23 +6,31 @@ A model gives sizes in two *measures*: bytes, and the abstract units of its pape
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import asdict, dataclass
 from typing import Any, NamedTuple
 
-from precede.models import Model, Packet, Signal
+from rich.text import Text
 
-from ..bounds import Bounds
-from ..calls import ModelCalls
-from ..calls.packet_size import packet_size
-from ..engine import Limits, collect_packets
-from ..exploration import model_check
-from ..history import MessageId
-from ..progress import Progress
-from ..properties import UserProperty
-from ..question import STATE_SEARCH, Problem
-from ..result import Schedule
-from ..run import Run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.limits import Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.report import describe_bounds, format_table
+from precede.checker.core.result import Schedule
+from precede.checker.core.semantics import Run
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.recorder import record_trace
+from precede.checker.core.trace.text import format_run
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit.explore import collect_packets
+from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.formats import SIZES
+from precede.checker.support.progress import Progress
+from precede.models import Model, Packet, Signal
 
 OnProgress = Callable[[Progress], None] | None
 NO_SIZE = "no size given"
@@ -180,3 +188,91 @@ def _find_largest(
     message = sent[0].message
     assert message is not None
     return LargestPacket(measure, spread.largest, message, sent[0].packet.to, found.schedule)
+
+
+NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured"
+
+
+@dataclass(frozen=True)
+class SizesReport:
+    """The result of `check --sizes`; `trace` is a shortest run to a largest packet."""
+
+    problem: Problem
+    result: SizeResult
+    trace: Trace | None
+
+    @property
+    def exit_code(self) -> int:
+        """3 if the search was stopped or no packet was measured, else 0."""
+        return HOLDS if self.result.complete and not self.result.is_empty else INCOMPLETE
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the model, the bounds, the table of sizes and the run to a largest packet."""
+        calls, sizes = self.problem.calls, self.result
+        yield f"{calls.loaded.name}: {calls.model.title}" if calls.model.title else calls.loaded.name
+        yield describe_bounds(self.problem.bounds)
+        if sizes.stopped:
+            yield Text(f"incomplete: {sizes.stopped}; larger ones may exist", style="bold yellow")
+        rows = [["", "distinct", "measure", "least", "mean", "most"], *format_statistics_rows("packets", sizes.packets)]
+        if sizes.signals.count:
+            rows += format_statistics_rows("signals", sizes.signals)
+        yield ""
+        yield from format_table(rows, right=[1, 3, 4, 5])
+        yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
+        yield from (f"note: {note}" for note in collect_notes(self.problem, sizes))
+        if self.trace and sizes.largest:
+            yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}\n"
+            yield format_run(self.trace, differences=True)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        loaded, sizes = self.problem.calls.loaded, self.result
+        return SIZES.document(
+            model=loaded.name,
+            readings=loaded.readings,
+            bounds=self.problem.bounds.as_json(),
+            complete=sizes.complete,
+            stopped=sizes.stopped,
+            exit_code=self.exit_code,
+            distinct_states=sizes.distinct_states,
+            **statistics_json(sizes),
+            largest=largest_json(sizes, self.trace),
+            seconds=round(sizes.seconds, 3),
+            notes=collect_notes(self.problem, sizes),
+        )
+
+
+def record_largest_trace(problem: Problem, measured: SizeResult) -> Trace | None:
+    """Return a shortest run to a largest packet; None if nothing was measured."""
+    largest = measured.largest
+    return record_trace(problem.calls, problem.bounds, largest.schedule, source="precede sizes") if largest else None
+
+
+def collect_notes(problem: Problem, measured: SizeResult) -> list[str]:
+    """Return the notes that accompany the sizes."""
+    return [*problem.notes, *([NOTHING_MEASURED] if measured.is_empty else [])]
+
+
+def largest_json(measured: SizeResult, trace: Trace | None) -> dict[str, Any] | None:
+    """Return the largest packet and the run to it as a JSON object, or None."""
+    largest = measured.largest
+    if largest is None or trace is None:
+        return None
+    return {
+        "measure": largest.measure,
+        "size": largest.size,
+        "message": f"{largest.message[0]}.{largest.message[1]}",
+        "to": largest.to,
+        "trace_length": len(largest.schedule),
+        "steps": [step.label for step in trace.steps],
+    }
+
+
+def format_statistics_rows(name: str, measured: PacketSizes) -> list[list[str]]:
+    """Return two rows of the table: one for units and one for bytes."""
+    rows = []
+    for measure, spread in (("units", measured.units), ("bytes", measured.bytes)):
+        figures = [f"{spread.smallest:,}", f"{spread.mean:.2f}", f"{spread.largest:,}"] if spread else ["", "", ""]
+        label = measure if spread or not measured.count else f"{measure}: {NO_SIZE}"
+        rows.append([name, f"{measured.count:,}", label, *figures])
+    return rows

@@ -8,9 +8,9 @@ import subprocess
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from ..bounds import Bounds
-from ..errors import EnvironmentProblem
-from ..portable import Usage, run_measured
+from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.portable import Usage, run_measured
 from .benchmark import Measurement
 
 PROMELA_FOLDER = Path(__file__).with_name("promela")

@@ -16,8 +16,8 @@ from copy import deepcopy
 from dataclasses import dataclass
 from types import CodeType
 
-from ..loading.labels import LabelledStatement, instrument
-from ..loading.waits import Function, is_no_step, proceeding_branch, proceeding_operand
+from precede.checker.core.loading.labels import LabelledStatement, instrument
+from precede.checker.core.loading.waits import Function, is_no_step, proceeding_branch, proceeding_operand
 
 DUMMY_NAME = "__dropped__"
 

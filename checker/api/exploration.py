@@ -8,8 +8,8 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..bounds import Channel, Dests, SelfAddressed
-from ..progress import ProgressLine, text_callback
+from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, SparkOptions, library_call
 from .model_check import Property
 from .results import Checked, save_trace
@@ -18,7 +18,7 @@ from .validation import Duration, Integer, as_settings, several, validate
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-    from ..answer import CheckOutcome
+    from precede.checker.search.dispatch import CheckOutcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,13 +38,13 @@ class ExploreOptions(ProblemOptions, SparkOptions):
 def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> CheckOutcome:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
-    from ..answer import CheckOutcome
-    from ..engine import Limits
-    from ..pipeline.explore.jobs import SPARK_SETTINGS
-    from ..pipeline.explore.outcome import explore_on_spark, with_stored_properties
-    from ..pipeline.places import parse_storage_path
-    from ..pipeline.session import spark_session, to_spark_uri
-    from ..vacuity import add_sending_report, downgrade_unfinished_scenario
+    from precede.checker.search.dispatch import CheckOutcome
+    from precede.checker.search.explicit import Limits
+    from precede.checker.search.vacuity_checks import add_sending_report, downgrade_unfinished_scenario
+    from precede.checker.spark.explore.exploration import explore_on_spark, with_stored_properties
+    from precede.checker.spark.explore.jobs import SPARK_SETTINGS
+    from precede.checker.spark.session import spark_session, to_spark_uri
+    from precede.checker.spark.storage import parse_storage_path
 
     out = parse_storage_path(str(options.out), "--out")
     to_spark_uri(out)

@@ -8,11 +8,10 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.problem import Problem, build_problem
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models import Model
-
-from ..bounds import Channel, Dests, SelfAddressed
-from ..errors import EnvironmentProblem, UsageError
-from ..question import Problem, build_problem
 from .model_check import RULES, Property
 from .validation import Integer, validate
 
@@ -67,7 +66,7 @@ class SparkOptions:
     def __post_init__(self) -> None:
         validate(self, {"memory": Integer(1)})
         if self.spark is not None:
-            from ..pipeline.session import check_session
+            from precede.checker.spark.session import check_session
 
             check_session(self.spark)
             if self.master is not None:
@@ -77,7 +76,7 @@ class SparkOptions:
 @contextmanager
 def library_call() -> Iterator[None]:
     """Pass the signals that stop a job on to the caller, and raise EnvironmentProblem in place of an OSError."""
-    from ..engine.limits import forward_signals
+    from precede.checker.core.limits import forward_signals
 
     with forward_signals():
         try:

@@ -9,17 +9,17 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from ..errors import UsageError
-from ..files import require_writable
-from ..progress import ProgressLine, text_callback
+from precede.checker.support.errors import UsageError
+from precede.checker.support.files import require_writable
+from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import AnyModel, SparkOptions, library_call
 from .validation import Duration, Integer, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-    from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.sources import ReadOptions
+    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.sources import ReadOptions
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry"]
 EventOrder = Literal["lines", "time"]
@@ -80,11 +80,11 @@ class AuditOptions(SparkOptions):
 
     def build_reading(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
-        from ..pipeline.audit.readers.expressions import GROUP_FIELDS, resolve_parser
-        from ..pipeline.audit.readers.fields import FIELD_NAMES
-        from ..pipeline.audit.readers.words import Vocabulary
-        from ..pipeline.audit.sources import ReadOptions
-        from ..pipeline.audit.tables import KIND_NAMES
+        from precede.checker.audit.readers.fields import FIELD_NAMES
+        from precede.checker.audit.readers.shiviz import GROUP_FIELDS, resolve_parser
+        from precede.checker.audit.readers.vocabulary import Vocabulary
+        from precede.checker.audit.sources import ReadOptions
+        from precede.checker.audit.tables import KIND_NAMES
 
         words: dict[str, int] = {}
         for kind, option in enumerate(KIND_NAMES):
@@ -115,11 +115,11 @@ def run_audit(
 
     The result has up to `runs` traces of violations; with `html`, all that the page shows.
     """
-    from ..pipeline.audit.conformance import ModelChoice
-    from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.running import MAX_TRACES, AuditRequest, run_audit
-    from ..pipeline.audit.sources import local_copies
-    from ..pipeline.places import parse_storage_path
+    from precede.checker.audit.conformance import ModelChoice
+    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.runner import MAX_TRACES, AuditRequest, run_audit
+    from precede.checker.audit.sources import local_copies
+    from precede.checker.spark.storage import parse_storage_path
 
     if options.follow:
         return _follow(options, on_line)
@@ -141,9 +141,9 @@ def run_audit(
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
-    from ..pipeline.audit.result import AuditResult
-    from ..pipeline.audit.stream import follow, stream_file, stream_stdin
-    from ..trace.values import printable
+    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.stream import follow, stream_file, stream_stdin
+    from precede.checker.core.trace.values import printable
 
     lines: deque[str] = deque(maxlen=MAX_FOLLOWED_LINES)
 

@@ -13,12 +13,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from precede.models import Model
-
-from ..bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Channel, Dests, SelfAddressed
-from ..errors import UsageError
-from ..progress import STARTING, Progress, ProgressLine, text_callback
-from ..question import (
+from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Channel, Dests, SelfAddressed
+from precede.checker.core.problem import (
     DEFAULT_RUNS,
     DEFAULT_STARVATION_SENDS,
     DEFAULT_STEPS,
@@ -28,12 +24,15 @@ from ..question import (
     SearchOptions,
     build_problem,
 )
-from ..stop_reason import raise_if_interrupted
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
+from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.models import Model
 from .results import Checked, Report, save_trace
 from .validation import Duration, Integer, Rule, as_settings, changed_fields, flag_of, several, validate
 
 if TYPE_CHECKING:
-    from ..programs import Program
+    from precede.checker.core.programs import Program
 
 Property = str | Callable[..., bool]
 Engine = Literal["auto", "histories", "states", "z3"]
@@ -165,13 +164,13 @@ class CheckOptions:
     @cached_property
     def program_model(self) -> Program | None:
         """The program as a model; None without one. Its processes start on first use."""
-        from ..programs.model import build_program
+        from precede.checker.core.programs.model import build_program
 
         return build_program(self.program, self.merge_states, self.timers, self.answer_limit)
 
     def build_problem(self) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""
-        from ..engine.limits import Limits
+        from precede.checker.core.limits import Limits
 
         model = self.program_model or self.model
         if model is None or (self.program is not None and self.model is not None):
@@ -207,11 +206,11 @@ def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Re
 
 
 def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from ..answer import check_problem
+    from precede.checker.search.dispatch import check_problem
 
     if progress is None:
         return replace(check_problem(problem), verbose=options.verbose)
-    from ..estimate import Forecast
+    from precede.checker.search.estimate import Forecast
 
     forecast = Forecast(problem, progress.log)
 
@@ -223,8 +222,7 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
 
 
 def _measure_silence(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from ..analyses.silence import measure_starvation
-    from ..analyses.silence_report import SilenceReport
+    from precede.checker.analyses.starvation.starvation import SilenceReport, measure_starvation
 
     assert options.silence is not None
     show = text_callback(progress)
@@ -233,17 +231,15 @@ def _measure_silence(options: CheckOptions, problem: Problem, progress: Progress
 
 
 def _measure_sizes(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from ..analyses.sizes import measure_sizes
-    from ..analyses.sizes_report import SizesReport, record_largest_trace
+    from precede.checker.analyses.sizes import SizesReport, measure_sizes, record_largest_trace
 
     result = measure_sizes(problem.calls, problem.bounds, limits=problem.limits, on_progress=progress)
     return SizesReport(problem, result, record_largest_trace(problem, result))
 
 
 def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from ..symbolic.bounded_answer import BoundedReport
-    from ..symbolic.bounded_search import check_bounded
-    from ..symbolic.solver_lock import exclusive_solver
+    from precede.checker.prover.bmc import BoundedReport, check_bounded
+    from precede.checker.prover.solver_lock import exclusive_solver
 
     with exclusive_solver():
         result = check_bounded(problem, options.max_steps, options.sends, options.time_limit, text_callback(progress))
@@ -251,7 +247,7 @@ def _search_with_z3(options: CheckOptions, problem: Problem, progress: ProgressL
 
 
 def _search_directed(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from ..seeking.found import find_violations
+    from precede.checker.search.directed.driver import find_violations
 
     return find_violations(
         problem.calls.loaded, problem.bounds, problem.properties, runs=options.max_runs, seed=options.seed,
@@ -313,12 +309,12 @@ def check(
     that starts a program, as one string or as a list of words. The options are those of `precede check`, with the same
     names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
     is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a subclass of
-    `precede.checker.errors.PrecedeError`, with the command's one-line message.
+    `precede.checker.support.errors.PrecedeError`, with the command's one-line message.
 
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.
     """
-    from ..engine.limits import forward_signals
+    from precede.checker.core.limits import forward_signals
 
     options = CheckOptions(
         model=model, program=program, merge_states=merge_states, timers=timers, answer_limit=answer_limit,

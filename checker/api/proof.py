@@ -7,17 +7,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from precede.checker.core.bounds import Channel, Dests
+from precede.checker.core.problem import build_problem
+from precede.checker.support.progress import ProgressLine, text_callback
 from precede.models import Model
-
-from ..bounds import Channel, Dests
-from ..progress import ProgressLine, text_callback
-from ..question import build_problem
 from .model_check import Property
 from .results import Checked, save_trace
 from .validation import Duration, Integer, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:
-    from ..symbolic.induction.outcome import Outcome
+    from precede.checker.prover.invariants.outcome import Outcome
 
 MAX_SEEDS = MAX_EFFORT = 100
 RULES: dict[str, Rule] = {
@@ -63,9 +62,9 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
         options.model, options.processes, options.sends, dests=options.dests, channel=options.channel,
         settings=options.settings, readings=options.readings, properties=options.properties,
     )  # fmt: skip
-    from ..symbolic.induction.theorem import load_hints, prove_model
-    from ..symbolic.smtlib import prepare_folder
-    from ..symbolic.solver_lock import exclusive_solver
+    from precede.checker.prover.invariants.theorem import load_hints, prove_model
+    from precede.checker.prover.smtlib import prepare_folder
+    from precede.checker.prover.solver_lock import exclusive_solver
 
     hints = load_hints(problem, options.hints)
     if options.smt2 is not None:
@@ -79,8 +78,8 @@ def run_proof(options: ProveOptions, progress: ProgressLine | None = None) -> Ou
 
 def save_conditions(outcome: Outcome, folder: str | Path) -> int:
     """Write each verification condition into `folder` as an SMT-LIB file, and return their number."""
-    from ..symbolic.smtlib import write_queries
-    from ..symbolic.solver_lock import exclusive_solver
+    from precede.checker.prover.smtlib import write_queries
+    from precede.checker.prover.solver_lock import exclusive_solver
 
     with exclusive_solver():
         return len(write_queries(outcome.queries, Path(folder)))
@@ -130,7 +129,7 @@ def prove(
     `model` is a built-in name, "path/to/file.py:Class", a class or an instance. The options are those of `precede
     prove`, with the same names; `property` and `hint` may be functions, `time_limit` is in seconds, and `trace` names a
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
-    A mistake raises a subclass of `precede.checker.errors.PrecedeError`.
+    A mistake raises a subclass of `precede.checker.support.errors.PrecedeError`.
     """
     options = ProveOptions(
         model, dests=dests, channel=channel, readings=several(reading), settings=as_settings(set),

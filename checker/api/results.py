@@ -7,11 +7,11 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Protocol, Self
 
-from ..result import Result
-from ..stop_reason import StopReason, reason_of
+from precede.checker.core.result import Result
+from precede.checker.support.stop_reason import StopReason, reason_of
 
 if TYPE_CHECKING:
-    from ..trace import Trace
+    from precede.checker.core.trace import Trace
 
 
 class Report(Protocol):
@@ -36,7 +36,7 @@ def save_trace(trace: Trace | None, path: str | Path | None) -> bool:
     """Write a trace, if there is one and `path` is given. Return whether a file was written."""
     if path is None or trace is None:
         return False
-    from ..trace import write_trace
+    from precede.checker.core.trace import write_trace
 
     write_trace(trace, path)
     return True

@@ -8,13 +8,13 @@ from dataclasses import dataclass, fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from ..errors import UsageError
-from ..progress import ProgressLine, text_callback
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import AnyModel, library_call
 from .validation import Duration, Integer, Number, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:
-    from ..pipeline.study.single import SimulationResult
+    from precede.checker.simulation.local_runs import SimulationResult
 
 SimulationEngine = Literal["model", "kernel"]
 Load = Literal["unicast", "multicast", "broadcast"]
@@ -62,10 +62,10 @@ class SimulateOptions:
 
 def run_simulation(options: SimulateOptions, progress: ProgressLine | None = None) -> SimulationResult:
     """Simulate the runs; after Ctrl-C, return those that are finished. Raises a PrecedeError for a mistake."""
-    from ..loading import load_model
-    from ..pipeline.study.single import SimulationResult, simulate_seeds
-    from ..pipeline.study.workload import Workload
-    from ..programs.model import build_program
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.programs.model import build_program
+    from precede.checker.simulation.local_runs import SimulationResult, simulate_seeds
+    from precede.checker.simulation.workload import Workload
 
     program = build_program(options.program, answer_limit=options.answer_limit)
     with program or nullcontext():

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal, get_args
 
-from ..errors import UsageError
-from ..files import require_writable, write_text
-from ..progress import ProgressLine, text_callback
+from precede.checker.support.errors import UsageError
+from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .validation import Integer, validate
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     import pyarrow as pa
     from pyspark.sql import SparkSession
 
-    from ..pipeline.explore.query_result import QueryResult
+    from precede.checker.spark.explore.query_result import QueryResult
 
 QueryEngine = Literal["auto", "spark"]
 
@@ -41,8 +41,8 @@ class QueryOptions(SparkOptions):
 
 def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> QueryResult:
     """Run a query, and write the files `csv` and `parquet`. Raises UsageError or EnvironmentProblem."""
-    from ..pipeline.explore.query_result import QueryResult
-    from ..pipeline.explore.querying import write_parquet
+    from precede.checker.spark.explore.queries import write_parquet
+    from precede.checker.spark.explore.query_result import QueryResult
 
     for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
         if target is not None:
@@ -58,17 +58,23 @@ def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> Qu
 
 def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | None) -> pa.Table:
     """Return the first `limit` rows (None: all), computed without Spark if possible."""
-    from ..pipeline.explore.querying import (
+    from precede.checker.spark.cluster_diagnostics import warn_if_no_workers
+    from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
+    from precede.checker.spark.explore.queries import (
         SPARK_SETTINGS,
         collect_table,
         read_verified_levels,
         register_views,
         run_query,
     )
-    from ..pipeline.places import parse_storage_path
-    from ..pipeline.quick_sql.answers import query_with_duckdb
-    from ..pipeline.session import SINGLE_JVM_MASTER, check_options, resolve_master, spark_session, to_spark_uri
-    from ..pipeline.workers import warn_if_no_workers
+    from precede.checker.spark.session import (
+        SINGLE_JVM_MASTER,
+        check_options,
+        resolve_master,
+        spark_session,
+        to_spark_uri,
+    )
+    from precede.checker.spark.storage import parse_storage_path
 
     folder, show = parse_storage_path(str(options.folder), "DIR").absolute(), text_callback(progress)
     check_options(options.master, options.memory)

@@ -7,17 +7,17 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from ..bounds import Channel, Dests, SelfAddressed
-from ..errors import UsageError
-from ..progress import ProgressLine
-from ..stop_reason import raise_if_interrupted
+from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import ProgressLine
+from precede.checker.support.stop_reason import raise_if_interrupted
 from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, library_call
 from .model_check import Property
 from .results import save_trace
 from .validation import Duration, Integer, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:
-    from ..analyses.cross_check.result import CrossCheck
+    from precede.checker.analyses.cross_check.result import CrossCheck
 
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
@@ -72,11 +72,22 @@ class TlcOptions(ProblemOptions):
 
 def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
     """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
-    from ..analyses.cross_check.result import CrossCheck
-    from ..analyses.cross_check.runs import TlcRun, cross_check_with_tlc, simulate_with_tlc
-    from ..analyses.cross_check.specification import Specification, generate_modules, is_bundled, write_specification
-    from ..tlc import Simulation, list_temporal_formulas, require_expressible, require_specification, require_symmetry
-    from ..tlc.supplied import read_modules
+    from precede.checker.analyses.cross_check.result import CrossCheck
+    from precede.checker.analyses.cross_check.runs import TlcRun, cross_check_with_tlc, simulate_with_tlc
+    from precede.checker.analyses.cross_check.specification import (
+        Specification,
+        generate_modules,
+        is_bundled,
+        write_specification,
+    )
+    from precede.checker.tlc import (
+        Simulation,
+        list_temporal_formulas,
+        require_expressible,
+        require_specification,
+        require_symmetry,
+    )
+    from precede.checker.tlc.custom_specs import read_modules
 
     is_supplied = bool(options.generate or options.spec or options.write_spec) or not is_bundled(options.model)
     needs_states = is_supplied and options.simulate is None and options.scenario is None

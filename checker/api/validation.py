@@ -8,7 +8,7 @@ from math import inf
 from numbers import Integral, Real
 from typing import Any, NamedTuple
 
-from ..errors import UsageError
+from precede.checker.support.errors import UsageError
 
 KEYWORDS = {
     "self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash", "restarts": "restart",

@@ -16,10 +16,18 @@ from types import FrameType
 import click
 from click.exceptions import NoArgsIsHelpError
 
-from ..errors import USAGE, EnvironmentProblem, Interrupted, ModelError, PrecedeError, Stop, UnknownReading
-from ..hooks import before_first_file, notice_handlers
-from ..portable import available_signals
-from ..version import VERSION
+from precede.checker.support.errors import (
+    USAGE,
+    EnvironmentProblem,
+    Interrupted,
+    ModelError,
+    PrecedeError,
+    Stop,
+    UnknownReading,
+)
+from precede.checker.support.hooks import before_first_file, notice_handlers
+from precede.checker.support.portable import available_signals
+from precede.checker.support.version import VERSION
 from .check import ALIASES, check
 from .help_pages import GroupedCommands
 from .supervisor import fork_supervised, report_exit_code
@@ -182,7 +190,7 @@ def _fail(message: str, code: int) -> int:
 
 def _suggest_claims_command(error: UnknownReading) -> str | None:
     """Return a hint for an id that names a row of the registry, but no reading that --reading can select."""
-    from ..verdicts.loading import load_registry
+    from precede.checker.papers.loader import load_registry
 
     if any(re.fullmatch(rf"{re.escape(error.id)}(?!\d).*", row.id) for row in load_registry()):
         return f"--reading: {error.id} is not a reading of a model: `precede claims {error.id}` decides it"

@@ -54,9 +54,9 @@ def ablate(
     problem = build_problem(sends=sends, **options)
     if sends is None and problem.bounds.sends > DEFAULT_SENDS:  # TotalOrder has a smaller default of its own
         problem = build_problem(sends=DEFAULT_SENDS, **options)
-    from ..analyses.ablation_report import AblationReport
-    from ..engine import Limits
-    from ..progress import STARTING, ProgressLine
+    from precede.checker.analyses.ablation_report import AblationReport
+    from precede.checker.search.explicit import Limits
+    from precede.checker.support.progress import STARTING, ProgressLine
 
     with ProgressLine() as progress:
         progress.update(STARTING)

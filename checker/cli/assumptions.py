@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
-from ..files import require_writable, write_text
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.files import require_writable, write_text
 from . import completion
 from .options import STDOUT, apply_options, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
-    from ..analyses.assumptions import Table
+    from precede.checker.analyses.assumptions import Table
 
 assumptions_options = apply_options(
     click.argument("models", nargs=-1, metavar="[MODEL]...", shell_complete=completion.models),
@@ -45,7 +45,7 @@ def assumptions(
         require_writable(target, "--write")
         if json_target not in (None, STDOUT) and Path(str(json_target)).absolute() == target.absolute():
             raise UsageError(f"--json and --write name the same file, {target}")
-    from ..analyses.assumptions import STORED_TABLE, Table, read_table
+    from precede.checker.analyses.assumptions import STORED_TABLE, Table, read_table
 
     stored = read_table(STORED_TABLE)
     written = read_table(target) if target is not None and target.exists() else Table()
@@ -65,11 +65,10 @@ def assumptions(
 
 def _collect_cells(models: Sequence[str], stored: Table, sends: int | None) -> tuple[Table, bool]:
     """Return the models' cells, computed where `stored` lacks them, and whether Ctrl-C interrupted the work."""
+    from precede.checker.analyses.assumptions import Table, compute_cells
+    from precede.checker.core.loading import load_model
+    from precede.checker.support.progress import STARTING, Progress, ProgressLine, format_progress
     from precede.models.catalog import CATALOG
-
-    from ..analyses.assumptions import Table, compute_cells
-    from ..loading import load_model
-    from ..progress import STARTING, Progress, ProgressLine, format_progress
 
     for name in models:
         load_model(name)
@@ -95,7 +94,7 @@ def _print_table(
     table: Table, differences: list[str] | None, interrupted: bool, json_target: str | None, uncompared: Sequence[str]
 ) -> None:
     """Print the table and its differences from the stored one. That table lacks the `uncompared` models."""
-    from ..analyses.assumptions import format_assumptions
+    from precede.checker.analyses.assumptions import format_assumptions
 
     out = console_for(json_target)
     for line in format_assumptions(table):

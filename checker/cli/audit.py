@@ -7,9 +7,9 @@ from typing import Any, get_args
 
 import click
 
-from ..api.log_audit import AuditOptions, EventOrder, LogFormat, run_audit
-from ..files import write_text
-from ..progress import ProgressLine
+from precede.checker.api.log_audit import AuditOptions, EventOrder, LogFormat, run_audit
+from precede.checker.support.files import write_text
+from precede.checker.support.progress import ProgressLine
 from .options import Seconds, Size, console_for, json_option, probe_targets
 from .result_output import report
 
@@ -17,7 +17,7 @@ EPILOG = """\b
 Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a sends m1 to b"), lines with
 vector clocks (ShiViz, GoVector), OpenTelemetry spans, traces of precede; also gzip, UTF-16, and the output of
 `docker compose logs` or `kubectl logs --prefix`. A LOG is a file, a folder, an hdfs: URI, or - for standard input.
-The manual: checker/pipeline/audit/README.md.
+The manual: checker/audit/README.md.
 
 \b
 Exit codes:
@@ -91,7 +91,7 @@ def audit(json_target: str | None, **values: Any) -> int:
     with ProgressLine() as progress:
         result = run_audit(options, progress)
     if options.html and result.details:
-        from ..page.audit_report import render_audit_page
+        from precede.checker.output.viewer.audit_report import render_audit_page
 
         write_text(Path(options.html), render_audit_page(result.details))
     report(result, None, json_target)

@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..bounds import DESTS, Bounds
-from ..errors import EnvironmentProblem, UsageError
+from precede.checker.core.bounds import DESTS, Bounds
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from . import completion
 from .growth import growth
 from .modes import forward_to, refuse_outside
 from .options import console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
-    from ..analyses.benchmark import Measurement
+    from precede.checker.analyses.benchmark import Measurement
 
 
 RANGE_OPTIONS = ("rounds", "channel", "readings", "engines", "time_limit")
@@ -61,12 +61,12 @@ def bench(
     except ValueError:
         raise UsageError(f"--sends {sends_text}: write a number such as 5, or a range such as 1..5") from None
     probe_targets(json_target)
-    from ..analyses import spin
-    from ..analyses.benchmark import measure_precede, measure_tlc
-    from ..analyses.comparison import common_channel, common_load
-    from ..loading import load_model
-    from ..progress import ProgressLine
-    from ..tlc import require_expressible, require_specification
+    from precede.checker.analyses import spin
+    from precede.checker.analyses.benchmark import measure_precede, measure_tlc
+    from precede.checker.analyses.comparison import common_channel, common_load
+    from precede.checker.core.loading import load_model
+    from precede.checker.support.progress import ProgressLine
+    from precede.checker.tlc import require_expressible, require_specification
 
     models = models or ("ks",)
     loaded_models = [load_model(model) for model in models]
@@ -102,7 +102,7 @@ def _select_spin_models(
 
     With `--against spin`, such another model raises UsageError or EnvironmentProblem.
     """
-    from ..analyses import spin
+    from precede.checker.analyses import spin
 
     measured, notes = [], []
     for model in models if not against or "spin" in against else ():
@@ -121,8 +121,8 @@ def _print_measurements(
     measurements: list[Measurement], bounds: Bounds, json_target: str | None, notes: list[str]
 ) -> None:
     """Print the table, unless JSON goes to standard output, and write the JSON."""
-    from ..analyses.benchmark import as_json, describe_machine, table_rows
-    from ..report import describe_bounds, format_table
+    from precede.checker.analyses.benchmark import as_json, describe_machine, table_rows
+    from precede.checker.core.report import describe_bounds, format_table
 
     out = console_for(json_target)
     try:

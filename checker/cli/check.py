@@ -8,9 +8,9 @@ from typing import Any, get_args
 
 import click
 
-from ..api.model_check import CheckOptions, Engine, SearchOrder, run_check
-from ..progress import ProgressLine
-from ..question import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
+from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, run_check
+from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
+from precede.checker.support.progress import ProgressLine
 from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
 from .programs import program_options

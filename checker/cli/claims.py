@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
-from ..files import write_text
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.files import write_text
 from .modes import forward_to, given_parameters, refuse_outside
 from .options import apply_options, console_for, json_option, probe_folder, probe_targets, write_json
 
 if TYPE_CHECKING:
     from rich.console import Console
 
-    from ..verdicts import DecidedRow, RegistryRow, Session
-    from ..verdicts.reporting import Difference
+    from precede.checker.papers import DecidedRow, RegistryRow, Session
+    from precede.checker.papers.report import Difference
 
 verdict_options = apply_options(
     click.argument("ids", nargs=-1, metavar="[ID]..."),
@@ -83,7 +83,7 @@ def findings(output: Path | None) -> int:
 
     The page shows the registered verdicts. `precede claims --all --check` decides them again.
     """
-    from ..verdicts.findings import render_findings_page
+    from precede.checker.papers.findings import render_findings_page
     from .evidence import build_task
 
     if output is None:
@@ -94,8 +94,8 @@ def findings(output: Path | None) -> int:
 
 
 def _write_pages(folder: Path) -> int:
-    from ..verdicts import load_registry
-    from ..verdicts.paper_pages import write_pages
+    from precede.checker.papers import load_registry
+    from precede.checker.papers.paper_pages import write_pages
     from .evidence import build_task
 
     if set(given_parameters()) != {"pages"}:
@@ -110,8 +110,8 @@ def _decide(
     json_target: str | None,
 ) -> int:  # fmt: skip
     """Decide the named rows of the registry, print the verdicts, and return the exit code."""
-    from ..verdicts import Session, load_registry, select_rows
-    from ..verdicts.keeping import ResultCache
+    from precede.checker.papers import Session, load_registry, select_rows
+    from precede.checker.papers.result_cache import ResultCache
     from .evidence import build_task
 
     probe_targets(json_target)
@@ -136,7 +136,7 @@ def _decide(
         if folder is not None:
             witnesses = _write_counterexamples(found, folder, out)
     finally:
-        from ..verdicts.reporting import verdicts_to_json
+        from precede.checker.papers.report import verdicts_to_json
 
         document = verdicts_to_json(kind, found, differences, quick=quick, complete=not interrupted, code=code,
                            trace_paths=witnesses)  # fmt: skip
@@ -146,8 +146,8 @@ def _decide(
 
 def _run_session(session: Session) -> tuple[list[DecidedRow], bool]:
     """Return the decided rows, and whether Ctrl-C ended the session early."""
-    from ..progress import STARTING, ProgressLine
-    from ..verdicts.tools import DEFAULT_Z3_SEEDS, TaskContext
+    from precede.checker.papers.tasks import DEFAULT_Z3_SEEDS, TaskContext
+    from precede.checker.support.progress import STARTING, ProgressLine
 
     found: list[DecidedRow] = []
     with ProgressLine() as progress:
@@ -163,8 +163,8 @@ def _run_session(session: Session) -> tuple[list[DecidedRow], bool]:
 
 def _print_registry(rows: Sequence[RegistryRow], out: Console) -> None:
     """Print the expected verdict of each row."""
-    from ..report import format_table
-    from ..verdicts.reporting import style_verdict
+    from precede.checker.core.report import format_table
+    from precede.checker.papers.report import style_verdict
 
     for line in format_table([[row.id, row.about, style_verdict(row.verdict), row.statement] for row in rows]):
         out.print(line)
@@ -175,9 +175,9 @@ def _print_verdicts(
     in_full: bool, out: Console,
 ) -> None:  # fmt: skip
     """Print the verdict on each row, and the differences from the registry."""
-    from ..engine.limits import counted
-    from ..report import format_table
-    from ..verdicts.reporting import detail_lines, summary_table
+    from precede.checker.core.limits import counted
+    from precede.checker.core.report import format_table
+    from precede.checker.papers.report import detail_lines, summary_table
 
     if in_full:
         for one in found:
@@ -197,7 +197,7 @@ def _print_verdicts(
 
 def _write_counterexamples(found: Sequence[DecidedRow], folder: Path, out: Console) -> dict[str, str]:
     """Write the counterexample to each refuted row, and return the paths by the row's id."""
-    from ..verdicts.showing import write_counterexample
+    from precede.checker.papers.counterexample_files import write_counterexample
 
     written = {}
     for one in found:

@@ -56,12 +56,12 @@ def compare(
     probe_targets(json_target, trace_target)
     if page_target is not None:
         probe_page(page_target, "--html")
-    from ..analyses import comparison
-    from ..analyses.comparison_report import ComparisonReport
-    from ..engine import Limits
-    from ..loading import load_model
-    from ..progress import STARTING, ProgressLine
-    from ..trace import write_trace
+    from precede.checker.analyses import comparison
+    from precede.checker.analyses.comparison_report import ComparisonReport
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.trace import write_trace
+    from precede.checker.search.explicit import Limits
+    from precede.checker.support.progress import STARTING, ProgressLine
 
     models = load_model(a, readings_a, settings_a), load_model(b, readings_b, settings_b)
     system["dests"] = system["dests"] or (None if system["groups"] else comparison.common_load(*models))

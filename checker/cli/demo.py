@@ -16,8 +16,8 @@ from .options import console_for, json_option, probe_folder, probe_targets, writ
 def demo(into: Path, json_target: str | None) -> int:
     """Check three algorithms, show a bug in a broken one, and confirm a result with TLC if Java is installed."""
     probe_targets(json_target)
-    from ..demo import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
-    from ..progress import STARTING, ProgressLine
+    from precede.checker.support.progress import STARTING, ProgressLine
+    from .demo_steps import DRAWING_FILE, PAGE_FILE, TRACE_FILE, run_demo
 
     probe_folder(into, "--into", TRACE_FILE, DRAWING_FILE, PAGE_FILE)
     out = console_for(json_target)

@@ -12,15 +12,15 @@ from typing import Any
 
 import click
 
-from ..api.model_check import CheckOptions
-from ..engine import Limits
-from ..errors import ConfigurationError, PrecedeError
-from ..question import build_problem
-from ..verdicts.check_tasks import check_task
-from ..verdicts.comparing import BehaviourTask, CompareTask, require_comparable
-from ..verdicts.rows import Evidence, RegistryRow
-from ..verdicts.solving import MinimalityTask, ProveTask, StudyTask, TlcTask, require_claims
-from ..verdicts.tools import Task
+from precede.checker.api.model_check import CheckOptions
+from precede.checker.core.problem import build_problem
+from precede.checker.papers.backend_tasks import MinimalityTask, ProveTask, StudyTask, TlcTask, require_claims
+from precede.checker.papers.check_tasks import check_task
+from precede.checker.papers.comparison_tasks import BehaviourTask, CompareTask, require_comparable
+from precede.checker.papers.rows import Evidence, RegistryRow
+from precede.checker.papers.tasks import Task
+from precede.checker.search.explicit import Limits
+from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
 from .minimal import build_minimal_problem, minimal
 
@@ -71,8 +71,8 @@ def _build_behaviour(evidence: Evidence) -> Task:
 
 
 def _build_compare(evidence: Evidence) -> Task:
-    from ..analyses.comparison import common_channel, common_load
-    from ..loading import load_model
+    from precede.checker.analyses.comparison import common_channel, common_load
+    from precede.checker.core.loading import load_model
     from .compare import compare
 
     values = _parse(compare, evidence.arguments)

@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from ..api.exploration import ExploreOptions, run_exploration
-from ..progress import ProgressLine
+from precede.checker.api.exploration import ExploreOptions, run_exploration
+from precede.checker.support.progress import ProgressLine
 from .options import Size, apply_options, json_option, probe_targets, question_options, time_limit_option, trace_option
 from .result_output import report
 

@@ -6,13 +6,13 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..bounds import CHANNELS, DESTS, Bounds
-from ..errors import HOLDS, UsageError
+from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
+from precede.checker.support.errors import HOLDS, UsageError
 from . import completion
 from .options import Seconds, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
-    from ..analyses.growth import GrowthRow
+    from precede.checker.analyses.growth import GrowthRow
 
 
 @click.command(hidden=True)
@@ -56,10 +56,10 @@ def growth(
     probe_targets(json_target)
     if first > sends:
         raise UsageError(f"--from {first}: --sends {sends} leaves nothing to measure")
-    from ..analyses.benchmark import ChildFailed
-    from ..analyses.growth import ENGINES, measure_growth
-    from ..loading import load_model
-    from ..progress import ProgressLine
+    from precede.checker.analyses.benchmark import ChildFailed
+    from precede.checker.analyses.growth import ENGINES, measure_growth
+    from precede.checker.core.loading import load_model
+    from precede.checker.support.progress import ProgressLine
 
     loaded = load_model(model, readings).model
     bounds = Bounds(processes=processes, sends=sends, dests=dests or loaded.load, channel=channel or loaded.channel)
@@ -83,9 +83,9 @@ def _print_rows(
     model: str, readings: tuple[str, ...], bounds: Bounds, rows: list[GrowthRow], rounds: int, json_target: str | None
 ) -> None:
     """Print the table, unless JSON goes to standard output, and write the JSON."""
-    from ..analyses.growth import as_json, table_rows
-    from ..engine.limits import counted
-    from ..report import describe_bounds, format_table
+    from precede.checker.analyses.growth import as_json, table_rows
+    from precede.checker.core.limits import counted
+    from precede.checker.core.report import describe_bounds, format_table
 
     out = console_for(json_target)
     try:

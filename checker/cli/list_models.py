@@ -6,7 +6,7 @@ from typing import Any
 
 import click
 
-from ..formats import LIST
+from precede.checker.support.formats import LIST
 from . import completion
 from .options import STDOUT, json_option, probe_targets, write_json
 
@@ -17,16 +17,15 @@ from .options import STDOUT, json_option, probe_targets, write_json
 def list_models(names: tuple[str, ...], json_target: str | None) -> None:
     """List the built-in models, or describe the named ones: paper, assumptions, claims and readings."""
     probe_targets(json_target)
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.properties import BUILT_IN_PROPERTIES
     from precede.models.catalog import CATALOG
-
-    from ..loading import load_model
-    from ..properties import BUILT_IN_PROPERTIES
 
     models = {name: load_model(name).model for name in names or CATALOG}
     described = [_describe_model(name, model) for name, model in models.items()]
     write_json(json_target, LIST.document(models=described, properties=list(BUILT_IN_PROPERTIES)))
     if json_target != STDOUT:
-        from ..report import format_table, make_console
+        from precede.checker.core.report import format_table, make_console
 
         out = make_console()
         if names:
@@ -39,7 +38,7 @@ def list_models(names: tuple[str, ...], json_target: str | None) -> None:
 
 def _describe_model(name: str, model: Any) -> dict[str, Any]:
     """Return the JSON object of one model."""
-    from ..claims import CLAIMS
+    from precede.checker.core.paper_properties import CLAIMS
 
     return {
         "name": name,
@@ -72,7 +71,7 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
     """Return the lines of rich text that describe one model."""
     from rich.text import Text
 
-    from ..report import format_table
+    from precede.checker.core.report import format_table
 
     lines = [
         Text(entry["name"], style="bold").append(f"   {entry['title']}" if entry["title"] else "", style="not bold")

@@ -6,8 +6,8 @@ from typing import Any
 
 import click
 
-from ..progress import STARTING, ProgressLine
-from ..question import DEFAULT_PROCESSES, Problem, build_problem
+from precede.checker.core.problem import DEFAULT_PROCESSES, Problem, build_problem
+from precede.checker.support.progress import STARTING, ProgressLine
 from . import completion
 from .options import json_option, probe_targets, time_limit_option
 from .result_output import report
@@ -46,7 +46,7 @@ def minimal(
     code is 0 if the model has exactly these sets, 12 if it has more or fewer facts, and 3 if the search was incomplete.
     """
     probe_targets(json_target)
-    from ..symbolic.minimal import check_minimality as find_minimal_sets
+    from precede.checker.prover.minimality import check_minimality as find_minimal_sets
 
     problem = build_minimal_problem(**bounds)
     with ProgressLine() as progress:

@@ -8,7 +8,7 @@ from typing import Any
 import click
 from click.core import ParameterSource
 
-from ..errors import UsageError
+from precede.checker.support.errors import UsageError
 
 
 def given_parameters() -> dict[str, click.Parameter]:

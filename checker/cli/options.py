@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from ..bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES
-from ..errors import EnvironmentProblem, UsageError
-from ..files import require_writable, write_text
-from ..question import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem, build_problem
+from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES
+from precede.checker.core.problem import DEFAULT_PROCESSES, DEFAULT_SENDS, Problem, build_problem
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import require_writable, write_text
 from . import completion
 
 if TYPE_CHECKING:
@@ -153,7 +153,7 @@ def probe_folder(folder: Path | None, flag: str, *names: str) -> None:
 
 def console_for(json_target: str | None) -> Console:
     """Return the console for a command's text. It prints nothing if the JSON goes to standard output."""
-    from ..report import make_console
+    from precede.checker.core.report import make_console
 
     out = make_console()
     out.quiet = json_target == STDOUT

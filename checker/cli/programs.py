@@ -9,8 +9,8 @@ from typing import Any
 
 import click
 
-from ..errors import UsageError
-from ..files import write_text
+from precede.checker.support.errors import UsageError
+from precede.checker.support.files import write_text
 from .options import Seconds, trace_file
 
 OPTIONS = {
@@ -70,7 +70,7 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
         callback = command.callback
 
         def run_with_program(model: str | None, **values: Any) -> Any:
-            from ..programs.model import build_program
+            from precede.checker.core.programs.model import build_program
 
             program = build_program(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
             assert callback is not None
@@ -104,7 +104,7 @@ def node(example: str, output: Path | None) -> None:
     """
     from importlib.resources import files
 
-    from .. import programs
+    from precede.checker.core import programs
 
     source = (files(programs) / "examples" / EXAMPLES[example]).read_text("utf-8")
     if output is None:
@@ -120,8 +120,8 @@ def node(example: str, output: Path | None) -> None:
 @click.option("--process", type=int, metavar="P", help="Whose inputs.  [default: where the violation shows]")
 def inputs(file: Path, process: int | None) -> None:
     """Print what one process of a program read in a trace, to pipe it into the program under a debugger."""
-    from ..trace import read_trace
-    from ..trace.values import printable
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.values import printable
 
     trace = read_trace(file)
     if trace.program is None:

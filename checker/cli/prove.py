@@ -7,10 +7,10 @@ from typing import Any
 
 import click
 
-from ..api.proof import MAX_SEEDS, ProveOptions, run_proof, save_conditions
-from ..bounds import CHANNELS, DESTS
-from ..errors import UsageError
-from ..progress import ProgressLine
+from precede.checker.api.proof import MAX_SEEDS, ProveOptions, run_proof, save_conditions
+from precede.checker.core.bounds import CHANNELS, DESTS
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import ProgressLine
 from .check import parse_check
 from .modes import refuse_outside
 from .options import Seconds, apply_options, console_for, json_option, probe_folder, probe_targets, time_limit_option
@@ -95,8 +95,8 @@ def _prove_claims(
 ) -> int:  # fmt: skip
     probe_targets(json_target)
     probe_folder(folder, "--traces", "trace.json")
-    from ..symbolic.claim_proofs import ClaimProofs
-    from ..symbolic.smtlib import prepare_folder
+    from precede.checker.prover.claim_proofs import ClaimProofs
+    from precede.checker.prover.smtlib import prepare_folder
 
     proofs = ClaimProofs(ids, seeds, formulas)
     export = None if smt2 is None else prepare_folder(smt2)

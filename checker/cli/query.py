@@ -6,9 +6,9 @@ from typing import Any, get_args
 
 import click
 
-from ..api.sql_query import QueryEngine, QueryOptions, run_query
-from ..errors import HOLDS, UsageError
-from ..progress import ProgressLine
+from precede.checker.api.sql_query import QueryEngine, QueryOptions, run_query
+from precede.checker.support.errors import HOLDS, UsageError
+from precede.checker.support.progress import ProgressLine
 from .explore import spark_options
 from .options import STDOUT, json_option, probe_targets, write_json
 from .result_output import report
@@ -32,7 +32,7 @@ def query(tables: bool, csv: str | None, json_target: str | None, **values: Any)
     The tables are states, locals, model_states, packets, steps and levels; `--tables` lists their columns.
     """  # fmt: skip
     if tables:
-        from ..pipeline.explore.querying import describe_tables
+        from precede.checker.spark.explore.queries import describe_tables
 
         click.echo(describe_tables())
         return HOLDS

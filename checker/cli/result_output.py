@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 
-from ..api.results import Report, save_trace
+from precede.checker.api.results import Report, save_trace
 from .options import console_for, write_json
 
 

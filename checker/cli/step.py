@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from ..errors import EnvironmentProblem
+from precede.checker.support.errors import EnvironmentProblem
 from .options import build_problem, model_options
 from .programs import takes_program
 
@@ -28,7 +28,7 @@ def step(scenario: Path | None, port: int, open_browser: bool, **values: Any) ->
     is printed, until Ctrl-C. The address of the page holds the run.
     """
     problem = build_problem(scenario=scenario, properties=(), **values)
-    from ..stepping import Stepper, serve
+    from precede.checker.output.stepper import Stepper, serve
 
     def announce(address: str) -> None:
         import webbrowser

@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import UsageError
-from ..pipeline.places import StoragePath, parse_storage_path
+from precede.checker.spark.storage import StoragePath, parse_storage_path
+from precede.checker.support.errors import UsageError
 from .options import Size, json_option, probe_targets
 from .result_output import report
 from .study_compare import compare
 from .study_single import simulate, throughput
 
 if TYPE_CHECKING:
-    from ..pipeline.study.studies import StudySettings
+    from precede.checker.simulation.studies import StudySettings
 
 STUDIES = {
     "jang": "Repeat the study of Jang et al., Section 6.2: RST, PRS and Jang, Figures 2 and 3, and its claims.",
@@ -51,7 +51,7 @@ def _build_study_command(name: str) -> click.Command:
         out: str, full: bool, scale: float | None, seeds: int | None, master: str | None, memory: int,
         base_only: bool = False,
     ) -> int:  # fmt: skip
-        from ..pipeline.study.studies import DEFAULT_SCALE, StudySettings
+        from precede.checker.simulation.studies import DEFAULT_SCALE, StudySettings
 
         if full and scale is not None:
             raise UsageError("--full and --scale exclude each other: full is scale 1")
@@ -83,11 +83,11 @@ study.add_command(throughput)
 
 def _run_study(out: StoragePath, settings: StudySettings, master: str | None, memory: int) -> int:
     """Run the missing points of a study, then print its results and draw its figures."""
-    from ..pipeline.session import check_options
-    from ..pipeline.study.job import run_points
-    from ..pipeline.study.keeping import open_study
-    from ..pipeline.study.report import StudyReport
-    from ..progress import ProgressLine
+    from precede.checker.simulation.job import run_points
+    from precede.checker.simulation.report import StudyReport
+    from precede.checker.simulation.study_folder import open_study
+    from precede.checker.spark.session import check_options
+    from precede.checker.support.progress import ProgressLine
 
     check_options(master, memory)
     points = open_study(out, settings)
@@ -116,7 +116,7 @@ def claims(directory: str, json_target: str | None) -> int:
 
     Exit code 3: points are missing.
     """
-    from ..pipeline.study.report import StudyReport
+    from precede.checker.simulation.report import StudyReport
 
     probe_targets(json_target)
     return report(StudyReport(parse_storage_path(directory, "DIR")), None, json_target)
@@ -126,7 +126,7 @@ def claims(directory: str, json_target: str | None) -> int:
 @click.argument("directories", metavar="DIR...", nargs=-1, required=True)
 def plots(directories: tuple[str, ...]) -> int:
     """Draw all figures of the study in each DIR again; for the study of Jang et al., also for every variation."""
-    from ..pipeline.study.report import StudyReport
+    from precede.checker.simulation.report import StudyReport
 
     code = 0
     for out in [parse_storage_path(directory, "DIR") for directory in directories]:
@@ -142,8 +142,8 @@ def plots(directories: tuple[str, ...]) -> int:
 @study.command()
 def columns() -> None:
     """List the columns of the Parquet table of points, DIR/points."""
-    from ..pipeline.study.tables import COLUMNS
-    from ..report import format_table, make_console
+    from precede.checker.core.report import format_table, make_console
+    from precede.checker.simulation.tables import COLUMNS
 
     for line in format_table([[name, str(kind), text] for name, (kind, text) in COLUMNS.items()]):
         make_console().print(line)

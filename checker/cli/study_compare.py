@@ -10,10 +10,10 @@ from typing import Any, get_args
 
 import click
 
-from ..api.simulation import Load
-from ..errors import UsageError
-from ..pipeline.places import parse_storage_path
-from ..progress import ProgressLine
+from precede.checker.api.simulation import Load
+from precede.checker.spark.storage import parse_storage_path
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import ProgressLine
 from . import completion
 from .options import STDOUT, json_option, probe_targets
 from .result_output import report
@@ -70,7 +70,7 @@ def compare(
 
     Exit code 12: a model delivered too early or twice; 11: it never delivered a message; 3: the comparison was stopped.
     """
-    from ..pipeline.study.compare.report import LoadComparison, prepare_folder
+    from precede.checker.simulation.compare.report import LoadComparison, prepare_folder
 
     sizes, delays = (
         _parse_numbers("--processes", processes, int, "10,50"),

@@ -6,7 +6,7 @@ from typing import Any, get_args
 
 import click
 
-from ..api.simulation import (
+from precede.checker.api.simulation import (
     DestinationCount,
     Load,
     Shape,
@@ -15,8 +15,8 @@ from ..api.simulation import (
     SimulationEngine,
     run_simulation,
 )
-from ..errors import ModelError, UsageError
-from ..progress import ProgressLine
+from precede.checker.support.errors import ModelError, UsageError
+from precede.checker.support.progress import ProgressLine
 from . import completion
 from .options import apply_options, json_option, probe_targets, write_json
 from .programs import program_options
@@ -42,10 +42,10 @@ workload_options = apply_options(
 @json_option
 def throughput(processes: str, deliveries: int, algorithms: str | None, json_target: str | None) -> None:
     """Measure the compiled algorithms: deliveries in a second of CPU time, by algorithm, load and size."""
-    from ..formats import THROUGHPUT
-    from ..pipeline.study.kernels import KERNELS
-    from ..pipeline.study.throughput import measure_throughput, table_rows
-    from ..report import format_table, make_console
+    from precede.checker.core.report import format_table, make_console
+    from precede.checker.simulation.kernels import KERNELS
+    from precede.checker.simulation.throughput import measure_throughput, table_rows
+    from precede.checker.support.formats import THROUGHPUT
 
     probe_targets(json_target)
     try:

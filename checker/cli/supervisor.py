@@ -20,8 +20,8 @@ from typing import NoReturn
 
 import click
 
-from ..errors import ModelError
-from ..portable import available_signals, can_fork
+from precede.checker.support.errors import ModelError
+from precede.checker.support.portable import available_signals, can_fork
 
 FORWARDED_SIGNALS = available_signals("SIGINT", "SIGTERM", "SIGHUP")
 CRASH_SIGNALS = available_signals("SIGSEGV", "SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSYS", "SIGTRAP")
@@ -157,7 +157,7 @@ def _exit_like_child(child: Child, file: Path) -> NoReturn:
 
 
 def _fail(line: str) -> NoReturn:
-    from ..progress import CLEAR
+    from precede.checker.support.progress import CLEAR
 
     with suppress(OSError, AttributeError):  # standard error may be closed
         sys.stderr.write(f"{CLEAR if sys.stderr.isatty() else ''}precede: {line}\n")

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import click
 
-from ..files import write_text
+from precede.checker.support.files import write_text
 from .trace_pages import make_folder
 
 
@@ -23,8 +23,8 @@ def teach(output: Path, open_browser: bool) -> None:
     """
     import webbrowser
 
-    from ..course.pages import render_course
-    from ..progress import ProgressLine
+    from precede.checker.output.course.pages import render_course
+    from precede.checker.support.progress import ProgressLine
 
     make_folder(output)
     pages = {}

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from ..api.tlc_check import DEFAULT_DEPTH, TlcOptions, run_cross_check
-from ..errors import UsageError
-from ..progress import ProgressLine
+from precede.checker.api.tlc_check import DEFAULT_DEPTH, TlcOptions, run_cross_check
+from precede.checker.support.errors import UsageError
+from precede.checker.support.progress import ProgressLine
 from .options import (
     Size,
     apply_options,
@@ -25,7 +25,7 @@ from .options import (
 from .result_output import report
 
 if TYPE_CHECKING:
-    from ..analyses.tlc_runs import EntryResult
+    from precede.checker.tlc.manifest_runs import EntryResult
 
 tlc_options = apply_options(
     question_options,
@@ -105,7 +105,10 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
     probe_targets(json_target)
-    from ..analyses.tlc_runs import (
+    from precede.checker.core.report import format_table
+    from precede.checker.support.java import find_jar, find_java
+    from precede.checker.tlc.manifest import read_manifest
+    from precede.checker.tlc.manifest_runs import (
         COLUMN_TITLES,
         NUMERIC_COLUMNS,
         compute_column_widths,
@@ -115,9 +118,6 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
         runs_json,
         select_runs,
     )
-    from ..report import format_table
-    from ..tlc.manifest import read_manifest
-    from ..tlc.tools import find_jar, find_java
 
     runs = select_runs(read_manifest(), wanted)
     find_java(), find_jar()

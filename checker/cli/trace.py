@@ -6,9 +6,9 @@ from pathlib import Path
 
 import click
 
-from ..errors import UsageError
-from ..files import require_writable, write_text
-from ..programs import Program
+from precede.checker.core.programs import Program
+from precede.checker.support.errors import UsageError
+from precede.checker.support.files import require_writable, write_text
 from .options import (
     STDOUT,
     Seconds,
@@ -38,8 +38,8 @@ def trace() -> None:
 @click.option("--process", type=int, metavar="P", help="Only the steps and states of one process.")
 def show(file: Path, differences: bool, process: int | None) -> None:
     """Print a trace as text."""
-    from ..trace import read_trace
-    from ..trace.text import format_trace
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.text import format_trace
 
     click.echo(format_trace(read_trace(file), differences=differences, process=process))
 
@@ -53,8 +53,8 @@ def draw(file: Path, output: str) -> None:
         if Path(output).suffix.lower() not in ("", ".svg"):
             raise UsageError(f"-o {output}: the diagram is SVG; name a file that ends in .svg")
         require_writable(Path(output), "-o")
-    from ..diagram import draw_diagram
-    from ..trace import read_trace
+    from precede.checker.core.diagram import draw_diagram
+    from precede.checker.core.trace import read_trace
 
     svg = draw_diagram(read_trace(file))
     if output == STDOUT:
@@ -75,8 +75,8 @@ def replay(file: Path, model: str | Program | None, json_target: str | None) -> 
     program --program.
     """
     probe_targets(json_target)
-    from ..trace import read_trace
-    from ..trace.replay import replay
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.replay import replay
 
     outcome = replay(read_trace(file), model)
     write_json(json_target, outcome.as_json())
@@ -95,12 +95,12 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     The trace is executed again; if the current model behaves differently, precede reports that and does not start TLC.
     """
     probe_targets(json_target)
-    from ..calls import ModelCalls
-    from ..progress import ProgressLine
-    from ..tlc import require_specification
-    from ..tlc.validating import validate_trace
-    from ..trace import read_trace
-    from ..trace.replay import load_trace_model, replay
+    from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.replay import load_trace_model, replay
+    from precede.checker.support.progress import ProgressLine
+    from precede.checker.tlc import require_specification
+    from precede.checker.tlc.trace_validation import validate_trace
 
     trace = read_trace(file)
     require_specification(trace.model, (), trace.scenario)
@@ -149,10 +149,10 @@ def shrink(
     result may have more steps than the original.
     """
     probe_targets(json_target, output)
-    from ..progress import ProgressLine
-    from ..seeking.smallest import select_violated_property, shrink_trace
-    from ..trace import read_trace
-    from ..trace.replay import load_trace_model
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.replay import load_trace_model
+    from precede.checker.search.directed.minimization import select_violated_property, shrink_trace
+    from precede.checker.support.progress import ProgressLine
 
     trace = read_trace(file)
     loaded = load_trace_model(trace, model)
@@ -176,9 +176,9 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     """
     if output != STDOUT:
         require_writable(Path(output), "-o")
-    from ..seeking.scenario_check import require_reproduced
-    from ..seeking.scenario_text import format_scenario
-    from ..trace import read_trace
+    from precede.checker.core.trace import read_trace
+    from precede.checker.search.directed.scenario_check import require_reproduced
+    from precede.checker.search.directed.scenario_export import format_scenario
 
     trace = read_trace(file)
     text = format_scenario(trace, "FILE" if output == STDOUT else output)

@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from ..errors import UsageError
-from ..files import require_writable, write_text
+from precede.checker.support.errors import UsageError
+from precede.checker.support.files import require_writable, write_text
 from . import completion
 from .options import STDOUT, Problem, system_options, trace_file
 from .options import build_problem as ask
@@ -35,8 +35,8 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
     """
     if output != STDOUT:
         require_writable(Path(output), "-o")
-    from ..exports import export
-    from ..trace import read_trace
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.interchange import export
 
     name = "Trace" if output == STDOUT else Path(output).stem
     files = export(read_trace(file), format, name, model)
@@ -68,8 +68,8 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     reach the states in the file.
     """
     require_writable(Path(output), "-o")
-    from ..exports.trace_import import import_trace
-    from ..trace import write_trace
+    from precede.checker.core.trace import write_trace
+    from precede.checker.output.interchange.trace_import import import_trace
 
     def build_problem() -> Problem:
         if model is None:

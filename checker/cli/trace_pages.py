@@ -7,15 +7,15 @@ from typing import TYPE_CHECKING
 
 import click
 
-from ..errors import EnvironmentProblem, UsageError
-from ..files import require_writable, write_text
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import require_writable, write_text
 from .options import STDOUT, model_option
 from .programs import takes_program
 
 if TYPE_CHECKING:
-    from ..loading import LoadedModel
-    from ..page.executing import ModelSource
-    from ..trace import Trace
+    from precede.checker.core.loading import LoadedModel
+    from precede.checker.core.trace import Trace
+    from precede.checker.output.viewer.replay import ModelSource
 
 
 @takes_program()
@@ -45,12 +45,12 @@ def html(
         raise UsageError("--reading and --set describe the second model: name it with --beside MODEL")
     if output != STDOUT:
         probe_page(output, "-o")
-    from ..loading import load_model
-    from ..page import render_page
-    from ..page.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
-    from ..page.pairs import Side, build_view, display_name, rerun, side_by_side
-    from ..progress import ProgressLine
-    from ..trace import read_trace
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.comparison import Side, build_view, display_name, rerun, side_by_side
+    from precede.checker.output.viewer.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
+    from precede.checker.support.progress import ProgressLine
 
     traces = [read_trace(file) for file in files]
     second = None if beside is None else load_model(beside, readings, settings)
@@ -86,14 +86,14 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
 
     Without files it shows the runs that come with precede, which refute claims and readings of the papers.
     """
-    from ..page import render_page
-    from ..page.committed import bundled_exhibits
-    from ..page.gallery import Exhibit
-    from ..page.gallery import render_gallery as gallery_of
-    from ..page.notebook import MAX_BRANCH_STATES
-    from ..page.pairs import build_view
-    from ..progress import ProgressLine
-    from ..trace import read_trace
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.bundled_traces import bundled_exhibits
+    from precede.checker.output.viewer.comparison import build_view
+    from precede.checker.output.viewer.gallery import Exhibit
+    from precede.checker.output.viewer.gallery import render_gallery as gallery_of
+    from precede.checker.output.viewer.notebook import MAX_BRANCH_STATES
+    from precede.checker.support.progress import ProgressLine
 
     exhibits = [Exhibit(file.stem, read_trace(file), "", "", f"{file.stem}.html") for file in files]
     if len({file.stem for file in files}) < len(files):
@@ -113,8 +113,8 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
 
 def write_comparison(file: Path, joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> None:
     """Write the page of a run of `precede compare`, whose last step shows the difference in `explanation`."""
-    from ..page import render_page
-    from ..page.pairs import build_comparison
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.comparison import build_comparison
 
     document = build_comparison(joint, models, explanation)
     write_text(file, render_page([document], document["called"]))

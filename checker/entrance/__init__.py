@@ -24,13 +24,13 @@ if TYPE_CHECKING:
     from precede.checker.api.simulation import simulate
     from precede.checker.api.sql_query import query
     from precede.checker.api.tlc_check import tlc
-    from precede.checker.bounds import Bounds
-    from precede.checker.pipeline.audit.result import AuditResult
-    from precede.checker.pipeline.explore.query_result import QueryResult
-    from precede.checker.pipeline.study.single import SimulationResult
-    from precede.checker.stop_reason import StopReason
-    from precede.checker.trace import read_trace
-    from precede.checker.version import VERSION as __version__
+    from precede.checker.audit.result import AuditResult
+    from precede.checker.core.bounds import Bounds
+    from precede.checker.core.trace import read_trace
+    from precede.checker.simulation.local_runs import SimulationResult
+    from precede.checker.spark.explore.query_result import QueryResult
+    from precede.checker.support.stop_reason import StopReason
+    from precede.checker.support.version import VERSION as __version__
 
 __all__ = [
     "AuditResult",

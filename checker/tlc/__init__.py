@@ -6,12 +6,12 @@
 - Cross-checks: `comparison`, `symmetry`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
 """
 
-from .comparing import ComparisonRow, StateSetComparison, align_vacuity, compare_results, compare_states
+from precede.checker.core.tla_specs import require_expressible, require_symmetry
+from .comparison import ComparisonRow, StateSetComparison, align_vacuity, compare_results, compare_states
 from .configuration import require_specification
-from .declared import require_expressible, require_symmetry
+from .replay import trace_to_schedule
 from .result import Simulation, TlcResult
-from .running import list_temporal_formulas, run_tlc
-from .schedule import trace_to_schedule
+from .runner import list_temporal_formulas, run_tlc
 from .symmetry import compare_orbits
 from .values import format_value
 

@@ -8,11 +8,17 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from ..bounds import Bounds
-from ..claims import CLAIMS
-from ..errors import UsageError
-from ..properties import UserProperty, property_name
-from .declared import CUSTOM_SOURCES, SPEC_MODULES, collect_definitions, readings_to_constants, settings_to_constants
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.paper_properties import CLAIMS
+from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.tla_specs import (
+    CUSTOM_SOURCES,
+    SPEC_MODULES,
+    collect_definitions,
+    readings_to_constants,
+    settings_to_constants,
+)
+from precede.checker.support.errors import UsageError
 
 INVARIANTS = {
     "CausalOrder": ("CausalOrder",),

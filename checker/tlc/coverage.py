@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from itertools import takewhile
 from typing import NamedTuple
 
-from .declared import read_module
+from precede.checker.core.tla_specs import read_module
 
 COVERAGE_LINE = re.compile(
     r"<(?P<name>\w+) line (?P<line>\d+), col \d+ to line \d+, col \d+ of module (?P<module>\w+)"

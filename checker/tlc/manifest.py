@@ -15,11 +15,11 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
-from ..bounds import Bounds
-from ..errors import SpecificationError
-from ..loading import LoadedModel, load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.support.errors import SpecificationError
 from .configuration import format_configuration, select_invariants
-from .declared import SPEC_MODULES
 
 SIZES = ("small", "large", "fails")
 """The categories of runs: one of a few seconds for each specification, larger ones, and those that must fail."""

@@ -21,18 +21,17 @@ from collections.abc import Sequence
 from functools import lru_cache, partial
 from typing import TYPE_CHECKING
 
+from precede.checker.core.causal_past import LocalEvent, Past, Sent
+from precede.checker.core.tla_specs import get_model_class
+from precede.checker.search.explicit.decoding import FullState, PacketInTransit
+from precede.checker.support.compat import moved_name
+from precede.checker.support.errors import SpecificationError
 from precede.models import Packet
-
-from ..engine.decoding import FullState, PacketInTransit
-from ..errors import SpecificationError
-from ..history import LocalEvent, Past, Sent
-from ..moved import moved_name
-from .declared import get_model_class
-from .images import STATE_MAPPINGS
-from .shape import StateMapping as StateMapping
-from .shape import TlaState as TlaState
-from .shape import map_message as map_message
-from .shape import map_value as map_value
+from .state_mappings import STATE_MAPPINGS
+from .value_mapping import StateMapping as StateMapping
+from .value_mapping import TlaState as TlaState
+from .value_mapping import map_message as map_message
+from .value_mapping import map_value as map_value
 from .values import Function, Value, record
 
 ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from ..bounds import Bounds
-from ..errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
+from precede.checker.core.bounds import Bounds
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from .configuration import formula_to_property
 from .coverage import ActionCount
 from .values import Value

@@ -11,8 +11,8 @@ from functools import lru_cache
 from itertools import permutations
 from pathlib import Path
 
-from ..engine.decoding import FullState
-from .comparing import FrozenTlaState, StateSetComparison, compare_state_sets, freeze_state, read_dump
+from precede.checker.search.explicit.decoding import FullState
+from .comparison import FrozenTlaState, StateSetComparison, compare_state_sets, freeze_state, read_dump
 from .mapping import TlaState, map_state
 from .values import Function, Process, Value, function
 

@@ -12,11 +12,11 @@ from .algorithm import Algorithm
 from .gk import GK
 from .jang import Jang
 from .ks import KS
-from .parts import Bounds
 from .properties import PROPERTIES
 from .rst import RST
 from .sa import SA
 from .search import Finding, FoundStep, search
+from .unrolling import Bounds
 
 ALGORITHMS: Mapping[str, type[Algorithm]] = {cls.name: cls for cls in (RST, KS, Jang, GK, SA)}
 

@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Hashable
 
 from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, neg, select_case
-from .parts import Copy, SymbolicStep
-from .unrolling import Unrolling
+from .unrolling import Copy, SymbolicStep, Unrolling
 
 
 class History:

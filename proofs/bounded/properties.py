@@ -12,8 +12,7 @@ import z3
 
 from .booleans import Bit, and_not, at_most_one, both, conj, disj, either, iff, implies, neg
 from .history import History
-from .parts import Copy
-from .unrolling import Unrolling
+from .unrolling import Copy, Unrolling
 
 ViolationQuery = tuple[Bit, list[Bit]]
 """The formula for a violation after the last step, and the constraints that a shortest such run satisfies."""

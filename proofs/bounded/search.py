@@ -9,13 +9,12 @@ from typing import Any, NamedTuple
 
 import z3
 
-from ..answering import DeadlineExceeded, Undecided, defer_signals, has_model
+from ..framework.solver import DeadlineExceeded, Undecided, defer_signals, has_model
 from .algorithm import Algorithm
 from .booleans import disj, neg
 from .history import History
-from .parts import Bounds, SymbolicStep
 from .properties import PROPERTIES
-from .unrolling import Unrolling
+from .unrolling import Bounds, SymbolicStep, Unrolling
 
 
 class FoundStep(NamedTuple):

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from judged_claims import false_claims
+from claim_evaluation import false_claims
 from precede.models import Message, Model
 from precede.models.arrivals import Arrivals
 from precede.models.buffered import buffered

@@ -12,12 +12,12 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore
-from precede.checker.loading import load_model
-from precede.checker.properties import LOCAL_PROPERTIES
-from precede.checker.result import Result
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import LOCAL_PROPERTIES
+from precede.checker.core.result import Result
+from precede.checker.search.explicit import explore
 from reference_explorer import ReferenceExplorer
 from slow_cases import sweep_except
 

@@ -12,11 +12,11 @@ from hypothesis import HealthCheck, Phase, settings
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule, run_state_machine_as_test
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import load_model
-from precede.checker.result import Event, InternalEvent, ReceiveEvent, SendEvent
-from precede.checker.run import ImpossibleStep, Run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import ImpossibleStep, Run
 from precede.models.catalog import CATALOG
 
 PROCESSES, SENDS, MAX_STEPS = 8, 40, 3000

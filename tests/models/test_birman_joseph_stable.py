@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
+from precede.checker.core.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.birman_joseph_stable import BirmanJosephStable, BirmanJosephStableState
 from reference_explorer import ReferenceExplorer, StateGraph

@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
-from judged_claims import holds
-from precede.checker.claims.chains import respects_chains as in_order
-from precede.checker.history import Past
+from claim_evaluation import holds
+from precede.checker.core.causal_past import Past
+from precede.checker.core.paper_properties.chains import respects_chains as in_order
 from precede.models import Message, Packet, Step
 from precede.models.chains_two import ChainsTwo, ChainsTwoState, Identifiers
 from reference_explorer import StateGraph, explored

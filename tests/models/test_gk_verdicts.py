@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from precede.checker.history import Past, Sent
+from precede.checker.core.causal_past import Past, Sent
 from precede.models.gk import GK
 from precede.models.gk_vectors import added
 from precede.models.rst import RST, RSTState

@@ -5,10 +5,10 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import iter_states
-from precede.checker.loading import load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import iter_states
 from precede.models import Message, Packet, Step
 from precede.models.kimkim import Ids, KimKim, KimKimState
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from precede.checker.history import Past, Sent
+from precede.checker.core.causal_past import Past, Sent
 from precede.models import Message, Packet, Step
 from precede.models.ks_clock import KSClock, Stamped
 from reference_explorer import explored

@@ -10,7 +10,7 @@ import pytest
 
 from precede import check
 from precede.checker.cli import run
-from precede.checker.errors import ModelError
+from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet
 from precede.models.cykas import Cykas
 from precede.models.hybrid_buffering import HybridBuffering

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import load_model
-from precede.checker.result import ReceiveEvent, SendEvent
-from precede.checker.run import Run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
 from precede.models.prs import PRS, Barriers, PRSState
 

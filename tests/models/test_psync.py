@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
+from precede.checker.core.bounds import Bounds
 from precede.models import Message, Packet, Signal, Step
 from precede.models.psync import Psync, PsyncState
 from precede.models.psync_requests import PsyncRequests, PsyncRequestsState

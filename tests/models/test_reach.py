@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import Limits, explore
-from precede.checker.loading import load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import Limits, explore
 from precede.models.catalog import CATALOG
 
 SECONDS = 60

@@ -11,11 +11,11 @@ from typing import Any
 import pytest
 
 from precede import check
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore
-from precede.checker.errors import ModelError
-from precede.checker.loading import load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import explore
+from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
 from precede.models.sa import SA, SAState
 from reference_explorer import explored

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
+from precede.checker.core.bounds import Bounds
 from precede.models import Message, Model, Packet, Signal, Step, Steps
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import Matrix, Vector, entries

@@ -10,14 +10,14 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.claims.sa import carried_column
-from precede.checker.engine import explore
-from precede.checker.loading import LoadedModel
-from precede.checker.properties import select_properties
-from precede.checker.run.local import is_deliverable
-from precede.checker.scenario import load_scenario, scripted_bounds
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.paper_properties.sa import carried_column
+from precede.checker.core.properties import select_properties
+from precede.checker.core.scenario import load_scenario, scripted_bounds
+from precede.checker.core.semantics.local_steps import is_deliverable
+from precede.checker.search.explicit import explore
 from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_witness import SAWitness
@@ -89,7 +89,7 @@ def test_nothing_waits_where_extra_messages_arrive_first(length: int) -> None:
     assert max(chain_lengths(run_script(SA(K=9), *chain_script(length), processes=3, sends=length + 5).state)) == 0
 
 
-SCENARIO = Path(__file__).parents[2] / "checker" / "verdicts" / "scenarios" / "SA-18.txt"
+SCENARIO = Path(__file__).parents[2] / "checker" / "papers" / "scenarios" / "SA-18.txt"
 
 
 @pytest.mark.parametrize(("K", "longest"), [(2, 3), (9, 0)])

@@ -9,12 +9,12 @@ from typing import Any
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore
-from precede.checker.loading import LoadedModel
-from precede.checker.properties import select_properties
-from precede.checker.scenario import parse_scenario, scripted_bounds
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import select_properties
+from precede.checker.core.scenario import parse_scenario, scripted_bounds
+from precede.checker.search.explicit import explore
 from precede.models import Packet, Signal
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix, Vector

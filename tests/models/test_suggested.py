@@ -5,9 +5,9 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.pipeline.study.kernels import simulate
-from precede.checker.pipeline.study.simulation import Simulation
-from precede.checker.pipeline.study.workload import Workload, generate_schedule
+from precede.checker.simulation.kernels import simulate
+from precede.checker.simulation.simulation import Simulation
+from precede.checker.simulation.workload import Workload, generate_schedule
 from precede.models import Message, Packet
 from precede.models.gk_ks import GKKS
 from precede.models.ks import KS

@@ -6,9 +6,9 @@ from __future__ import annotations
 import pytest
 
 from precede.checker.analyses.comparison import compare_models
-from precede.checker.bounds import Bounds
-from precede.checker.errors import UsageError
-from precede.checker.loading import load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.support.errors import UsageError
 from precede.models import Message, Model
 from precede.models.rst import RST
 from precede.models.ses import SES

@@ -5,11 +5,11 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore
-from precede.checker.errors import UsageError
-from precede.checker.loading import load_model
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import explore
+from precede.checker.support.errors import UsageError
 from precede.models.wrapped import WRAPPERS
 
 COUNTEREXAMPLE_LENGTHS = {

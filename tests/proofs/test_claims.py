@@ -13,12 +13,12 @@ import pytest
 import z3
 
 from precede.checker.cli import run
-from precede.proofs import proving
 from precede.proofs.catalog import NOT_MECHANISED, OPEN, THEOREMS
-from precede.proofs.claims import Refutation, Theorem
-from precede.proofs.conditions import SEEDS, Condition, ConditionResult, decide
-from precede.proofs.pasts import MESSAGE_AXIOMS, some_pasts
-from precede.proofs.proving import Prover
+from precede.proofs.framework import prover as proving
+from precede.proofs.framework.conditions import SEEDS, Condition, ConditionResult, decide
+from precede.proofs.framework.pasts import MESSAGE_AXIOMS, some_pasts
+from precede.proofs.framework.prover import Prover
+from precede.proofs.framework.theorem import Refutation, Theorem
 from slow_cases import sweep_except
 
 REFUTED = {claim.id for claim in THEOREMS if claim.refutation}
@@ -143,7 +143,7 @@ def test_lookahead_is_refuted_in_each_of_its_four_forms():
 
 def test_the_theory_of_pasts_is_inductive_for_sends():
     pasts = some_pasts()
-    from precede.proofs.pasts import Message, Process
+    from precede.proofs.framework.pasts import Message, Process
 
     i, M = z3.Const("i", Process), z3.Const("M", Message)
     given = tuple(formula for _, formula in MESSAGE_AXIOMS)

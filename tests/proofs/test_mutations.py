@@ -11,8 +11,8 @@ import pytest
 from broken_conditions import check_mutant
 from mutated_modules import mutant_from_edit, mutants
 from precede.proofs.catalog import MODULES, THEOREMS
-from precede.proofs.conditions import decide
-from precede.proofs.steps import Steps
+from precede.proofs.framework.conditions import decide
+from precede.proofs.framework.steps import Steps
 from proof_mutations import BROKEN, EQUIVALENT, SURVEYED
 from slow_cases import sweep_except
 

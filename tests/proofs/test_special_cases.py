@@ -10,12 +10,15 @@ import random
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
-from precede.checker.loading import load_model
-from precede.checker.run import Run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.semantics import Run
 from precede.models import Signal
-from precede.proofs import (
+from precede.proofs.framework.conditions import decide
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.baselines import psync
+from precede.proofs.papers.ks import (
     acknowledged,
     centralised,
     hierarchical_theorems,
@@ -24,11 +27,8 @@ from precede.proofs import (
     ks_sequence,
     ks_serialised_broadcast,
     ks_serialised_multicast,
-    psync,
     synchronous,
 )
-from precede.proofs.conditions import decide
-from precede.proofs.steps import Steps
 
 FILES = (
     psync, ks_broadcast, ks_serialised_broadcast, ks_serialised_multicast, synchronous, acknowledged, centralised,

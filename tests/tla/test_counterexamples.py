@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.errors import SpecificationError
-from precede.checker.run import Run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.semantics import Run
+from precede.checker.support.errors import SpecificationError
 from precede.checker.tlc import compare_results, trace_to_schedule
 from slow_cases import sweep_except
 from tla_runs import calls_of, engine, needs_java, tlc

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
+from precede.checker.core.bounds import Bounds
 from tla_runs import counts, engine, needs_java, tlc
 
 pytestmark = needs_java

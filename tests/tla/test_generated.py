@@ -11,7 +11,7 @@ import provable_groups
 import provable_habits
 import provable_protocols
 from precede.checker.cli import run
-from precede.checker.tlc.declared import SPEC_MODULES, read_module
+from precede.checker.core.tla_specs import SPEC_MODULES, read_module
 
 FILE = provable.__file__
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")

@@ -12,13 +12,13 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.analyses.tlc_runs import run_entry
-from precede.checker.calls import ModelCalls
-from precede.checker.engine import explore, iter_full_states
-from precede.checker.properties import select_properties
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import select_properties
+from precede.checker.core.tla_specs import SPEC_MODULES
+from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import compare_states, run_tlc
-from precede.checker.tlc.declared import SPEC_MODULES
 from precede.checker.tlc.manifest import read_manifest
+from precede.checker.tlc.manifest_runs import run_entry
 from slow_cases import sweep_except
 from tla_runs import needs_java
 

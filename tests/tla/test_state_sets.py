@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.loading import load_model
-from precede.checker.tlc.declared import SPEC_MODULES as ALL
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.tla_specs import SPEC_MODULES as ALL
 from tla_runs import MODELS, counts, needs_java, properties_of, state_sets
 
 pytestmark = needs_java

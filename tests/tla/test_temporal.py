@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.engine import explore, iter_full_states
-from precede.checker.loading import load_model
-from precede.checker.result import Counterexample
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.result import Counterexample
+from precede.checker.core.trace import record_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import (
     Simulation,
     TlcResult,
@@ -15,11 +17,9 @@ from precede.checker.tlc import (
     compare_results,
     list_temporal_formulas,
     run_tlc,
-    running,
+    runner,
     trace_to_schedule,
 )
-from precede.checker.trace import record_trace
-from precede.checker.trace.replay import replay
 from tla_runs import calls_of, needs_java
 
 pytestmark = needs_java
@@ -77,7 +77,7 @@ def test_a_deadlock_gives_a_finite_liveness_counterexample():
 
 def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
     """The Python model assumes fairness of each step, so it replays the run but finds it unfair."""
-    write = running.write_specification
+    write = runner.write_specification
 
     def weakened(folder, model, cfg):
         write(folder, model, cfg)
@@ -86,7 +86,7 @@ def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
         assert "[][Next]_vars /\\ Fairness" in text
         source.write_text(text.replace("[][Next]_vars /\\ Fairness", "[][Next]_vars /\\ WF_vars(Next)"))
 
-    monkeypatch.setattr(running, "write_specification", weakened)
+    monkeypatch.setattr(runner, "write_specification", weakened)
     bounds = Bounds(processes=2, sends=1, dests="broadcast")
     theirs = tlc("serialised-broadcast", bounds, "", (), temporal=("EveryMessageIsDelivered",))
     assert (theirs.violated_property, theirs.exit_code) == ("Delivery", 13)

@@ -7,10 +7,10 @@ from typing import NamedTuple
 
 import pytest
 
-from precede.checker.bounds import Bounds
-from precede.checker.calls import ModelCalls
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.tlc import run_tlc
-from precede.checker.tlc.declared import SPEC_MODULES
 from precede.checker.tlc.transitions import (
     State,
     StateNumbering,

@@ -10,12 +10,12 @@ from typing import Any
 
 from rich.text import Text
 
-from ...errors import DISAGREE, HOLDS, PrecedeError, UsageError
-from ...formats import TLC
-from ...result import Counterexample, JobResult, Result
-from ...tlc import ComparisonRow, StateSetComparison, TlcResult, trace_to_schedule
-from ...trace import Trace, record_trace
-from ...trace.replay import replay
+from precede.checker.core.result import Counterexample, JobResult, Result
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.support.errors import DISAGREE, HOLDS, PrecedeError, UsageError
+from precede.checker.support.formats import TLC
+from precede.checker.tlc import ComparisonRow, StateSetComparison, TlcResult, trace_to_schedule
 from .specification import Specification
 
 

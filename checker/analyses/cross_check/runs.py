@@ -8,13 +8,14 @@ from pathlib import Path
 
 from rich.text import Text
 
-from ...engine import Limits, iter_full_states
-from ...errors import EnvironmentProblem
-from ...exploration import model_check
-from ...question import STATE_SEARCH, Problem
-from ...result import Result
-from ...stop_reason import INTERRUPTED, is_interrupt
-from ...tlc import (
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.result import Result
+from precede.checker.core.trace.text import format_run
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit import Limits, iter_full_states
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from precede.checker.tlc import (
     Simulation,
     StateSetComparison,
     TlcResult,
@@ -24,11 +25,10 @@ from ...tlc import (
     compare_states,
     run_tlc,
 )
-from ...tlc.child import OnProgress
-from ...tlc.configuration import PROPERTY_OF
-from ...tlc.strays import describe_precede_path, describe_tlc_path
-from ...tlc.text import format_comparison, format_simulation
-from ...trace.text import format_run
+from precede.checker.tlc.configuration import PROPERTY_OF
+from precede.checker.tlc.process import OnProgress
+from precede.checker.tlc.report import format_comparison, format_simulation
+from precede.checker.tlc.transitions import describe_precede_path, describe_tlc_path
 from .result import CrossCheck, explain_violation
 from .specification import Specification
 

@@ -9,13 +9,13 @@ from contextlib import contextmanager, nullcontext
 from pathlib import Path
 from typing import NamedTuple
 
-from ...bounds import Bounds
-from ...errors import EnvironmentProblem, UsageError
-from ...files import write_text
-from ...question import Problem
-from ...tlc.configuration import format_configuration, select_invariants
-from ...tlc.declared import SPEC_MODULES, list_extended_modules, read_module
-from ...tlc.supplied import use_specification
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.problem import Problem
+from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import write_text
+from precede.checker.tlc.configuration import format_configuration, select_invariants
+from precede.checker.tlc.custom_specs import use_specification
 
 _lock = threading.RLock()
 
@@ -41,9 +41,9 @@ def is_bundled(model: object) -> bool:
 
 def generate_modules(problem: Problem) -> dict[str, str]:
     """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
-    from ...symbolic.lifting.tla import generate_module
-    from ...symbolic.lifting.values import Unsupported
-    from ...symbolic.solver_lock import exclusive_solver
+    from precede.checker.prover.solver_lock import exclusive_solver
+    from precede.checker.prover.symexec.values import Unsupported
+    from precede.checker.prover.tla_codegen.modules import generate_module
 
     loaded = problem.calls.loaded
     if problem.bounds.self_addressed == "at-send":
@@ -66,8 +66,8 @@ def generate_modules(problem: Problem) -> dict[str, str]:
 
 def _compare_with_python(problem: Problem) -> None:
     """Raise Outside where random runs show that the formulas of a model that is not direct leave something out."""
-    from ...symbolic.induction.network_samples import COMPARED_RUNS, sample_protocol
-    from ...symbolic.lifting.protocol import translate_protocol
+    from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, sample_protocol
+    from precede.checker.prover.symexec.protocol import translate_protocol
 
     loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
     bounds = Bounds(3, 3, dests=load, channel=problem.bounds.channel)

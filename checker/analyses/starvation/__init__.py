@@ -1,0 +1,1 @@
+"""Sender starvation: how long an algorithm can keep a process from sending."""

@@ -1,0 +1,306 @@
+"""Measures and reports sender starvation: how long a process that wants to send must wait while others keep sending.
+
+A *silence* begins when a process wants to send a message, and ends when the first packet with that message leaves. If
+the model refuses the send, the process tries again after every step.
+
+Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
+transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
+A run with infinitely many rounds is fair. The search goes round by round, through all schedules.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from itertools import count
+from math import inf
+from typing import Any, NamedTuple
+
+from rich.text import Text
+
+from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem
+from precede.checker.core.report import describe_bounds, format_table
+from precede.checker.core.result import InternalEvent, JointEvent, SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.recorder import record_trace
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, Stop, UsageError
+from precede.checker.support.formats.starvation import SILENCE
+from precede.checker.support.progress import Progress
+from precede.models import Message
+from .transition_system import InTransit, SystemEvent, SystemState, Transition, TransitionSystem
+
+STATES_PER_REPORT = 512
+MAX_LATER_SENDS = 100
+
+
+@dataclass
+class StarvationResult:
+    """The longest silences. `rounds[k]` is the length if the others send at most k messages; `inf` if endless.
+
+    If the search was `stopped`, these are lower bounds. `trace` is a run into the last round of a longest silence, or
+    the beginning of an endless one. In it, the sender of `message` wants to send it after `begins` steps.
+    """
+
+    rounds: list[float] = field(default_factory=list)
+    trace: Trace | None = None
+    message: Message | None = None
+    begins: int = 0
+    is_stuck: bool = False
+    """Whether the trace ends in a state in which nothing but a further send can happen."""
+    states: int = 0
+    stopped: str | None = None
+    seconds: float = 0.0
+
+    @property
+    def is_endless(self) -> bool:
+        """Whether some fair run keeps a process silent for ever, although the others stop sending."""
+        return self.rounds[-1] == inf
+
+    @property
+    def grows(self) -> bool:
+        """Whether sends of the others can make the longest silence longer."""
+        return self.rounds[-1] > self.rounds[0]
+
+
+class WaitingState(NamedTuple):
+    """A system state (`world`) in which `message` has not left. `later` counts the others' sends in the silence.
+    `owing` has the processes that must still take an internal step in this round (0 for a joint step)."""
+
+    world: SystemState
+    message: Message
+    later: int = 0
+    owing: frozenset[int] = frozenset()
+
+
+class EventList(NamedTuple):
+    """A run as a linked list, last event first. The event None marks the beginning of the silence."""
+
+    event: SystemEvent | None
+    before: EventList | None
+
+
+def measure_starvation(
+    calls: ModelCalls, later: int, limits: Limits | None = None, on_progress: Callable[[Progress], None] | None = None
+) -> StarvationResult:
+    """Find the longest silences that begin after at most `calls.bounds.sends` sends, with 0 to `later` sends in them.
+
+    Ignores faults and the bound on the sends of one process. Raises ModelError if the model fails, and UsageError if
+    `later` is out of range.
+    """
+    if later not in range(MAX_LATER_SENDS + 1):
+        raise UsageError(f"--silence {later!r}: give a number of further sends from 0 to {MAX_LATER_SENDS}")
+    with LimitMonitor(limits or Limits(), on_progress) as watch:
+        search = _StarvationSearch(TransitionSystem(calls), int(later), watch)
+        try:
+            search.run()
+        except Stop as stop:
+            search.result.stopped = watch.reason or str(stop)
+    search.result.seconds = watch.seconds
+    search.record_longest()
+    return search.result
+
+
+class _StarvationSearch:
+    def __init__(self, system: TransitionSystem, later: int, watch: LimitMonitor) -> None:
+        self.system, self.later, self.watch = system, later, watch
+        self.bounds = system.calls.bounds
+        self.result = StarvationResult([0] * (later + 1))
+        self.longest: tuple[Message, EventList] | None = None
+
+    def run(self) -> None:
+        starts, earlier = dict(self.iter_silence_starts()), set()
+        for number in count(1):
+            if not starts:
+                return
+            if frozenset(starts) in earlier:  # the rounds repeat for ever
+                self.record_silence(min(starts, key=lambda state: state.later), starts, inf)
+                return
+            earlier.add(frozenset(starts))
+            self.record_silence(min(starts, key=lambda state: state.later), starts, number)
+            for state in starts:
+                if state.later <= self.later and self.is_round_over(state):  # at its start: nothing can happen
+                    self.record_silence(state, starts, inf)
+                    self.later = state.later - 1
+            starts = self.explore_round({state: path for state, path in starts.items() if state.later <= self.later})
+
+    def record_silence(self, state: WaitingState, paths: dict[WaitingState, EventList], rounds: float) -> None:
+        if rounds >= self.result.rounds[-1]:
+            self.longest, self.result.is_stuck = (state.message, paths[state]), self.is_round_over(state)
+        self.result.rounds[state.later :] = [max(rounds, known) for known in self.result.rounds[state.later :]]
+
+    def iter_silence_starts(self) -> Iterator[tuple[WaitingState, EventList]]:
+        """Yield every reachable state, with every message that a process cannot transmit there at once."""
+        paths: dict[SystemState, EventList | None] = {self.system.initial_state(): None}
+        queue = deque(paths)
+        while queue:
+            current = queue.popleft()
+            self.count_state(len(queue))
+            for p in self.system.processes:
+                for dests in self.bounds.destination_sets(p):
+                    wanting = WaitingState(current, Message(p, current.sent[p - 1] + 1, dests))
+                    for state, path in self.attempt_send(wanting, EventList(None, paths[current])):
+                        yield self.start_round(state), path
+            for move in self.system.iter_transitions(
+                current, self.system.processes if sum(current.sent) < self.bounds.sends else ()
+            ):
+                if move.after not in paths:
+                    paths[move.after] = EventList(move.event, paths[current])
+                    queue.append(move.after)
+
+    def explore_round(self, paths: dict[WaitingState, EventList]) -> dict[WaitingState, EventList]:
+        """Explore one round from its start states, and return the start states of the next."""
+        queue = deque(paths)
+        following: dict[WaitingState, EventList] = {}
+        while queue:
+            state = queue.popleft()
+            self.count_state(len(queue))
+            others = [p for p in self.system.processes if p != state.message.sender and state.later < self.later]
+            for move in self.system.iter_transitions(state.world, others):
+                if state.message in move.messages:
+                    continue
+                for after, path in self.attempt_send(
+                    self.apply_transition(state, move), EventList(move.event, paths[state])
+                ):
+                    if after in paths:
+                        continue
+                    if self.is_round_over(after):
+                        following.setdefault(self.start_round(after), path)
+                    else:
+                        paths[after] = path
+                        queue.append(after)
+        return following
+
+    def apply_transition(self, state: WaitingState, move: Transition) -> WaitingState:
+        owing = state.owing and state.owing & self.system.active_processes(move.after)
+        if isinstance(move.event, InternalEvent):
+            owing -= {move.event.process}
+        elif isinstance(move.event, JointEvent):
+            owing -= {0}
+        return WaitingState(move.after, state.message, state.later + isinstance(move.event, SendEvent), owing)
+
+    def attempt_send(self, state: WaitingState, path: EventList) -> list[tuple[WaitingState, EventList]]:
+        """Send the message if that is still due and possible; return the outcomes in which no packet of it leaves."""
+        p, number, dests = state.message
+        sends = list(self.system.iter_sends(state.world, p, dests)) if state.world.sent[p - 1] < number else []
+        if not sends:
+            return [(state, path)]
+        queued = [move for move in sends if state.message not in move.messages]
+        return [
+            (self.apply_transition(state, move)._replace(later=state.later), EventList(move.event, path))
+            for move in queued
+        ]
+
+    def is_round_over(self, state: WaitingState) -> bool:
+        return not state.owing and not any(transit.is_old for transit in self.system.iter_receivable(state.world))
+
+    def start_round(self, state: WaitingState) -> WaitingState:
+        network = tuple(InTransit(sender, to, packet, True) for sender, to, packet, _ in state.world.network)
+        return state._replace(
+            world=state.world._replace(network=network), owing=self.system.active_processes(state.world)
+        )
+
+    def count_state(self, waiting: int) -> None:
+        states = self.result.states
+        is_due = states % STATES_PER_REPORT == 0 or states == self.watch.limits.states
+        if self.watch.is_interrupted() or (is_due and self.watch.must_stop(states, 0, waiting, 0)):
+            raise Stop
+        self.result.states += 1
+
+    def record_longest(self) -> None:
+        if self.longest is None:
+            return
+        path: EventList | None
+        self.result.message, path = self.longest
+        events: deque[SystemEvent | None] = deque()
+        while path is not None:
+            events.appendleft(path.event)
+            path = path.before
+        self.result.begins = events.index(None)
+        bounds = replace(self.bounds, sends=self.bounds.sends + len(self.result.rounds))
+        calls = ModelCalls(self.system.calls.loaded, bounds)
+        schedule = self.system.build_schedule((event for event in events if event is not None), Run(calls, bounds))
+        self.result.trace = record_trace(calls, bounds, schedule, source="precede check --silence")
+
+
+def format_conclusion(result: StarvationResult) -> str:
+    """Summarise the result in one sentence."""
+    if result.is_endless:
+        return "a process can stay silent for ever"
+    if result.stopped:
+        return "no endless silence was found so far"
+    if not result.rounds[-1]:
+        return "within this bound, every message is transmitted at once"
+    if result.grows:
+        return "within this bound, every silence ends once the others stop sending, but their sends prolong it"
+    unaffected = ", and the others' sends do not prolong the longest" if len(result.rounds) > 1 else ""
+    return f"within this bound, every silence ends{unaffected}"
+
+
+@dataclass(frozen=True)
+class SilenceReport:
+    """The result of `check --silence`."""
+
+    problem: Problem
+    result: StarvationResult
+
+    @property
+    def trace(self) -> Trace | None:
+        """A run with the longest silence found, if there is one."""
+        return self.result.trace
+
+    @property
+    def exit_code(self) -> int:
+        """As for Delivery: 11 or 13 if a silence need never end, else 3 if the search was stopped, else 0."""
+        if self.result.is_endless:
+            return STUCK if self.result.is_stuck else UNFAIR_CYCLE
+        return INCOMPLETE if self.result.stopped else HOLDS
+
+    def lines(self) -> Iterator[Text]:
+        """Yield the bounds, the table of rounds, the conclusion and the run."""
+        problem, found = self.problem, self.result
+        loaded, title = problem.calls.loaded, problem.calls.model.title
+        yield Text(f"{loaded.name}: {title}" if title else loaded.name)
+        yield Text(f"a process wants to send after any run of {describe_bounds(problem.bounds)}\n")
+        at_least = "at least " if found.stopped else ""
+        rows = [
+            [str(k), "for ever" if rounds == inf else f"{at_least}{rounds}"] for k, rounds in enumerate(found.rounds)
+        ]
+        yield from format_table([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
+        yield Text(f"\n{format_conclusion(found)}")
+        if found.stopped:
+            yield Text(f"incomplete: {found.stopped}; longer silences may exist", style="bold yellow")
+        yield Text("a round lasts until the packets in transit at its start are received or have to wait")
+        yield Text(f"visited {found.states:,} states in {found.seconds:.2f} s")
+        yield from (Text(f"note: {note}") for note in problem.notes)
+        if found.trace and found.message:
+            p, dests = found.message.sender, ",".join(map(str, sorted(found.message.dests)))
+            lines = [f"{number:4}  {step.label}" for number, step in enumerate(found.trace.steps, 1)]
+            lines.insert(found.begins, f"      from here on, process {p} wants to send to {dests}")
+            ending = (
+                "the run can go on like this for ever" if found.is_endless else "the last round of the silence begins"
+            )
+            lines.append(f"      {'nothing more happens unless another process sends' if found.is_stuck else ending}")
+            yield Text("\n".join(["\na run with the longest silence found\n", *lines]))
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        problem, found = self.problem, self.result
+        return SILENCE.document(
+            model=problem.calls.loaded.name,
+            readings=problem.calls.loaded.readings,
+            bounds=problem.bounds.as_json(),
+            verdict="violated" if found.is_endless else "incomplete" if found.stopped else "holds",
+            complete=found.stopped is None,
+            stopped=found.stopped,
+            exit_code=self.exit_code,
+            rounds=[None if rounds == inf else rounds for rounds in found.rounds],
+            process=found.message.sender if found.message else None,
+            begins=found.begins,
+            steps=[step.label for step in found.trace.steps] if found.trace else [],
+            states=found.states,
+            seconds=round(found.seconds, 3),
+        )

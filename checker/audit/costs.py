@@ -1,0 +1,221 @@
+"""Compute how much control information each algorithm would have attached to the messages of a log.
+
+The log drives the algorithms: they send when it sends, a copy arrives when the log delivers it, and they hold it back
+until their delivery condition allows it. Messages to their own sender are ignored, as not all algorithms support them.
+Short logs use the Python models. Long logs become a `Schedule` for the compiled algorithms of the simulation studies,
+which are cross-checked against the models; there, copies that the log never delivers arrive last and do not count as
+held.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+import numpy as np
+
+from precede.checker.support.errors import PrecedeError
+from precede.models import Message, Model, Packet
+from precede.models.catalog import CATALOG
+from .execution import Execution
+from .execution_analysis import Analysis
+from .message_pairs import EventOrder, Pairing
+from .tables import DELIVER, SEND
+
+MAX_KERNEL_PROCESSES = 256
+MAX_KERNEL_WORK = 5_000_000_000
+"""The limit on copies times processes squared, which determines the running time of the kernels."""
+THREADS = 2
+"""Threads run in parallel here, because the kernels release the GIL."""
+MAX_KERNEL_CELLS = 100_000_000
+"""The limit on messages in transit times processes squared, which determines the kernels' memory."""
+
+
+def compute_costs_compiled(
+    execution: Execution, paired: Pairing, order: EventOrder, algorithms: tuple[str, ...]
+) -> dict[str, Any] | None:
+    """Like `compute_costs`, with the compiled algorithms. Return None if the execution is too large even for them."""
+    n = len(execution.processes)
+    if n > MAX_KERNEL_PROCESSES:
+        return None
+    from precede.checker.simulation.kernels import most_in_transit
+
+    schedule, is_delivered = _build_schedule(execution, paired, order)
+    if len(schedule.dest) * n * n > MAX_KERNEL_WORK or most_in_transit(schedule) * n * n > MAX_KERNEL_CELLS:
+        return None
+    with ThreadPoolExecutor(THREADS) as threads:
+        found = threads.map(lambda name: _kernel_cost(name, schedule, is_delivered), algorithms)
+        return dict(zip(algorithms, found, strict=True))
+
+
+def _kernel_cost(name: str, schedule: Any, is_delivered: Any) -> dict[str, Any] | None:
+    """Return the costs of one compiled algorithm, or None if its simulation fails."""
+    from precede.checker.simulation.kernels import simulate
+
+    try:
+        outcome = simulate(name, schedule)
+    except (PrecedeError, MemoryError):
+        return None
+    units, sizes = outcome.units.astype(np.int64), outcome.bytes.astype(np.int64)
+    return {
+        "copies": len(units),
+        "units_total": int(units.sum()),
+        "units_mean": float(units.mean()) if len(units) else 0.0,
+        "units_most": int(units.max(initial=0)),
+        "bytes_total": int(sizes.sum()),
+        "bytes_mean": float(sizes.mean()) if len(sizes) else 0.0,
+        "bytes_most": int(sizes.max(initial=0)),
+        "held": int(outcome.buffered[is_delivered].sum()),
+    }
+
+
+def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Any, Any]:
+    """Return the log as a simulation schedule, with event ranks as times, and a mask of the copies it delivers."""
+    from precede.checker.simulation.workload import Schedule
+
+    n = len(execution.processes)
+    p, rank = paired, order.rank
+    sent = np.where(p.send >= 0, rank[np.maximum(p.send, 0)], -1)
+    sender = execution.process[np.maximum(p.send, 0)]
+    used = np.arange(len(p.to)) < p.copy_end[p.message_of]
+    copies = np.nonzero(used & (sent[p.message_of] >= 0) & (p.to != sender[p.message_of]))[0]
+    copies = copies[np.lexsort((p.to[copies], sent[p.message_of[copies]]))]
+    messages, first = np.unique(sent[p.message_of[copies]], return_index=True)
+    events = order.events[messages]
+    senders = execution.process[events].astype(np.int32)
+    numbers = np.empty(len(events), np.int32)
+    by_sender = np.argsort(senders, kind="stable")
+    starts = np.searchsorted(senders[by_sender], np.arange(n))
+    numbers[by_sender] = np.arange(len(events)) - starts[senders[by_sender]] + 1
+    first = np.append(first, len(copies)).astype(np.int64)
+    message = np.repeat(np.arange(len(messages)), np.diff(first)).astype(np.int32)
+    dest = p.to[copies].astype(np.int32)
+    delivered = p.delivered[copies]
+    arrival = np.where(delivered >= 0, rank[np.maximum(delivered, 0)], -1)
+    is_delivered = arrival >= 0
+    arrived = np.where(is_delivered, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
+    mask = np.zeros((len(messages), (n + 63) // 64), np.uint64)
+    np.bitwise_or.at(mask, (message, dest >> 6), np.uint64(1) << (dest & 63).astype(np.uint64))
+    what = np.concatenate([np.arange(len(messages)), ~np.arange(len(copies))])
+    times = np.concatenate([messages.astype(np.float64), arrived])
+    schedule = Schedule(
+        sender=senders,
+        number=numbers,
+        sent=messages.astype(np.float64),
+        first=first,
+        mask=mask,
+        dest=dest,
+        message=message,
+        delay=arrived - messages[message],
+        arrived=arrived,
+        measured=np.ones(len(copies), np.bool_),
+        events=what[np.argsort(times, kind="stable")].astype(np.int64),
+        dependent=np.zeros(0, np.bool_),
+        window=(0.0, float(execution.events)),
+        seed=0,
+        shape=0,
+        mean=1.0,
+        processes=n,
+    )
+    return schedule, is_delivered
+
+
+ALGORITHMS = ("ks", "rst", "ses", "jang")
+MAX_MODEL_COPIES = 5000
+MAX_MODEL_PROCESSES = 60
+MAX_MODEL_WORK = 3_000_000
+"""The limit on copies times processes squared, which determines the running time of the Python models."""
+
+
+def compute_costs(analysis: Analysis, compiled: bool = False) -> dict[str, Any]:
+    """Return each algorithm's copies and the total, mean and maximum units and bytes; None if the log is too large.
+
+    `compiled` selects the compiled algorithms even where the Python models would be fast enough.
+    """
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    if execution is None or paired is None or order is None:
+        return {}
+    n = len(execution.processes)
+    copies = int((paired.copy_end - paired.copy_start).sum())
+    if n < 2 or copies == 0:
+        return {}
+    if compiled or n > MAX_MODEL_PROCESSES or copies > MAX_MODEL_COPIES or copies * n * n > MAX_MODEL_WORK:
+        return compute_costs_compiled(execution, paired, order, ALGORITHMS) or dict.fromkeys(ALGORITHMS)
+    events = _extract_traffic(execution, paired, order)
+    return {name: _model_cost(CATALOG[name](), n, events) for name in ALGORITHMS}
+
+
+TOO_LARGE_NOTE = "control information: not computed for so many processes, or so many messages in transit at once"
+
+
+Traffic = list[tuple[int, Message]]
+"""Events as (process, the message that it sends or receives), with processes numbered from 1."""
+
+
+def _extract_traffic(execution: Execution, paired: Pairing, order: EventOrder) -> Traffic:
+    """Return the sends and deliveries in order, with each sender's messages numbered from 1."""
+    counts: dict[int, int] = {}
+    messages: dict[int, Message] = {}
+    traffic: Traffic = []
+    for e in order.events.tolist():
+        p, m = int(execution.process[e]) + 1, int(execution.message[e])
+        if paired.role[e] == SEND:
+            dests = frozenset(int(d) + 1 for d in paired.to[paired.copy_start[m] : paired.copy_end[m]]) - {p}
+            if dests:
+                counts[p] = counts.get(p, 0) + 1
+                messages[m] = Message(p, counts[p], dests)
+                traffic.append((p, messages[m]))
+        elif paired.role[e] == DELIVER and m in messages and messages[m].sender != p:
+            traffic.append((p, messages[m]))
+    return traffic
+
+
+def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
+    states = {p: model.start(p, n) for p in range(1, n + 1)}
+    arrived: dict[int, deque[Packet]] = {p: deque() for p in states}
+    in_transit: dict[tuple[int, int, int], Packet] = {}
+    units, sizes, held = [], [], 0
+    for p, message in traffic:
+        if message.sender == p:
+            step = _first_step(model.send(states[p], message))
+            states[p] = step.state
+            for packet in step.packets:
+                in_transit[p, message.number, packet.to] = packet
+                units.append(model.control_units(packet))
+                sizes.append(model.control_bytes(packet))
+            continue
+        arrived[p].append(in_transit.pop((message.sender, message.number, p)))
+        before = len(arrived[p])
+        states[p] = _deliver_ready(model, states[p], arrived[p])
+        held += len(arrived[p]) >= before
+    count = max(1, len(sizes))
+    return {
+        "copies": len(sizes),
+        "units_total": sum(units),
+        "units_mean": sum(units) / count,
+        "units_most": max(units, default=0),
+        "bytes_total": sum(sizes),
+        "bytes_mean": sum(sizes) / count,
+        "bytes_most": max(sizes, default=0),
+        "held": held,
+    }
+
+
+def _deliver_ready(model: Model, state: Any, arrived: deque[Packet]) -> Any:
+    """Deliver every arrived packet that the model allows, and return the new state."""
+    waiting = len(arrived)
+    while waiting:
+        packet = arrived.popleft()
+        step = _first_step(model.receive(state, packet))
+        if step is None:
+            arrived.append(packet)
+            waiting -= 1
+        else:
+            state, waiting = step.state, len(arrived)
+    return state
+
+
+def _first_step(steps: Any) -> Any:
+    """Return the model's first step (its default readings are deterministic), or None if it waits."""
+    return steps if steps is None or hasattr(steps, "state") else next(iter(steps), None)

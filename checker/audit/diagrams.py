@@ -1,0 +1,194 @@
+"""Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
+
+An excerpt of the log becomes a trace that keeps the log's names, and `checker.diagram` draws it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.diagram import draw_diagram
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics.event_text import DisplayNames
+from precede.checker.core.trace.data import LOG_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
+from precede.checker.core.trace.file import serialize_trace
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.version import TOOL
+from precede.models import Message
+from .causal_chains import ViolatingPair, find_chain, find_smallest_causal_pair
+from .documents import DocumentBuilder, format_violation
+from .execution import Execution
+from .message_pairs import EventOrder, Pairing
+from .tables import DELIVER, SEND, shorten
+
+MAX_CONTEXT_EVENTS = 24
+"""The most events to show in addition to those of the violation itself."""
+MAX_PROCESSES = 12
+MAX_SCANNED_EVENTS = 2000
+
+
+class Scene(NamedTuple):
+    """The subject of a diagram: `process` (-1 for a crown) delivered `message` ahead of `before`, among `messages`."""
+
+    property: str
+    explanation: str
+    messages: tuple[int, ...]
+    message: int
+    before: int
+    process: int
+
+
+class Diagram(NamedTuple):
+    """A scene as SVG, and as the contents of a trace file that `precede trace html` can turn into a page."""
+
+    svg: str
+    trace: str
+
+
+def draw_diagrams(builder: DocumentBuilder, limit: int) -> list[Diagram]:
+    """Draw at most `limit` diagrams: the smallest pairs and the crown first, then the first early deliveries."""
+    found: list[Diagram] = []
+    for scene in _choose_scenes(builder, limit):
+        if len(found) < limit and (picture := _draw_scene(builder, scene)):
+            found.append(picture)
+    return found
+
+
+def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
+    analysis = builder.analysis
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    if execution is None or paired is None or order is None:
+        return []
+    scenes: list[Scene] = []
+    pairs = {pair.early: pair for pair in (analysis.fifo_pair, analysis.causal_pair) if pair}
+    for i, copy in enumerate(analysis.early[:limit].tolist()):
+        until = int(builder.delays.until[i])
+        if copy not in pairs and until < 0:
+            pairs[copy] = find_smallest_causal_pair(execution, paired, order, analysis.early[i : i + 1])
+        elif copy not in pairs:
+            late = int(execution.message[until])
+            between = find_chain(
+                execution, order, paired.role, int(paired.send[late]), int(paired.send[paired.message_of[copy]])
+            )
+            pairs[copy] = ViolatingPair(copy, late, between or (), False)
+    for copy, pair in pairs.items():
+        early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
+        scenes.append(
+            Scene("CausalOrder", text, (pair.late, early, *pair.chain), early, pair.late, int(paired.to[copy]))
+        )
+    if analysis.crown and len(scenes) < limit + 1:
+        crown = analysis.crown
+        names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
+        text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
+        involved = tuple(dict.fromkeys([*crown.messages, *(m for part in crown.chains for m in part)]))
+        scenes.insert(
+            min(len(scenes), 2), Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], -1)
+        )
+    return scenes
+
+
+def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
+    """Draw a scene, or return None if it has too many processes to be legible."""
+    analysis = builder.analysis
+    execution, paired, order = analysis.execution, analysis.paired, analysis.order
+    assert execution is not None and paired is not None and order is not None
+    involved, events = _select_excerpt(execution, paired, order, scene)
+    if not 2 <= len(involved) <= MAX_PROCESSES:
+        return None
+    numbers = {p: i for i, p in enumerate(involved, 1)}
+    try:
+        trace = _build_trace(builder, execution, paired, numbers, events, scene)
+        svg = draw_diagram(trace)
+    except PrecedeError:
+        return None
+    return Diagram(svg, serialize_trace(trace))
+
+
+def _select_excerpt(
+    execution: Execution, paired: Pairing, order: EventOrder, scene: Scene
+) -> tuple[list[int], list[int]]:
+    """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
+    copies = {m: range(paired.copy_start[m], paired.copy_end[m]) for m in scene.messages}
+    senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
+    crowned = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
+    involved = sorted(senders | crowned if len(senders | crowned) <= MAX_PROCESSES else senders)
+    own = [int(paired.send[m]) for m in scene.messages]
+    own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
+    ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})
+    chosen, sent, count = set(ranks), set(scene.messages), 0
+    for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
+        e = int(order.events[rank])
+        m, p = int(execution.message[e]), int(execution.process[e])
+        if rank in chosen or count >= MAX_CONTEXT_EVENTS or p not in involved:
+            continue
+        if paired.role[e] == SEND and any(
+            int(d) in involved for d in paired.to[paired.copy_start[m] : paired.copy_end[m]]
+        ):
+            sent.add(m)
+        elif paired.role[e] != DELIVER or m not in sent:
+            continue
+        chosen.add(rank)
+        count += 1
+    return involved, [int(order.events[rank]) for rank in sorted(chosen)]
+
+
+def _build_trace(
+    builder: DocumentBuilder,
+    execution: Execution,
+    paired: Pairing,
+    numbers: dict[int, int],
+    events: Sequence[int],
+    scene: Scene,
+) -> Trace:
+    ids: dict[int, MessageId] = {}
+    messages: dict[int, Message] = {}
+    packets: dict[tuple[int, int], int] = {}
+    steps: list[TraceStep] = []
+    transmitted, violated = 0, len(events)
+    for e in events:
+        m, p = int(execution.message[e]), numbers[int(execution.process[e])]
+        location, text = f"{builder.files[int(execution.file[e])]}:{execution.line[e]}", execution.event_text(e)
+        here = (TraceState(p, {"log": location} | ({"says": text} if text else {})),)
+        if paired.role[e] == SEND:
+            dests = [numbers[int(d)] for d in paired.to[paired.copy_start[m] : paired.copy_end[m]] if int(d) in numbers]
+            ids[m] = (p, 1 + sum(sender == p for sender, _ in ids.values()))
+            messages[m] = Message(*ids[m], frozenset(dests))
+            sent = []
+            for d in sorted(dests):
+                transmitted += 1
+                packets[m, d] = transmitted
+                sent.append(TracePacket(packets[m, d], p, d, ids[m], None))
+            steps.append(TraceStep(SendEvent(p, frozenset(dests)), messages[m], packets=tuple(sent), states=here))
+        elif (m, p) in packets:
+            step = TraceStep(ReceiveEvent(p, ids[m]), messages[m], packets.pop((m, p)), delivered=((ids[m], p),))
+            steps.append(replace(step, states=here))
+            if (m, p) == (scene.message, numbers.get(scene.process)):
+                violated = len(steps)
+    names = DisplayNames(
+        tuple(shorten(execution.process_name(p)) for p in numbers),
+        {id: shorten(execution.message_name(m)) for m, id in ids.items()},
+    )
+    return Trace(
+        tool=TOOL,
+        source=LOG_SOURCE,
+        model="an excerpt",
+        title=f"Around a violation in {shorten(builder.analysis.name)}",
+        readings={},
+        bounds=Bounds(processes=len(numbers), sends=max(1, len(ids)), dests="multicast"),
+        scenario=None,
+        violation=Violation(
+            scene.property,
+            scene.explanation,
+            numbers.get(scene.process),
+            ids.get(scene.message),
+            ids.get(scene.before),
+            step=violated if violated < len(steps) else None,
+        ),
+        initial=(None,) * len(numbers),
+        steps=tuple(steps),
+        names=names,
+    )

@@ -1,0 +1,104 @@
+"""Find the deliveries that came too early for causal or FIFO order, and the delivery that each should have waited for.
+
+A copy of M' to d is too early if d later delivers a message that was sent in the causal past of M'. Each process keeps
+a vector: for each d, the latest delivery position at d of any message to d in its past. Messages carry this vector. So
+a copy costs one comparison, a send or delivery one vector operation, and no causal past is ever stored.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from .execution import Array, Execution
+from .message_pairs import EventOrder, Pairing
+from .tables import DELIVER, SEND
+
+NEVER = 2**31 - 1
+MAX_BYTES = 2 * 2**30
+"""The memory limit for the vectors of messages in transit."""
+
+
+class HoldBack(NamedTuple):
+    """For each copy, the position at its destination of the last delivery that should have preceded it, or -1 if it was
+    not early. `causal` considers all messages; `fifo` only those with the same sender and destination."""
+
+    causal: Array
+    fifo: Array
+
+
+def find_early_deliveries(
+    execution: Execution, paired: Pairing, order: EventOrder, undelivered: bool = False
+) -> HoldBack | None:
+    """Check every delivered copy. With `undelivered`, find instead those that overtook a copy never delivered
+    (`NEVER`).
+
+    Return None if the vectors of the messages in transit would need more than `MAX_BYTES`.
+    """
+    p, n = paired, len(execution.processes)
+    max_slots = max(64, MAX_BYTES // (4 * n))
+    latest, channel = np.full((n, n), -1, np.int32), np.full((n, n), -1, np.int32)
+    held = HoldBack(np.full(len(p.to), -1, np.int32), np.full(len(p.to), -1, np.int32))
+    slot, left = np.full(len(p.copy_start), -1, np.int32), p.deliveries.copy()
+    carried, free, top = np.zeros((64, n), np.int32), np.arange(64, dtype=np.int32), np.array([64])
+    begin = 0
+    while True:
+        begin = _scan_events(
+            begin, order.events, order.rank, execution.process, execution.message, p.role, p.position, p.copy_start,
+            p.copy_end, p.to, p.delivered, undelivered, latest, channel, held, slot, left, carried, free, top,
+        )  # fmt: skip
+        if begin == len(order.events):
+            return held
+        size = len(carried)
+        if size >= max_slots:
+            return None
+        carried = np.concatenate([carried, np.zeros_like(carried)])
+        free, top = np.arange(size, 3 * size, dtype=np.int32), np.array([size])
+
+
+@kernel
+def _scan_events(  # type: ignore[no-untyped-def]
+    begin, order, rank, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
+    channel, held, slot, left, carried, free, top,
+):  # fmt: skip
+    """Process events from index `begin` until the end, or until no vector slot is free; return the index reached."""
+    n = len(latest)
+    for i in range(begin, len(order)):
+        e = order[i]
+        p, m = process[e], message[e]
+        if role[e] == SEND:
+            if left[m] > 0 and top[0] == 0:
+                return i
+            for c in range(copy_start[m], copy_end[m]):
+                if delivered[c] >= 0 and rank[delivered[c]] >= 0:
+                    d, here = to[c], position[delivered[c]]
+                    if latest[p, d] > here:
+                        held.causal[c] = latest[p, d]
+                    if channel[p, d] > here:
+                        held.fifo[c] = channel[p, d]
+            for c in range(copy_start[m], copy_end[m]):
+                d = to[c]
+                is_delivered = delivered[c] >= 0
+                if (is_delivered and undelivered) or (not is_delivered and not undelivered):
+                    continue
+                after = position[delivered[c]] if is_delivered else NEVER
+                latest[p, d] = max(latest[p, d], after)
+                channel[p, d] = max(channel[p, d], after)
+            if left[m] == 0:
+                continue
+            top[0] -= 1
+            slot[m] = free[top[0]]
+            for d in range(n):
+                carried[slot[m], d] = latest[p, d]
+        elif role[e] == DELIVER:
+            s = slot[m]
+            for d in range(n):
+                if carried[s, d] > latest[p, d]:
+                    latest[p, d] = carried[s, d]
+            left[m] -= 1
+            if left[m] == 0:
+                free[top[0]] = s
+                top[0] += 1
+    return len(order)

@@ -1,0 +1,303 @@
+"""Analyse one execution: check that it is well-formed, and find the strongest ordering that it satisfies.
+
+The verdict covers the messages whose send is in the log. From strongest to weakest: `synchronous` (realisable with
+synchronous communication, see `crowns`), `causal` (d delivers a message only after every message to d that was sent in
+its causal past), `fifo` (the same for messages from one sender to d), `none`. A multicast is one send with a delivery
+at each destination.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from . import clock_inference
+from .causal_chains import ViolatingPair, find_smallest_causal_pair, find_smallest_fifo_pair
+from .clock_inference import LogProblem, add_ids_from_texts
+from .crowns import Crown, find_smallest_crown
+from .early_deliveries import NEVER, HoldBack, find_early_deliveries
+from .execution import Array, Execution
+from .message_ids import build_execution, replace_column
+from .message_pairs import (  # fmt: skip
+    DELIVERED_TWICE,
+    NEVER_SENT,
+    NOT_ADDRESSED,
+    RECEIVED_TWICE,
+    SENT_TWICE,
+    EventOrder,
+    Pairing,
+    find_causal_cycle,
+    group_by_process,
+    order_events,
+    pair_messages,
+)
+from .readers.vocabulary import Vocabulary
+from .tables import BROKEN, DELIVER, OTHER, SEND, UNCLEAR, shorten
+
+PROBLEM_CODES = {
+    "time-order": "lines and times disagree on the order of events; give --order time or --order lines",
+    "broken-line": "lines that look like events could not be read; mend them, or give --field or --parser",
+    "no-kind": "events do not say whether they send or deliver; name the field with --field kind=NAME",
+    "never-sent": "receipts have no sends; add the senders' logs with --together NAME, or give --field message=NAME",
+    "sent-twice": "ids are sent twice; if they count for each sender or topic, give --field sender=NAME or "
+    "--field channel=NAME, or groups with these names in --parser",
+    "two-spellings": "names of processes differ only in case; spell each process in one way",
+    "delivered-twice": "messages are delivered again; only the first delivery was judged",
+    "not-addressed": "messages are delivered where they were not sent to; if the destinations are topics, give "
+    "--field channel=NAME",
+    "received-twice": "messages arrive again; only the first arrival was judged",
+    "cycle": "deliveries come before their sends; put the lines of each process in their order",
+    "too-large": "too many processes, or messages in transit at once; audit a part of the log",
+    "bad-clock": "clocks could not be read; mend them, or give --parser",
+    "no-own-component": "clocks have no entry for their own process; check the spelling of the host",
+    "unknown-process": "clocks name processes that have no events; add their logs with --together NAME",
+    "nothing-new": "at some receipts the clock learns nothing new, so the message was overtaken, came from the same "
+    "process, or was logged after its clock was merged; message ids tell which: give --field message=NAME, or "
+    "(?<kind>...) and (?<message>...) in --parser (--other WORD ignores these receipts)",
+    "gap": "the log lacks events that the clocks have counted",
+    "clock-decreases": "clocks go backwards; if the log has several runs, give --parser with --delimiter",
+    "ahead-of-owner": "clocks know events that their processes have not logged; is a log cut short?",
+    "clocks-disagree": "clocks contradict each other; are the logs of different runs?",
+}
+"""The explanation and remedy for each problem code. Causes are listed before their usual consequences."""
+FAULT_MESSAGES = {
+    SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
+    NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
+    DELIVERED_TWICE: ("delivered-twice", "message {} is delivered again at {}"),
+    NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
+    RECEIVED_TWICE: ("received-twice", "message {} arrives again at {}"),
+}
+MAX_PROCESSES = 4096
+MAX_LISTED = 100
+"""The most problems to list for one code. All problems are counted."""
+
+
+@dataclass
+class Analysis:
+    """All findings about one execution. `early` lists the copies that were delivered too early, in delivery order."""
+
+    name: str
+    verdict: str
+    problems: list[LogProblem] = field(default_factory=list)
+    problem_counts: Counter[str] = field(default_factory=Counter)
+    """The number of problems with each code."""
+    ambiguities: Counter[str] = field(default_factory=Counter)
+    """How often the vector clocks left messages unclear, by cause."""
+    execution: Execution | None = None
+    paired: Pairing | None = None
+    order: EventOrder | None = None
+    held: HoldBack | None = None
+    early: Array = field(default_factory=lambda: np.zeros(0, np.int64))
+    early_fifo: Array = field(default_factory=lambda: np.zeros(0, np.int64))
+    overtook_undelivered: int = 0
+    causal_pair: ViolatingPair | None = None
+    fifo_pair: ViolatingPair | None = None
+    crown: Crown | None = None
+    by_clocks: bool = False
+    notes: list[str] = field(default_factory=list)
+
+    def report(self, problems: list[LogProblem]) -> None:
+        """Count the problems, and list the first `MAX_LISTED` of each code."""
+        for problem in problems:
+            self.problem_counts[problem.code] += 1
+            if self.problem_counts[problem.code] <= MAX_LISTED:
+                self.problems.append(problem)
+
+
+def analyse_execution(
+    name: str, table: pa.Table, words: Vocabulary | None = None, order: str | None = None
+) -> Analysis:
+    """Analyse the `EVENTS` rows of one execution, which must be sorted by file and line.
+
+    `order` says how to order each process's events: "lines", "time", or None for lines, cross-checked with the times.
+    """
+    analysis = Analysis(name, "incomplete")
+    kinds = table["kind"].to_numpy()
+    if (kinds < OTHER).any():
+        _report_rows(analysis, table.filter(kinds == BROKEN), "broken-line", "{text}")
+        table = table.filter(kinds >= OTHER)
+    _report_missing_kinds(analysis, table, words or Vocabulary())
+    if (kinds == UNCLEAR).any():
+        table = _unclear_to_other(table)
+    if order == "time":
+        untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
+        _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
+        table = _sort_by_time(table)
+    execution = _find_messages(analysis, table, words or Vocabulary()) if table.num_rows else None
+    if execution is None:
+        return analysis
+    analysis.execution = execution
+    if len(execution.processes) > MAX_PROCESSES:
+        text = f"{len(execution.processes):,} processes, of which at most {MAX_PROCESSES:,} are judged"
+        analysis.report([LogProblem(int(execution.file[0]), int(execution.line[0]), "too-large", text)])
+        return analysis
+    _classify(analysis, execution)
+    _report_case_variants(analysis, execution)
+    if order is None and not analysis.by_clocks:
+        _compare_with_times(analysis, execution, table)
+    return analysis
+
+
+def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> Execution | None:
+    """Build the execution from message ids if the log has them, otherwise from its vector clocks."""
+    if table["clock"].null_count < table.num_rows:
+        has_ids = table["message"].null_count < table.num_rows
+        clocked = table.filter(pc.is_valid(table["clock"]))
+        execution, problems, ambiguities = clock_inference.infer_execution(clocked, words)
+        others = [problem for problem in problems if problem.code != "nothing-new"]
+        if not has_ids and execution and execution.source is not None:
+            named = add_ids_from_texts(clocked, words, execution.source[execution.kind == DELIVER].tolist())
+            if named is not None:
+                table, has_ids = named, True
+                analysis.notes.append("message ids were taken from the texts of the events")
+        analysis.report(others if has_ids else problems)
+        if not has_ids:
+            analysis.by_clocks, analysis.ambiguities = True, ambiguities
+            return execution
+    return build_execution(analysis.name, table, analysis.notes)
+
+
+def _report_rows(analysis: Analysis, table: pa.Table, code: str, text: str) -> None:
+    listed = table.slice(0, MAX_LISTED).to_pylist()
+    analysis.report([LogProblem(row["file"], row["line"], code, text.format(**row)) for row in listed])
+    if listed:
+        analysis.problem_counts[code] = table.num_rows
+
+
+def _report_missing_kinds(analysis: Analysis, table: pa.Table, words: Vocabulary) -> None:
+    """Report events without a kind that mention a sent message, either as their id or in a text with a verb."""
+    has_none = np.asarray(pc.and_(pc.is_null(table["word"]), pc.is_null(table["clock"])))
+    kindless = table.filter(has_none & np.isin(table["kind"].to_numpy(), (OTHER, UNCLEAR)))
+    if not kindless.num_rows:
+        return
+    sent = table["message"].filter(pc.equal(table["kind"], SEND)).drop_null()
+    texts = pc.coalesce(kindless["message"], kindless["text"], "")
+    parts = pc.utf8_split_whitespace(texts)
+    rows = pc.unique(pc.list_parent_indices(parts).filter(pc.is_in(pc.list_flatten(parts), sent))).to_pylist()
+    speaks = np.array(pc.is_in(kindless["message"], sent))
+    speaks[[row for row in rows if words.find_verb(texts[row].as_py())]] = True
+    _report_rows(analysis, kindless.filter(speaks), "no-kind", "the line names a message, but has no kind")
+
+
+def _unclear_to_other(table: pa.Table) -> pa.Table:
+    """Return the table with `UNCLEAR` events (those without a known verb) turned into `OTHER` events."""
+    is_unclear = pc.equal(table["kind"], UNCLEAR)
+    table = replace_column(table, "message", pc.if_else(is_unclear, None, table["message"]))
+    return replace_column(table, "kind", pc.if_else(is_unclear, pa.scalar(OTHER, pa.int8()), table["kind"]))
+
+
+def _sort_by_time(table: pa.Table) -> pa.Table:
+    """Sort the events by time. Ties keep their order, or reverse it if the log lists the newest event first."""
+    times = pc.fill_null(pc.fill_null_forward(table["time"]), -1e300).to_numpy()
+    direction = -1 if len(times) and times[0] > times[-1] and (np.diff(times) <= 0).all() else 1
+    return table.take(np.lexsort((direction * np.arange(len(times)), times)))
+
+
+def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Table) -> None:
+    """Report a process whose timestamps go backwards, if ordering by time would change the result."""
+    events = group_by_process(execution.process, len(execution.processes))[1]
+    events = events[((execution.kind != OTHER) & np.isfinite(execution.time))[events]]
+    back = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
+    if not len(back):
+        return
+    other = build_execution(analysis.name, _sort_by_time(table), [])
+    paired = pair_messages(other)
+    order = order_events(other, paired)
+    helds = (find_early_deliveries(other, paired, order, undelivered) for undelivered in (False, True))
+    is_violated = any(held is not None and (held.causal >= 0).any() for held in helds)
+    if len(order.events) == other.events and (
+        is_violated != bool(len(analysis.early)) or analysis.problem_counts["cycle"]
+    ):
+        e = int(back.min())
+        text = (
+            f"the time of {shorten(execution.process_name(int(execution.process[e])))} goes backwards; by the times, "
+            f"causal order {'is violated' if is_violated else 'holds'}"
+        )
+        analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), "time-order", text)])
+
+
+def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
+    """Report process names such as Mail and mail: splitting one process in two would hide its violations."""
+    spelt: dict[str, str] = {}
+    for p, name in enumerate(execution.processes.to_pylist()):
+        if (first := spelt.setdefault(name.lower(), name)) != name:
+            e = int(np.argmax(execution.process == p))
+            text = f"{shorten(name)} and {shorten(first)} were taken as two processes"
+            analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), "two-spellings", text)])
+
+
+def _classify(analysis: Analysis, execution: Execution) -> None:
+    """Fill in the verdict of `analysis`, with the early deliveries, the smallest violating pairs and a crown."""
+    paired = analysis.paired = pair_messages(execution)
+    order = analysis.order = order_events(execution, paired)
+    _report_faults(analysis, execution, paired)
+    _report_cycle(analysis, execution, paired, order)
+    held = analysis.held = find_early_deliveries(execution, paired, order)
+    is_early = np.zeros(len(paired.to), bool)
+    is_early_fifo = np.zeros(len(paired.to), bool)
+    if held is None:
+        analysis.report([LogProblem(int(execution.file[0]), int(execution.line[0]), "too-large",
+                               "too many messages are in transit at once to be judged")])  # fmt: skip
+        return
+    is_early |= held.causal >= 0
+    is_early_fifo |= held.fifo >= 0
+    used = paired.send[paired.message_of] >= 0
+    used &= np.arange(len(paired.to)) < paired.copy_end[paired.message_of]
+    if (used & (paired.delivered < 0)).any():
+        lost = find_early_deliveries(execution, paired, order, undelivered=True)
+        if lost is not None:
+            analysis.overtook_undelivered = int(((lost.causal == NEVER) & ~is_early).sum())
+            is_early |= lost.causal == NEVER
+            is_early_fifo |= lost.fifo == NEVER
+    analysis.early = _sort_by_delivery(np.nonzero(is_early)[0], paired, order)
+    analysis.early_fifo = _sort_by_delivery(np.nonzero(is_early_fifo)[0], paired, order)
+    analysis.crown = find_smallest_crown(execution, paired, order)
+    if len(analysis.early):
+        analysis.causal_pair = find_smallest_causal_pair(execution, paired, order, analysis.early)
+    if len(analysis.early_fifo):
+        analysis.fifo_pair = find_smallest_fifo_pair(execution, paired, analysis.early_fifo)
+    if len(analysis.early):
+        analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
+    else:
+        analysis.verdict = "causal" if analysis.crown else "synchronous"
+
+
+def _sort_by_delivery(copies: Array, paired: Pairing, order: EventOrder) -> Array:
+    return copies[np.argsort(order.rank[paired.delivered[copies]], kind="stable")]
+
+
+def _report_faults(analysis: Analysis, execution: Execution, paired: Pairing) -> None:
+    faulty = np.nonzero(paired.fault)[0]
+    for fault, (code, words) in FAULT_MESSAGES.items():
+        events = faulty[paired.fault[faulty] == fault]
+        if not len(events):
+            continue
+        for e in events[:MAX_LISTED]:
+            m = int(execution.message[e])
+            first = int(execution.line[paired.send[m]]) if fault == SENT_TWICE else 0
+            other = f"{first:,}" if first else shorten(execution.process_name(int(execution.process[e])))
+            text = words.format(shorten(execution.message_name(m)), other)
+            analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), code, text)])
+        analysis.problem_counts[code] = len(events)
+
+
+def _report_cycle(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:
+    events = find_causal_cycle(execution, paired, order)
+    if not events:
+        return
+    left_out = execution.events - len(order.events)
+    parts = []
+    for e in events[:5]:
+        message, process = int(execution.message[e]), int(execution.process[e])
+        names = f"{shorten(execution.message_name(message))} at {shorten(execution.process_name(process))}"
+        parts.append(f"{names} (line {int(execution.line[e]):,})")
+    more = ", ..." if len(events) > 5 else ""
+    text = (
+        f"the deliveries of {', '.join(parts)}{more} wait for each other's sends: {left_out:,} events on or behind "
+        "this cycle are not judged"
+    )
+    analysis.report([LogProblem(int(execution.file[events[0]]), int(execution.line[events[0]]), "cycle", text)])

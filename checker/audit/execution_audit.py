@@ -1,0 +1,92 @@
+"""Audit one execution: a pure function from its events to all its results, run locally or in a Spark worker."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+import pyarrow as pa
+
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
+from .conformance import ModelChoice, check_conformance
+from .diagrams import draw_diagrams
+from .documents import DocumentBuilder
+from .execution_analysis import analyse_execution
+from .readers.vocabulary import Vocabulary
+from .shiviz_export import format_shiviz_log
+
+LONG_LOG_EVENTS = 100_000
+"""Above this number of events, the compiled algorithms compute the costs instead of the Python models."""
+
+
+@dataclass
+class AuditOutcome:
+    """The result of a whole audit: the JSON documents of the executions (limited by `MAX_DOCUMENTS`), totals over all
+    executions, the exit code, and the engine that ran."""
+
+    documents: list[dict[str, Any]]
+    verdicts: dict[str, int]
+    executions: int
+    events: int
+    problems: int
+    resumed: int
+    engine: str
+    notes: list[str]
+    doubts: list[str] = field(default_factory=list)
+    """The reasons why the audit is incomplete, each with advice."""
+    logs: list[dict[str, Any]] = field(default_factory=list)
+    deliveries: int = 0
+    deviation: dict[str, Any] | None = None
+    """The first event that the model (--model) does not allow."""
+    traces: dict[str, list[str]] = field(default_factory=dict)
+    """For each execution, the excerpts around its violations, as the contents of trace files."""
+
+    @property
+    def exit_code(self) -> int:
+        """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
+        if self.verdicts["none"] or self.verdicts["fifo"] or self.deviation:
+            return VIOLATED
+        return INCOMPLETE if self.doubts else HOLDS
+
+
+class AuditOptions(NamedTuple):
+    """Options for auditing each execution. `files`: the log names. `diagrams`: the most diagrams to draw. `is_stored`:
+    the results go to --out. `is_long`: the logs are long enough to justify the compiled cost algorithms."""
+
+    files: Sequence[str]
+    diagrams: int
+    is_stored: bool
+    is_long: bool = False
+    words: Vocabulary = Vocabulary()
+    order: str | None = None
+    partly_read: frozenset[int] = frozenset()
+    """The indices of the logs that were only partly understood."""
+    algorithm: ModelChoice | None = None
+
+
+def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
+    """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
+    analysis = analyse_execution(name, table, options.words, options.order)
+    describer = DocumentBuilder(analysis, options.files)
+    drawn = (
+        draw_diagrams(describer, options.diagrams)
+        if options.diagrams and (options.is_stored or len(analysis.early))
+        else []
+    )
+    document = describer.document(options.is_long)
+    document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
+    is_doubted = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
+    is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
+    if not len(analysis.early) and (is_doubted or analysis.problem_counts or is_empty):
+        document["verdict"] = "incomplete"
+    return {
+        "execution": name,
+        "document": json.dumps(document),
+        "problems": describer.problem_rows(),
+        "violations": describer.violation_rows() if options.is_stored else [],
+        "diagrams": [picture.svg for picture in drawn],
+        "traces": [picture.trace for picture in drawn],
+        "shiviz": format_shiviz_log(analysis) if options.is_stored else None,
+    }

@@ -1,0 +1,210 @@
+"""Generate test logs of any size: causally ordered traffic with known, planted violations (vectorised with NumPy).
+
+    python -m precede.checker.audit.log_generator FILE --events 1000000 --violations 100
+
+All messages to one destination take the same time, so causal order holds. A planted violation swaps two consecutive
+deliveries at a process, where the second message causally follows the first: it has the same sender (which violates
+FIFO too), or its sender had delivered a copy of the first. Each swap thus makes exactly one delivery too early.
+FILE.planted lists them as JSON lines: early, late, process, fifo, line (of the early delivery). Processes are numbers,
+message ids have the form "sender.number", and each execution has its own processes.
+"""
+
+from __future__ import annotations
+
+import argparse
+import json
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from pyarrow import parquet
+
+from .execution import Array
+from .tables import DELIVER, KIND_NAMES, OTHER, SEND
+
+SEND_INTERVAL = 8.0
+"""The mean time between two sends of a process. A message is in transit for 0.1 to 1 time units."""
+
+
+PlantedViolation = tuple[int, int, int, bool, int]
+"""(early message, late message, process, whether FIFO is violated, event of the early delivery)."""
+
+
+class Traffic(NamedTuple):
+    """A generated execution. Per event, in order: `process`, `kind` (see `tables`), `message` (-1: none), `time`. Per
+    message: `sender`, `number`, `dests` (one column per destination, -1: none)."""
+
+    process: Array
+    kind: Array
+    message: Array
+    time: Array
+    sender: Array
+    number: Array
+    dests: Array
+    planted: list[PlantedViolation]
+
+
+def generate_traffic(events: int, processes: int, max_dests: int, violations: int, seed: int) -> Traffic:
+    """Generate one execution with about `events` events and at most `violations` planted violations."""
+    random = np.random.default_rng(seed)
+    per_message = 1 + (1 + max_dests) / 2 + 0.2
+    count = max(1, int(events / per_message))
+    sent = np.sort(random.uniform(0, SEND_INTERVAL * count / processes, count))
+    sender = random.integers(0, processes, count, dtype=np.int32)
+    dests = _draw_destinations(random, sender, processes, max_dests)
+    delay = random.uniform(0.1, 1.0, processes)
+    m, column = np.nonzero(dests >= 0)
+    to = dests[m, column]
+    others = int(0.2 * count)
+    process = np.concatenate([sender, to, random.integers(0, processes, others, dtype=np.int32)])
+    kind = np.repeat(np.array([SEND, DELIVER, OTHER], np.int8), [count, len(m), others])
+    message = np.concatenate([np.arange(count), m, np.full(others, -1)]).astype(np.int32)
+    time = np.concatenate([sent, sent[m] + delay[to], random.uniform(0, sent[-1] + 1, others)])
+    order = np.argsort(time, kind="stable")
+    process, kind, message, time = process[order], kind[order], message[order], time[order]
+    planted = _plant_violations(random, process, kind, message, time, sender, sent, dests, delay, violations)
+    return Traffic(process, kind, message, time, sender, _number_by_sender(sender, processes), dests, planted)
+
+
+def _draw_destinations(random: np.random.Generator, sender: Array, processes: int, max_dests: int) -> Array:
+    """Draw 1 to `max_dests` distinct destinations for each message, as non-zero offsets from its sender."""
+    max_dests = min(max_dests, processes - 1)
+    steps = np.sort(random.integers(1, processes - max_dests + 1, (len(sender), max_dests)), axis=1) + np.arange(
+        max_dests
+    )
+    dests = (sender[:, None] + steps) % processes
+    wanted = random.integers(1, max_dests + 1, len(sender))
+    return np.where(np.arange(max_dests) < wanted[:, None], dests, -1).astype(np.int32)
+
+
+def _number_by_sender(sender: Array, processes: int) -> Array:
+    """Number each sender's messages from 1."""
+    order = np.argsort(sender, kind="stable")
+    starts = np.searchsorted(sender[order], np.arange(processes))
+    numbers = np.empty(len(sender), np.int64)
+    numbers[order] = np.arange(len(sender)) - starts[sender[order]] + 1
+    return numbers
+
+
+def _plant_violations(
+    random: np.random.Generator, process: Array, kind: Array, message: Array, time: Array, sender: Array, sent: Array,
+    dests: Array, delay: Array, wanted: int,
+) -> list[PlantedViolation]:  # fmt: skip
+    """Swap pairs of consecutive deliveries at a process, in place. No message takes part in two swaps."""
+    at = np.nonzero(kind == DELIVER)[0]
+    at = at[np.argsort(process[at], kind="stable")]
+    one, two = at[:-1], at[1:]
+    first, second = message[one], message[two]
+    fits = (process[one] == process[two]) & (sent[second] < time[one])
+    same = sender[first] == sender[second]
+    passed = (dests[first] == sender[second][:, None]).any(axis=1) & (
+        sent[first] + delay[sender[second]] < sent[second]
+    )
+    kinds = [np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same, ~same & passed)]
+    planted: list[PlantedViolation] = []
+    used: set[int] = set()
+    for candidates, share in zip(kinds, (wanted // 2, wanted - wanted // 2), strict=True):
+        left = share
+        for i in random.permutation(candidates).tolist():
+            if left == 0:
+                break
+            a, b = int(one[i]), int(two[i])
+            near = {int(message[a]), int(message[b])}
+            if near & used:
+                continue
+            used |= near
+            left -= 1
+            message[a], message[b] = message[b], message[a]
+            planted.append((int(message[a]), int(message[b]), int(process[a]), bool(same[i]), a))
+    return planted
+
+
+def to_table(generated: Traffic, execution: str | None) -> pa.Table:
+    """Convert the traffic to an Arrow table with the fields of a log."""
+    ids = pc.binary_join_element_wise(
+        pa.array(generated.sender).cast(pa.string()), pa.array(generated.number).cast(pa.string()), "."
+    )
+    is_send = generated.kind == SEND
+    sizes = np.where(is_send, (generated.dests[np.maximum(generated.message, 0)] >= 0).sum(axis=1), 0)
+    offsets = np.concatenate([[0], np.cumsum(sizes)]).astype(np.int32)
+    rows = generated.dests[generated.message[is_send]]
+    dests = pa.ListArray.from_arrays(pa.array(offsets), pa.array(rows[rows >= 0]), mask=pa.array(~is_send))
+    columns: dict[str, Any] = {
+        "process": pa.array(generated.process),
+        "kind": pa.array(KIND_NAMES).take(pa.array(generated.kind)),
+        "message": ids.take(pa.array(generated.message, mask=generated.message < 0)),
+        "destinations": dests,
+        "time": pa.array(np.round(generated.time, 6)),
+    }
+    if execution is not None:
+        columns["execution"] = pa.repeat(pa.scalar(execution), len(generated.process))
+    return pa.table(columns)
+
+
+def to_ndjson(table: pa.Table) -> bytes:
+    """Convert a result of `to_table` to newline-delimited JSON."""
+    text = {name: table[name].cast(pa.string()) for name in ("process", "time")}
+    lists = table["destinations"].combine_chunks()
+    joined = pc.binary_join(lists.cast(pa.list_(pa.string())), ",")
+    parts = [
+        '{"process":', text["process"], ',"kind":"', table["kind"], '","time":', text["time"],
+        _optional_field(',"message":"', table["message"], '"'),
+        _optional_field(',"destinations":[', joined, "]"),
+    ]  # fmt: skip
+    if "execution" in table.column_names:
+        parts.append(_optional_field(',"execution":"', table["execution"], '"'))
+    lines = pc.binary_join_element_wise(*parts, "}\n", "")
+    return b"".join(chunk.buffers()[2].to_pybytes() for chunk in pa.chunked_array(lines).chunks if len(chunk))
+
+
+def _optional_field(before: str, column: Any, after: str) -> Any:
+    return pc.fill_null(pc.binary_join_element_wise(before, column, after, ""), "")
+
+
+def write_log(path: Path, generated: Traffic, execution: str | None = None, append: bool = False) -> None:
+    """Write the log (Parquet if `path` ends in .parquet, otherwise JSON lines), and its violations beside it."""
+    table = to_table(generated, execution)
+    lines_before = 0
+    if path.suffix == ".parquet":
+        parquet.write_table(table, path)
+    else:
+        if append and path.exists():
+            with path.open("rb") as file:
+                lines_before = sum(block.count(b"\n") for block in iter(lambda: file.read(2**24), b""))
+        with path.open("ab" if append else "wb") as file:
+            for begin in range(0, table.num_rows, 1_000_000):
+                file.write(to_ndjson(table.slice(begin, 1_000_000).combine_chunks()))
+    names = (
+        [f"{s}.{k}" for s, k in zip(generated.sender.tolist(), generated.number.tolist(), strict=True)]
+        if generated.planted
+        else []
+    )
+    with path.with_name(path.name + ".planted").open("a" if append else "w", encoding="utf-8") as file:
+        for early, late, process, fifo, event in generated.planted:
+            found = {"early": names[early], "late": names[late], "process": str(process), "fifo": fifo,
+                     "line": lines_before + event + 1, "execution": execution}  # fmt: skip
+            file.write(json.dumps(found) + "\n")
+
+
+def main() -> None:
+    """Write a log whose violations are known, and what is planted to FILE.planted."""
+    parser = argparse.ArgumentParser(description=main.__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
+    parser.add_argument("file", type=Path, metavar="FILE")
+    parser.add_argument("--events", type=int, default=100_000, help="Of each execution, about.")
+    parser.add_argument("--executions", type=int, default=0, help="Named executions; 0: one without a name.")
+    parser.add_argument("--processes", type=int, default=16, help="Number of processes.")
+    parser.add_argument("--most-dests", type=int, default=3, help="Destinations of a message, at most.")
+    parser.add_argument("--violations", type=int, default=20, help="Planted in each execution.")
+    parser.add_argument("--seed", type=int, default=1, help="Seed of the first execution.")
+    args = parser.parse_args()
+    if args.file.is_dir():
+        parser.error(f"{args.file} is a folder; name a file")
+    for number in range(max(1, args.executions)):
+        generated = generate_traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
+        write_log(args.file, generated, f"run {number}" if args.executions else None, append=number > 0)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,221 @@
+"""An online monitor of causal order: it checks one event at a time and remembers a bounded number of messages.
+
+Each process keeps a vector clock that counts the sends in its causal past. If a send names its destinations, the
+monitor detects a violation when the early message is delivered; otherwise, when the overtaken message is delivered.
+"""
+
+from __future__ import annotations
+
+from array import array
+from collections import OrderedDict, deque
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import takewhile
+from typing import NamedTuple
+
+from precede.checker.support.errors import EnvironmentProblem
+from .message_ids import BROADCAST_NAMES, resolve_process_name
+from .tables import SEND, shorten
+
+MAX_PROCESSES = 256
+
+
+class Event(NamedTuple):
+    """A send or a delivery. The fields are the `EVENTS` columns of the same names."""
+
+    line: int
+    process: str
+    kind: int
+    message: str
+    destinations: list[str] | None = None
+    sender: str | None = None
+    channel: str | None = None
+
+    @property
+    def name(self) -> str:
+        """The message id for display: with its topic, or with its sender if the id is a bare number."""
+        sender = self.process if self.kind == SEND else self.sender
+        name = f"{sender}#{self.message}" if sender and self.message.isdigit() else self.message
+        return shorten(f"{self.channel} {self.message}" if self.channel else name)
+
+
+class Finding(NamedTuple):
+    """A violation, or a problem that prevents the monitor from checking an event."""
+
+    is_violation: bool
+    line: int
+    text: str
+
+
+@dataclass(eq=False, slots=True)
+class _SentMessage:
+    event: Event
+    number: int
+    past: array[int]
+    dests: list[str] = field(default_factory=list)
+    delivered: list[str] = field(default_factory=list)
+
+
+@dataclass
+class _Process:
+    index: int
+    past: array[int]
+    addressed_as: set[str]
+    waiting: deque[Event] = field(default_factory=deque)
+    """The process's unchecked events, starting at a delivery whose send has not been read yet."""
+    newest: dict[int, tuple[_SentMessage, int]] = field(default_factory=dict)
+    """For each sender, the delivered message whose past has most of that sender's sends, and the delivery's line."""
+
+
+class Monitor:
+    """Monitors one execution. It remembers the last `window` messages, and lets as many events wait for their sends."""
+
+    def __init__(self, window: int, verb: str = "delivered") -> None:
+        self.window, self.verb = window, verb
+        self.deliveries = self.waiting = 0
+        self.processes: dict[str, _Process] = {}
+        self.recent: deque[_SentMessage] = deque()
+        self.by_id: dict[str, list[_SentMessage]] = {}
+        self.undelivered: dict[str, dict[int, OrderedDict[_SentMessage, None]]] = {}
+        """The undelivered messages by destination and sender, oldest first."""
+
+    def observe(self, event: Event) -> Iterator[Finding]:
+        """Check the next event of its process and yield findings. Raises EnvironmentProblem beyond `MAX_PROCESSES`."""
+        if event.process not in self.processes:
+            if len(self.processes) == MAX_PROCESSES:
+                raise EnvironmentProblem(f"line {event.line:,}: --follow judges at most {MAX_PROCESSES} processes")
+            for other in self.processes.values():
+                other.past.append(0)
+            count = len(self.processes)
+            self.processes[event.process] = _Process(count, array("q", [0] * (count + 1)), {event.process})
+        self.processes[event.process].waiting.append(event)
+        self.waiting += 1
+        yield from self._check_waiting_events([self.processes[event.process]])
+        if self.waiting > self.window:
+            yield from self.stop_waiting(min(p.waiting[0].line for p in self.processes.values() if p.waiting))
+
+    def stop_waiting(self, line: int) -> Iterator[Finding]:
+        """Report and drop the deliveries up to `line` that still wait for their sends."""
+        while self.waiting:
+            process = min((p for p in self.processes.values() if p.waiting), key=lambda p: p.waiting[0].line)
+            if process.waiting[0].line > line:
+                return
+            event = process.waiting.popleft()
+            self.waiting -= 1
+            yield Finding(False, event.line, f"{event.name} is {self.verb}, but its send is missing or beyond --window")
+            yield from self._check_waiting_events([process])
+
+    def _check_waiting_events(self, processes: list[_Process]) -> Iterator[Finding]:
+        while processes:
+            process = processes.pop()
+            while process.waiting and (process.waiting[0].kind == SEND or self._matching_sends(process.waiting[0])):
+                event = process.waiting.popleft()
+                self.waiting -= 1
+                yield from self._send(process, event) if event.kind == SEND else self._deliver(process, event)
+                if event.kind == SEND and self.waiting:
+                    processes += [
+                        p for p in self.processes.values() if p.waiting and p.waiting[0].message == event.message
+                    ]
+
+    def _matching_sends(self, event: Event) -> list[_SentMessage]:
+        """Return the sends that a delivery may belong to."""
+        found = self.by_id.get(event.message, [])
+        if event.channel and (len(found) > 1 or event.message.isdigit()):
+            found = [sent for sent in found if sent.event.channel in (event.channel, None)]
+        if event.sender and (len(found) > 1 or event.message.isdigit()):
+            found = [
+                sent for sent in found if [sent.event.process] == resolve_process_name(event.sender, self.processes)
+            ]
+        return [sent for sent in found if not sent.dests or self._destination_name(sent, event.process)]
+
+    def _destination_name(self, sent: _SentMessage, process: str) -> str | None:
+        if process in sent.dests:
+            return process
+        return next((name for name in sent.dests if resolve_process_name(name, self.processes) == [process]), None)
+
+    def _send(self, process: _Process, event: Event) -> Iterator[Finding]:
+        dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
+        same = [
+            s
+            for s in self.by_id.get(event.message, ())
+            if (s.event.process, s.event.channel) == (event.process, event.channel)
+        ]
+        dests = [name for name in dests if not any(name in sent.dests for sent in same)]
+        if same and not dests:
+            yield Finding(False, event.line, f"{event.name} is sent again (first in line {same[0].event.line:,})")
+            return
+        if same and (same[-1].number == process.past[process.index] or not event.message.isdigit()):
+            sent = same[-1]  # a further line of the same send
+        else:
+            sent = _SentMessage(event, process.past[process.index] + 1, process.past[:])
+            process.past[process.index] += 1
+            self.by_id.setdefault(event.message, []).append(sent)
+            self.recent.append(sent)
+        sent.dests += dests
+        for name in dests:
+            due = self.undelivered.setdefault(name, {}).setdefault(process.index, OrderedDict())
+            newer = list(takewhile(lambda other: other.number > sent.number, reversed(due)))
+            due[sent] = None
+            for other in reversed(newer):
+                due.move_to_end(other)
+        if len(self.recent) > self.window:
+            yield from self._forget(self.recent.popleft())
+
+    def _forget(self, sent: _SentMessage) -> Iterator[Finding]:
+        self.by_id[sent.event.message].remove(sent)
+        if not self.by_id[sent.event.message]:
+            del self.by_id[sent.event.message]
+        if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
+            yield Finding(
+                False, sent.event.line, f"{sent.event.name} has not reached {shorten(left[0])} within --window"
+            )
+
+    def _remove_undelivered(self, sent: _SentMessage, name: str) -> bool:
+        """Remove a message from the undelivered messages of destination `name`; return whether it was among them."""
+        sender, lists = self.processes[sent.event.process].index, self.undelivered.get(name, {})
+        if sent not in lists.get(sender, ()):
+            return False
+        del lists[sender][sent]
+        if not lists[sender]:
+            del lists[sender]
+        if not lists:
+            del self.undelivered[name]
+        return True
+
+    def _deliver(self, process: _Process, event: Event) -> Iterator[Finding]:
+        found = [sent for sent in self._matching_sends(event) if event.process not in sent.delivered]
+        if len(found) != 1:
+            why = "was sent by several processes; name the sender's field" if found else f"is {self.verb} again"
+            yield Finding(False, event.line, f"{event.name} {why}")
+            return
+        sent = found[0]
+        sender = self.processes[sent.event.process].index
+        sent.delivered.append(event.process)
+        self.deliveries += 1
+        if address := self._destination_name(sent, event.process):
+            process.addressed_as.add(address)
+            self._remove_undelivered(sent, address)
+        oldest = (
+            (q, next(iter(due))) for name in process.addressed_as for q, due in self.undelivered.get(name, {}).items()
+        )
+        late = next((old for q, old in oldest if q < len(sent.past) and old.number <= sent.past[q]), None)
+        if late:
+            yield self._describe_violation(sent, late, event.process, event.line)
+        early, line = process.newest.get(sender, (None, 0))
+        if early and line and early.past[sender] >= sent.number:
+            yield self._describe_violation(early, sent, event.process, line)
+            process.newest = {q: (one, 0 if one is early else at) for q, (one, at) in process.newest.items()}
+        for q, count in enumerate(sent.past):
+            if count > process.past[q]:
+                process.past[q] = count
+            if q not in process.newest or count > process.newest[q][0].past[q]:
+                process.newest[q] = sent, 0 if late else event.line  # 0: this delivery has been reported
+        process.past[sender] = max(process.past[sender], sent.number)
+
+    def _describe_violation(self, early: _SentMessage, late: _SentMessage, at: str, line: int) -> Finding:
+        first, second = late.event, early.event
+        why = f"which {shorten(first.process)} had sent first"
+        if first.process != second.process:
+            why = f"which was in the causal past of {shorten(second.process)} when it sent {second.name}"
+        text = f"{second.name} was {self.verb} at {shorten(at)} before {first.name}, {why}"
+        return Finding(True, line, f"{text} (sent in lines {first.line:,} and {second.line:,})")

@@ -1,0 +1,214 @@
+"""Run an audit on Spark: the workers read NDJSON and Parquet logs, group the events by execution and audit each group.
+
+An execution of more than `LARGEST` events would not fit in a worker, so the driver extracts each such execution from
+the normalised events and audits it locally. The driver also reads logs of other formats and encodings, and passes their
+events to Spark.
+"""
+
+from __future__ import annotations
+
+import tempfile
+import uuid
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+from pyarrow import parquet
+
+from precede.checker.spark.cluster_diagnostics import check_version, summarise_spark_error, warn_if_no_workers
+from precede.checker.spark.session import spark_session
+from precede.checker.spark.storage import SHARED_FOLDER_HINT, StoragePath, arrow_source, list_entries, remove
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.version import TOOL
+from .execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
+from .read_stats import STATS_COLUMNS, LogSurvey
+from .readers.detection import NDJSON
+from .sources import Log, ReadOptions, no_logs_error, read_log_or_skip
+from .splits import Split, count_lines, group_by_size, number_lines, read_split, split_log
+from .store import SCRATCH_PREFIX
+from .tables import EVENTS, IGNORED, PARTS
+
+if TYPE_CHECKING:
+    from pyspark.sql import DataFrame, SparkSession
+
+LARGEST = 2_000_000
+MAX_BATCH_EVENTS = 8_000_000
+BATCH = 5000
+SPARK_SETTINGS = {
+    "spark.sql.execution.arrow.maxRecordsPerBatch": "100000",
+    "spark.sql.shuffle.partitions": "16",
+    "spark.sql.adaptive.enabled": "true",
+    "spark.sql.files.maxPartitionBytes": str(32 * 2**20),
+}
+
+
+def audit_on_spark(
+    survey: LogSurvey,
+    options: AuditOptions,
+    done: set[str],
+    master: str | None,
+    memory: int,
+    scratch: StoragePath | None,
+    progress: Callable[[str], None],
+    host: SparkSession | None = None,
+) -> Iterator[list[dict[str, Any]]]:
+    """Audit the executions not in `done`, and yield batches of `PARTS` rows. Spark stores the parsed events in a folder
+    under `scratch` (None: a temporary folder), which all workers of a cluster must share. Raises EnvironmentProblem or
+    UsageError."""
+    from py4j.protocol import Py4JError  # type: ignore[import-untyped]
+    from pyspark.errors import PySparkException
+
+    progress("starting Spark")
+    with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
+        folder = (scratch or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
+        try:
+            with (
+                spark_session("audit", master, memory, SPARK_SETTINGS, host) as spark,
+                warn_if_no_workers(spark.sparkContext),
+            ):
+                try:
+                    yield from _audit_in_session(spark, survey, options, done, folder, progress)
+                except (PySparkException, Py4JError) as error:
+                    raise EnvironmentProblem(summarise_spark_error(error)) from None
+        finally:
+            with suppress(OSError):
+                remove(folder)
+
+
+def _write_events(events: DataFrame, folder: StoragePath) -> list[StoragePath]:
+    """Have the workers write the events, and return the files. Raises EnvironmentProblem if any event is missing."""
+    from pyspark.sql import Observation
+    from pyspark.sql import functions as F
+
+    observation = Observation()
+    events.observe(observation, F.count("*").alias("events")).write.parquet(_to_uri(folder))
+    files = list_entries(folder, "[!._]*.parquet")
+    written, arrived = (
+        observation.get["events"],
+        sum(parquet.read_metadata(arrow_source(file)).num_rows for file in files),
+    )
+    if written != arrived:
+        raise EnvironmentProblem(
+            f"{folder.parent}: of the {written:,} events that Spark's workers wrote, {arrived:,} are there: {SHARED_FOLDER_HINT} "
+            "(--out names it)"
+        )
+    return files
+
+
+def _read_batches(files: list[StoragePath], columns: list[str]) -> Iterator[pa.RecordBatch]:
+    for file in files:
+        with parquet.ParquetFile(arrow_source(file)) as opened:
+            yield from opened.iter_batches(columns=columns)
+
+
+def _audit_in_session(
+    spark: SparkSession,
+    survey: LogSurvey,
+    options: AuditOptions,
+    done: set[str],
+    folder: StoragePath,
+    progress: Callable[[str], None],
+) -> Iterator[list[dict[str, Any]]]:
+    progress("Spark reads the logs")
+    stored = _write_events(_read_all_events(spark, survey.logs, survey.options), folder)
+    options = options._replace(partly_read=survey.count(_read_batches(stored, STATS_COLUMNS)))
+    reader = spark.read.option("__globPaths__", "false")  # --out may have brackets and colons in its name
+    events = reader.parquet(_to_uri(folder)).where(f"kind != {IGNORED}")
+    if survey.joined:
+        events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
+    counts = [(row["execution"], row["count"]) for row in events.groupBy("execution").count().collect()]
+    left = sorted((name, count) for name, count in counts if name not in done)
+    finished = len(counts) - len(left)
+    options = options._replace(is_long=sum(count for _, count in counts) > LONG_LOG_EVENTS)
+    for names in _batch_executions(left):
+        progress(f"{finished:,} of {len(counts):,} executions")
+        yield _audit_in_workers(spark, events, names, options)
+        finished += len(names)
+    for name, count in left:
+        if count > LARGEST:
+            progress(f"{finished:,} of {len(counts):,} executions, now one of {count:,} events")
+            parts = [name, *(old for old, new in survey.joined.items() if new == name)]
+            batches = _read_batches(stored, EVENTS.names)
+            table = pa.Table.from_batches(b.filter(pc.is_in(b["execution"], pa.array(parts))) for b in batches)
+            yield [audit(name, _sort_events(table), options)]
+            finished += 1
+
+
+def _batch_executions(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
+    """Group the executions that fit in a worker into batches, each of which is audited and stored as a unit."""
+    names: list[str] = []
+    events = 0
+    for name, count in left:
+        if count > LARGEST:
+            continue
+        if names and (events + count > MAX_BATCH_EVENTS or len(names) >= BATCH):
+            yield names
+            names, events = [], 0
+        names.append(name)
+        events += count
+    if names:
+        yield names
+
+
+def _audit_in_workers(
+    spark: SparkSession, events: DataFrame, names: list[str], options: AuditOptions
+) -> list[dict[str, Any]]:
+    from pyspark.sql.pandas.types import from_arrow_schema
+
+    chosen = spark.createDataFrame(pa.table({"execution": pa.array(names, pa.string())}))
+    found = events.join(chosen.hint("broadcast"), "execution", "left_semi")
+
+    def audit_group(group: pa.Table) -> pa.Table:
+        check_version(TOOL)  # Spark sends the driver's value with this function
+        table = _sort_events(group)
+        return pa.Table.from_pylist([audit(table["execution"][0].as_py(), table, options)], schema=PARTS)
+
+    result = found.groupBy("execution").applyInArrow(audit_group, from_arrow_schema(PARTS))
+    rows: list[dict[str, Any]] = result.toArrow().to_pylist()
+    return rows
+
+
+def _sort_events(table: pa.Table) -> pa.Table:
+    """Sort `EVENTS` rows by file and line."""
+    table = table.select(EVENTS.names).cast(EVENTS)
+    order = np.lexsort((table["line"].to_numpy(), table["file"].to_numpy()))
+    return table.take(order)
+
+
+def _read_all_events(spark: SparkSession, logs: Sequence[Log], options: ReadOptions) -> DataFrame:
+    """Return the `EVENTS` rows of all logs as a DataFrame."""
+    splits = [split for log in logs if log.path not in options.piped for split in split_log(log)]
+    parts = [_read_splits(spark, splits)] if splits else []
+    distributed = {split.log.number for split in splits}
+    if here := [table for log in logs if log.number not in distributed for table in read_log_or_skip(log, options)]:
+        parts.append(spark.createDataFrame(pa.concat_tables(here)).select(*EVENTS.names))
+    if not parts:
+        raise no_logs_error(options)
+    return parts[0].unionByName(parts[1]) if len(parts) > 1 else parts[0]
+
+
+def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
+    """Have the workers read the splits as `EVENTS` rows. If a text log has several splits, a first job counts lines."""
+    from pyspark.sql.pandas.types import from_arrow_schema
+
+    tasks = list(group_by_size([split.size for split in splits]))
+    if any(split.extent.start and split.log.format == NDJSON for split in splits):
+        counts = spark.sparkContext.parallelize(splits, len(tasks)).map(count_lines).collect()
+        splits = list(number_lines(splits, counts))
+
+    def read(batches: Iterator[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
+        check_version(TOOL)
+        for index in (index for batch in batches for task in batch["id"].to_pylist() for index in tasks[task]):
+            for table in read_split(splits[index]):
+                yield from table.combine_chunks().to_batches()
+
+    return spark.range(len(tasks), numPartitions=len(tasks)).mapInArrow(read, from_arrow_schema(EVENTS))
+
+
+def _to_uri(path: StoragePath) -> str:
+    """Return the path as a URI with its scheme, since a cluster may have a different default file system."""
+    return f"file://{path.absolute()}" if isinstance(path, Path) else str(path)

@@ -1,0 +1,215 @@
+"""Statistics on how much of each log the readers understood, and detection of files that form one execution.
+
+A *doubt* is a message that explains why the audit cannot conclude that causal order holds, and how to fix that.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.spark.storage import StoragePath
+from .readers.detection import escape_name
+from .sources import Log, ReadOptions
+from .tables import BROKEN, IGNORED, OTHER, UNCLEAR, UNUSABLE_BITS, shorten
+
+STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution"]
+MAX_LISTED_LINES = 5
+MAX_WORDS = 20
+ONE_PROCESS_HINT = "all events are of one process; name the field that tells processes apart with --field process=NAME"
+
+
+@dataclass
+class LineTally:
+    """The number of log lines in one category, and the first few line numbers."""
+
+    count: int = 0
+    first: list[int] = field(default_factory=list)
+
+    def add(self, lines: Any) -> None:
+        """Add an array of line numbers to the tally."""
+        self.count += len(lines)
+        self.first = sorted([*self.first, *np.sort(lines)[:MAX_LISTED_LINES].tolist()])[:MAX_LISTED_LINES]
+
+    def __str__(self) -> str:
+        more = f" and {self.count - len(self.first):,} more" if self.count > len(self.first) else ""
+        return f"line{'s' * (self.count > 1)} {', '.join(map(str, self.first))}{more}"
+
+
+@dataclass
+class ReadStats:
+    """Counts for one log. `unknown` holds the unrecognised verbs of events with a message id; `other` holds the
+    remaining verbs that mean neither send, receipt nor delivery."""
+
+    log: Log
+    events: int = 0
+    messages: int = 0
+    """The number of sends, receipts and deliveries."""
+    broken: int = 0
+    without_kind: LineTally = field(default_factory=LineTally)
+    skipped: LineTally = field(default_factory=LineTally)
+    unknown: dict[str, LineTally] = field(default_factory=dict)
+    other: dict[str, LineTally] = field(default_factory=dict)
+    unusable: dict[str, LineTally] = field(default_factory=dict)
+    processes: set[str] = field(default_factory=set)
+    """At most two process names from each batch: enough to tell whether the log has only one process."""
+    executions: set[str] = field(default_factory=set)
+    """Execution names, collected only while the log has a single process."""
+
+    def add(self, rows: pa.Table | pa.RecordBatch) -> None:
+        """Count a batch of `EVENTS` rows from this log."""
+        kinds, lines = np.asarray(rows["kind"]), np.asarray(rows["line"])
+        self.events += int((kinds >= OTHER).sum())
+        self.broken += int((kinds == BROKEN).sum())
+        is_other = (kinds == OTHER) | (kinds == UNCLEAR)
+        self.messages += int(((kinds > OTHER) & ~is_other).sum())
+        if self.log.form.layout.sampled_fields("kind") and not self.log.form.layout.sampled_fields("clock"):
+            self.without_kind.add(lines[is_other & np.asarray(pc.is_null(rows["word"]))])
+        self.skipped.add(lines[kinds == IGNORED])
+        for kind, words in ((UNCLEAR, self.unknown), (OTHER, self.other)):
+            kind_words = rows["word"].filter(kinds == kind)
+            for word in pc.unique(kind_words).drop_null()[:MAX_WORDS].to_pylist():
+                is_plain = word.lower() == "other" or self.log.form.layout.words.kind(word)
+                if not is_plain and (word in words or len(words) < MAX_WORDS):
+                    has_word = np.asarray(pc.fill_null(pc.equal(kind_words, word), False))
+                    words.setdefault(word, LineTally()).add(lines[kinds == kind][has_word])
+        unusable = np.asarray(pc.fill_null(rows["unusable"], 0)) * (kinds >= OTHER)
+        for name, bit in UNUSABLE_BITS.items():
+            if (unusable & bit).any():
+                self.unusable.setdefault(name, LineTally()).add(lines[unusable & bit > 0])
+        if len(self.processes) < 2:
+            self.processes.update(pc.unique(rows["process"]).drop_null()[:2].to_pylist())
+            self.executions.update(pc.unique(rows["execution"]).to_pylist())
+
+    @property
+    def is_mostly_unread(self) -> bool:
+        """Whether at least half of the lines were skipped or have no event kind."""
+        form = self.log.form
+        each = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
+        return self.skipped.count + self.without_kind.count >= max(
+            1, each * (self.events + self.broken - self.without_kind.count)
+        )
+
+    def doubts(self) -> Iterator[str]:
+        """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
+        layout, name = self.log.form.layout, self.log.path.name
+        if layout.examples and layout.missing and not self.messages:
+            options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
+            fields = ", ".join(map(shorten, list(layout.examples)[:12]))
+            yield (
+                f"{name}: no field was recognised as {' or '.join(layout.missing)}; "
+                f"give {options} (it has {fields}), or --parser"
+            )
+        elif self.is_mostly_unread:
+            yield (
+                f"{name}: half of the lines or more were passed over; describe their events with --field or --parser, "
+                "or remove them if they are none"
+            )
+        elif not self.events + self.broken:
+            yield f"{name}: no event was read from this file; leave it out if it is no log"
+        if self.unknown:
+            yield (
+                f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; say what they mean "
+                "with --send, --receive, --deliver or --other"
+            )
+        yield from (f"{name}: {doubt}" for doubt in layout.doubts)
+
+    def as_json(self, file: str) -> dict[str, Any]:
+        """Return this log's entry in the `logs` list of the precede-audit JSON format."""
+        layout = self.log.form.layout
+        return {
+            "file": file,
+            "format": self.log.format,
+            "events": self.events,
+            "fields": {
+                meaning: layout.sampled_fields(meaning) for meaning in layout.fields if layout.sampled_fields(meaning)
+            },
+            "ignored_fields": list(layout.ignored),
+            "passed_over": vars(self.skipped),
+            "without_kind": vars(self.without_kind),
+            "unknown_words": {word: vars(lines) for word, lines in self.unknown.items()},
+            "other_words": {word: vars(lines) for word, lines in self.other.items()},
+            "unusable_fields": {name: vars(lines) for name, lines in self.unusable.items()},
+        }
+
+
+def format_word_lines(words: dict[str, LineTally]) -> str:
+    """Format words with their line numbers, such as "`ack` (lines 3, 7)"."""
+    return ", ".join(f"`{shorten(word)}` ({lines})" for word, lines in words.items())
+
+
+def collect_read_stats(logs: Sequence[Log], batches: Iterable[pa.RecordBatch]) -> list[ReadStats]:
+    """Return the statistics of each log. `batches` hold the `STATS_COLUMNS` of all `EVENTS` rows, in any order."""
+    accounts = [ReadStats(log) for log in logs]
+    for batch in batches:
+        files = pc.unique(batch["file"]).to_pylist()
+        for file in files:
+            accounts[file].add(batch if len(files) == 1 else batch.filter(pc.equal(batch["file"], file)))
+    return accounts
+
+
+def join_per_process_logs(accounts: Sequence[ReadStats]) -> dict[str, str]:
+    """Map execution names to a shared name where several files each hold one process and their paths differ only in
+    that process's name. For example, gov/a-Log.txt and gov/b-Log.txt become gov/*-Log.txt."""
+    groups: dict[str, list[ReadStats]] = {}
+    for account in accounts:
+        if len(account.processes) == 1:
+            for pattern in _path_patterns(account.log.place, next(iter(account.processes))):
+                groups.setdefault(pattern, []).append(account)
+    names: dict[str, str] = {}
+    for pattern, group in sorted(groups.items(), key=lambda item: -len(item[1])):
+        if 1 < len(group) == len({process for account in group for process in account.processes}):
+            for account in group:
+                default = account.log.default
+                for name in (name for name in account.executions if f"{name}: ".startswith(f"{default}: ")):
+                    names.setdefault(name, pattern + name.removeprefix(default))
+    return names
+
+
+def _path_patterns(path: StoragePath, process: str) -> set[str]:
+    """Return the path with `*` in place of the process's name or number (node2.log may be the log of P2)."""
+    text = escape_name(path.as_posix() if isinstance(path, Path) else str(path))
+    number = process[len(process.rstrip("0123456789")) :]
+    found = (m for name in (process, number) if name for m in re.finditer(re.escape(name), text, re.IGNORECASE))
+    return {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}
+
+
+def single_process_doubts(accounts: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
+    """Yield a doubt if files that hold one process each were checked as separate executions."""
+    alone = [
+        a.log
+        for a in accounts
+        if len(a.processes) == 1 and any(name.startswith(a.log.default) for name in a.executions if name not in joined)
+    ]
+    if alone and len({account.log.default for account in accounts}) > 1:
+        names = ", ".join(log.path.name for log in alone[:3]) + ", ..." * (len(alone) > 3)
+        yield f"files that hold one process each were judged apart ({names}); if they are one run, give --together NAME"
+
+
+@dataclass
+class LogSurvey:
+    """The read statistics of all logs, and the shared names of executions that span several files."""
+
+    logs: Sequence[Log]
+    options: ReadOptions
+    stats: list[ReadStats] = field(default_factory=list)
+    joined: dict[str, str] = field(default_factory=dict)
+
+    def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
+        """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood."""
+        self.stats = collect_read_stats(self.logs, batches)
+        self.joined = {} if self.options.together else join_per_process_logs(self.stats)
+        return frozenset(account.log.number for account in self.stats if any(account.doubts()))
+
+    def doubts(self) -> list[str]:
+        """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
+        read = [account for account in self.stats if account.log.path not in self.options.left_out]
+        own = [doubt for account in read for doubt in account.doubts()]
+        return [*own, *single_process_doubts(self.stats, self.joined), *self.options.doubts]

@@ -1,0 +1,205 @@
+"""Read text logs with vector clocks without a user's regular expression: ShiViz (two lines), GoVector, or single lines.
+
+The clock may appear anywhere in a line. The reader infers which word names the host (the process): it is the word whose
+own clock entry counts that host's events.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import NamedTuple
+
+from ..tables import shorten
+from .clock_parser import CLOCK_CANDIDATE, MAX_CLOCK_LENGTH, Clock, parse_clock
+from .encodings import TOO_LONG, Line, split_container_prefix
+from .fields import CONTAINER, TIMESTAMP, Record
+from .line_formats import split_logger_prefix
+from .records import Entry, Skipped
+from .vocabulary import Vocabulary
+
+RUN_HEADING = re.compile(r"=== (.{1,200}) ===\s*+$")
+GOVECTOR_RUN = re.compile(r"Execution #\w{3} \w{3} ")
+"""GoVector's heading for an appended run: the start time of the process, which differs between processes."""
+MAX_CANDIDATES = 20
+SAMPLE_SIZE = 300
+HostPosition = tuple[int, int]
+"""Where a line names its host: (0 before the clock, 1 after it, 2 the container prefix; word index there)."""
+HOST_POSITIONS = [(0, -1), *((0, i) for i in range(8)), (1, 0), (1, 1), (1, 2), (1, -1), (0, -2), (0, -3), (2, 0)]
+
+
+class ClockLine(NamedTuple):
+    """A line split at its clock. `words` holds the words before the clock, those after it, and the container name."""
+
+    clock: Clock
+    clock_text: str
+    words: tuple[list[str], ...]
+    time: str | None
+
+    def host(self, position: HostPosition) -> str:
+        """Return the word at `position` without brackets, `host=` or a path; an empty string if there is none."""
+        words, index = self.words[position[0]], position[1]
+        word = words[index] if -len(words) <= index < len(words) else ""
+        if isinstance(self.clock, dict) and word in self.clock:
+            return word
+        return word.rpartition("=")[2].rpartition("/")[2].strip("[]()<>:,;|@\"'")
+
+    def has_host_at(self, position: HostPosition) -> bool:
+        """Return whether the word at `position` can be the host."""
+        return self.host(position) in self.clock if isinstance(self.clock, dict) else bool(self.host(position))
+
+
+class ClockLayout(NamedTuple):
+    """The layout of a log's events. `lines` is 2 if an event's text has its own line, otherwise 1.
+
+    `ambiguity` is an error message if another word fits equally well as the host.
+    """
+
+    host_position: HostPosition
+    lines: int
+    clock_type: type
+    ambiguity: str | None = None
+
+
+def parse_clock_line(line: str) -> ClockLine | None:
+    """Split a line at its clock. Among several clocks, prefer a map that names a word of the line, then the last."""
+    if len(line) > MAX_CLOCK_LENGTH or not CLOCK_CANDIDATE.search(line):
+        return None
+    lead, rest = split_logger_prefix(line)
+    found = [(parse_clock(match[0]), match) for match in islice(CLOCK_CANDIDATE.finditer(rest), MAX_CANDIDATES)]
+    lines = [
+        ClockLine(
+            clock, m[0], (rest[: m.start()].split(), rest[m.end() :].split(), [lead[CONTAINER] or ""]), lead[TIMESTAMP]
+        )
+        for clock, m in reversed(found)
+        if clock and not isinstance(clock, str)
+    ]
+    if len(lines) > 1:
+        lines.sort(key=lambda one: not (isinstance(one.clock, dict) and any(map(one.has_host_at, HOST_POSITIONS))))
+    return lines[0] if lines else None
+
+
+def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
+    """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
+    lines = _group_by_container(lines)
+    found = dict(
+        islice(((i, one) for i, (_, line) in enumerate(lines) if (one := parse_clock_line(line))), SAMPLE_SIZE)
+    )
+    by_type = {
+        clock_type: [one for one in found.values() if isinstance(one.clock, clock_type)] for clock_type in (dict, list)
+    }
+    scores = {
+        (clock_type, position): _score_host_position(by_type[clock_type], position)
+        for clock_type in by_type
+        for position in HOST_POSITIONS
+    }
+    clock_type, position = max(scores, key=scores.__getitem__)
+    if not scores[clock_type, position]:
+        return None
+    good = {i: one for i, one in found.items() if isinstance(one.clock, clock_type) and one.has_host_at(position)}
+    rivals = (
+        f"line {lines[i][0]:,}: both `{shorten(one.host(position))}` and `{shorten(one.host(other))}` fit as the host"
+        for other in HOST_POSITIONS
+        if scores[clock_type, other] == scores[clock_type, position]
+        and _partition_by_host(by_type[clock_type], other) != _partition_by_host(by_type[clock_type], position)
+        for i, one in good.items()
+        if one.host(other) != one.host(position)
+    )
+    is_bare = 2 * sum(len(one.words[0] + one.words[1]) <= 1 for one in good.values()) > len(good)
+    return ClockLayout(position, 2 if is_bare else 1, clock_type, next(rivals, None))
+
+
+def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
+    """Return 1 if event texts are below their clocks and -1 if above, by which side has text for more clocks."""
+    texts = {
+        i for i, (_, line) in enumerate(lines) if not RUN_HEADING.match(line) and not line.strip().isdigit()
+    } - clocks
+    return max((1, -1), key=lambda side: sum(i + side in texts for i in clocks))
+
+
+def _group_by_container(lines: Sequence[Line]) -> Sequence[Line]:
+    """Sort the lines by container, because containers interleave the two lines of their events."""
+    return sorted(lines, key=lambda line: split_container_prefix(line[1])[0] or "")
+
+
+def _partition_by_host(lines: Sequence[ClockLine], position: HostPosition) -> list[int]:
+    first: dict[str, int] = {}
+    return [first.setdefault(one.host(position), i) for i, one in enumerate(lines)]
+
+
+def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> int:
+    """Score one point per line that can have its host at `position`, and one per tick of that host's clock."""
+    last: dict[str, dict[str | int, int]] = {}
+    ticks: dict[str, Counter[str | int]] = {}
+    score = 0
+    for one in (one for one in lines if one.has_host_at(position)):
+        host = one.host(position)
+        now: dict[str | int, int] = (
+            {host: one.clock[host]} if isinstance(one.clock, dict) else dict(enumerate(one.clock))
+        )
+        before, last[host] = last.get(host, {}), now
+        ticks.setdefault(host, Counter()).update(k for k, count in now.items() if count == before.get(k, 0) + 1)
+        score += all(count >= before.get(k, 0) for k, count in now.items())
+    if lines and isinstance(lines[0].clock, list) and len(last) > max(len(one.clock) for one in lines):
+        return 0
+    return score + sum(max(counts.values(), default=0) for counts in ticks.values())
+
+
+def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, default: str) -> Iterator[Entry]:
+    """Yield the events of a log, each at the line of its clock, and the lines that belong to no event."""
+    lines = _group_by_container(lines) if layout.lines == 2 else lines
+    records, good = {}, set()
+    for i, (_, line) in enumerate(lines):
+        if (one := parse_clock_line(line)) and isinstance(one.clock, layout.clock_type):
+            host = one.host(layout.host_position)
+            text = " ".join(word for word in one.words[0] + one.words[1] if host not in (word, word.strip("[]:")))
+            records[i] = {"process": host, "clock": one.clock_text, "time": one.time, "text": text}
+            if one.has_host_at(layout.host_position) and not (layout.lines == 2 and text):
+                good.add(i)
+    side = _text_offset(lines, good) if layout.lines == 2 else 0
+    texts = {i + side for i in good} - good
+    texts |= {i + side for i in records.keys() - texts} - records.keys()
+    hosts = {records[i]["process"] for i in good}
+    runs = _RunSplitter()
+    for i, (number, line) in enumerate(lines):
+        if heading := RUN_HEADING.match(split_container_prefix(line)[1]):
+            runs.begin(heading[1].strip())
+        elif i in records and i not in texts:
+            if i + side in texts and 0 <= i + side < len(lines):
+                records[i]["text"] = split_container_prefix(lines[i + side][1])[1]
+            run = runs.run_name(records[i])
+            yield number, records[i] | {"execution": f"{default}: {run}" if run else default}
+        elif i not in texts and not line.strip().isdigit():
+            is_torn = line == TOO_LONG or not hosts.isdisjoint(word.strip("[]:") for word in line.split(maxsplit=4)[:4])
+            yield (
+                number,
+                Skipped(
+                    f"no clock can be read in {shorten(line)}"
+                    if is_torn and ("{" in line or words.find_verb(line))
+                    else None
+                ),
+            )
+
+
+class _RunSplitter:
+    """Separates the runs in one file, by their headings or by a host that restarts with its first clock."""
+
+    def __init__(self) -> None:
+        self.title = ""
+        self.titles: Counter[str] = Counter()
+        self.count: Counter[str | None] = Counter()
+        self.clocks: dict[str, tuple[str, str]] = {}
+
+    def begin(self, title: str) -> None:
+        self.titles[title] += 1
+        self.title = "" if GOVECTOR_RUN.match(title) else title + f" ({self.titles[title]})" * (self.titles[title] > 1)
+        self.clocks = {}
+
+    def run_name(self, record: Record) -> str:
+        host, clock = record["process"], record["clock"]
+        first, last = self.clocks.get(host, (clock, ""))
+        self.count[host] += clock == first != last
+        self.clocks[host] = first, clock
+        return self.title or (f"run {self.count[host]}" if self.titles or self.count[host] > 1 else "")

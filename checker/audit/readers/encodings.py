@@ -1,0 +1,119 @@
+"""Decode a log into lines, however it was saved: gzip, byte-order marks, UTF-16, Windows-1252, any line ends."""
+
+from __future__ import annotations
+
+import gzip
+import io
+import re
+import zlib
+from collections.abc import Iterable, Iterator
+from itertools import islice
+from pathlib import Path
+
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
+
+BLOCK_SIZE = 8 * 2**20
+MAX_LINE_LENGTH = 16 * 2**20
+TOO_LONG = "{(too long)"
+"""The placeholder for a line of more than `MAX_LINE_LENGTH` characters."""
+MAX_TEXT_SIZE = 512 * 2**20
+"""The most characters in a log that must be held in memory as one string."""
+MAX_GZIP_RATIO = 300
+"""The largest compression ratio accepted for a gzip file, beyond its first block."""
+GZIP_MAGIC = b"\x1f\x8b"
+ANSI_COLOUR = re.compile(r"\x1b\[[0-9;]{0,20}[mK]")
+CONTAINER_PREFIX = re.compile(r"([A-Za-z0-9][\w.-]{0,200}+) ++\|(?: |$)|\[pod/([\w.-]{1,253}+)/[\w.-]{1,63}+\] ?")
+"""Matches the prefix that `docker compose logs` and `kubectl logs --prefix` add to each line."""
+
+Line = tuple[int, str]
+"""A line number (from 1) and the line's text."""
+
+
+def is_splittable(path: Path) -> bool:
+    """Return whether a file is uncompressed UTF-8 with line feeds, so that Spark's workers can read it in parts."""
+    with path.open("rb") as file:
+        head = file.read(2**16)
+    return not head.startswith(GZIP_MAGIC) and detect_encoding(head) == "utf-8-sig" and b"\n" in head
+
+
+def read_chunks(path: Path) -> Iterator[str]:
+    """Yield a log's text in chunks of `BLOCK_SIZE` characters, with normalised line ends. Raises EnvironmentProblem."""
+    try:
+        with path.open("rb") as file:
+            is_packed = file.peek(2).startswith(GZIP_MAGIC)
+            source = gzip.GzipFile(fileobj=file) if is_packed else file
+            text = io.TextIOWrapper(source, detect_encoding(source.peek(64)), CP1252_FALLBACK)
+            while piece := text.read(BLOCK_SIZE):
+                if is_packed and source.tell() > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():
+                    raise EnvironmentProblem(
+                        f"{path}: unpacks to over {MAX_GZIP_RATIO} times its size; unpack it first"
+                    )
+                yield piece
+    except (EOFError, zlib.error, gzip.BadGzipFile) as error:
+        raise EnvironmentProblem(f"{path}: a damaged or truncated gzip file: {error}") from None
+
+
+def read_head(path: Path) -> str:
+    """Return the first chunk of a log. Read a few more, to reject a gzip decompression bomb early."""
+    return next(iter(list(islice(read_chunks(path), 10))), "")
+
+
+def read_whole_text(path: Path) -> str:
+    """Return the whole text of a log. Raises EnvironmentProblem beyond `MAX_TEXT_SIZE`."""
+    found = []
+    for piece in read_chunks(path):
+        found.append(piece)
+        if max(len(found) * BLOCK_SIZE, path.stat().st_size) > MAX_TEXT_SIZE:
+            raise EnvironmentProblem(
+                f"{path}: larger than {MAX_TEXT_SIZE // 2**20} MiB; write such a log as NDJSON, CSV or Parquet"
+            )
+    return "".join(found)
+
+
+class LineBuffer:
+    """Cuts chunks of text at line ends, and never buffers more than `MAX_LINE_LENGTH` characters."""
+
+    def __init__(self) -> None:
+        self.line = 1
+        self._rest: list[str] = []
+        self._length = 0
+
+    def add(self, piece: str) -> Line:
+        """Add a chunk. Return the number of the first line that it completes, and all such lines as one string."""
+        first, cut, number, text = piece.find("\n"), piece.rfind("\n") + 1, self.line, ""
+        if cut:
+            is_long = self._length + first > MAX_LINE_LENGTH
+            text = TOO_LONG + piece[first:cut] if is_long else "".join([*self._rest, piece[:cut]])
+            self.line += text.count("\n")
+            self._rest, self._length = [], 0
+        self._length += len(piece) - cut
+        if self._length <= MAX_LINE_LENGTH:
+            self._rest.append(piece[cut:])
+        return number, text
+
+
+def read_blocks(path: Path) -> Iterator[Line]:
+    """Yield a log in blocks of whole lines, each with the number of its first line."""
+    return cut_into_blocks(read_chunks(path))
+
+
+def cut_into_blocks(texts: Iterable[str], first_line: int = 1) -> Iterator[Line]:
+    """Regroup consecutive pieces of text into blocks of whole lines, each with the number of its first line."""
+    buffer = LineBuffer()
+    buffer.line = first_line
+    yield from map(buffer.add, texts)
+    yield buffer.add("\n")
+
+
+def split_block(first: int, block: str) -> Iterator[Line]:
+    """Yield the non-blank lines of a block with their numbers, without ANSI colour codes."""
+    for number, line in enumerate(ANSI_COLOUR.sub("", block).split("\n"), first):
+        if (text := line.strip("\ufeff\r\x1a")) and not text.isspace():
+            yield number, text
+
+
+def split_container_prefix(line: str) -> tuple[str | None, str]:
+    """Return the container or pod name that prefixes a line (None if there is none), and the rest of the line."""
+    found = CONTAINER_PREFIX.match(line)
+    return (found[1] or found[2], line[found.end() :]) if found else (None, line)

@@ -1,0 +1,286 @@
+"""Infer the meaning of each field of a log from the field names and from their values in the first records.
+
+A *meaning* is one of the audit's standard fields, such as process, kind or message; see `FIELD_NAMES`.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from ..tables import DELIVER, RECEIVE, SEND, shorten
+from .clock_parser import parse_clock
+from .vocabulary import Vocabulary
+
+CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
+"""The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
+_SPELLINGS = {
+    "kind": "kind type event op action eventtype eventkind eventname operation verb direction",
+    "process": "process proc processid processname node nodeid nodename service servicename svc actor replica host "
+    "hostname pid rank app instance pod site who container",
+    "message": "messageid msgid mid message msg id seq seqno seqnum sequence sequencenumber offset number num eventid",
+    "destinations": "destinations destination dests dest dst to recipients recipient receivers receiver targets target",
+    "sender": "sender senderid from src origin source producer publisher",
+    "channel": "channel chan topic queue subject stream",
+    "partition": "partition",
+    "clock": "clock vc vclock vectorclock vector vectortime vt timestamp ts",
+    "time": "time timestamp ts t datetime timems when at date",
+    "execution": "execution run",
+    "text": "text msg message description event",
+}
+FIELD_NAMES = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
+"""The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
+ALWAYS_READ = ("process", "kind", "message", "destinations", "execution", "time", "text")
+"""Fields that are read under these names even if the first records lack them."""
+MAX_FIELDS = 500
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
+
+Record = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class FieldLayout:
+    """The mapping from a log's fields to their meanings.
+
+    `fields` lists the field names for each meaning; the first that has a value counts. `examples` has one value of each
+    sampled field. `process` is the default for events in which no field names a process.
+    """
+
+    fields: Mapping[str, Sequence[str]]
+    words: Vocabulary = field(default_factory=Vocabulary)
+    examples: Mapping[str, Any] = field(default_factory=dict)
+    ignored: Sequence[str] = ()
+    doubts: Sequence[str] = ()
+    process: str | None = None
+
+    @property
+    def names(self) -> list[str]:
+        """The names of all fields to read."""
+        return list(dict.fromkeys(name for names in self.fields.values() for name in names))
+
+    def sampled_fields(self, meaning: str) -> list[str]:
+        """Return the fields with this meaning that occur in the first records."""
+        return [name for name in self.fields.get(meaning, ()) if name in self.examples]
+
+    @property
+    def missing(self) -> list[str]:
+        """The meanings that are needed to find messages but that no field provides."""
+        has_process = (
+            self.process
+            or self.sampled_fields("process")
+            or (self.sampled_fields("sender") and self.sampled_fields("destinations"))
+        )
+        needed = ([] if has_process else ["process"]) + ([] if self.sampled_fields("clock") else ["kind", "message"])
+        return [meaning for meaning in needed if not self.sampled_fields(meaning)]
+
+
+STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES, "name")})
+
+
+def normalise_name(name: str) -> str:
+    """Strip case, punctuation and unit from a field name: "Message-ID" gives "messageid", "Time (s)" gives "time"."""
+    return re.sub(r"[\W_]", "", name[:200].lower().split(" (")[0])
+
+
+def to_string(value: Any) -> str:
+    """Convert a field value to a string; 17.0 becomes "17"."""
+    if isinstance(value, str):
+        return value
+    if type(value) is int or (isinstance(value, float) and value.is_integer()):
+        return str(int(value))
+    return json.dumps(value, default=str, ensure_ascii=False)
+
+
+def parse_process_list(value: Any) -> list[str] | None:
+    """Return the process names in a list, or in a string such as "b, c" or "['b', 'c']"; None for other values."""
+    if isinstance(value, str):
+        return [name for part in re.split(r"[,;|]", value) if (name := part.strip(" \t\xa0[](){}'\""))]
+    values = value if isinstance(value, list) else [value]
+    return [to_string(one).strip() for one in values] if all(type(one) in (str, int, float) for one in values) else None
+
+
+def infer_layout(records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> FieldLayout:
+    """Infer a layout from a log's first records. `overrides` maps meanings to the user's field names ("": no field)."""
+    return _Sample(records, overrides, words).layout()
+
+
+class _Sample:
+    """The first records of a log, stored as each field's values by row."""
+
+    def __init__(self, records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> None:
+        self.words, self.overrides = words, overrides
+        self.values: dict[str, dict[int, Any]] = {}
+        for row, record in enumerate(records):
+            for name, value in record.items():
+                is_usable = name in self.values or (len(self.values) < MAX_FIELDS and not _SURROGATE.search(name))
+                if is_usable and value not in (None, ""):
+                    self.values.setdefault(name, {})[row] = value
+        by_normal_name = {normalise_name(name): name for name in self.values}
+        self.fields = {
+            meaning: [name if name in self.values else by_normal_name.get(normalise_name(name), name)] if name else []
+            for meaning, name in overrides.items()
+        }
+        self.kinds: dict[int, int | None] = {}
+
+    def layout(self) -> FieldLayout:
+        self._assign("clock", [name for name in self._candidates("clock") if self._holds_clocks(name)])
+        self._choose_kind()
+        self._choose_process()
+        self._choose_message()
+        self._assign("destinations", [name for name in self._candidates("destinations") if not self._is_topic(name)])
+        self._assign(
+            "channel", self._candidates("channel") + list(filter(self._is_topic, self._candidates("destinations")))
+        )
+        for meaning in ("sender", "partition", "time", "execution", "text"):
+            self._assign(meaning, self._candidates(meaning))
+        ignored, doubts = self._unassigned_fields(), self._doubts()
+        if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
+            ignored += self.fields.pop("clock")  # ids tell more than clocks
+        for meaning in ALWAYS_READ:
+            if meaning not in self.values and meaning not in self.overrides:
+                self.fields[meaning].append(meaning)
+        examples = {name: _first_nonempty(list(values.values())) for name, values in self.values.items()}
+        ignored = [
+            n
+            for n in ignored
+            if n not in (CONTAINER, TIMESTAMP) and not any(f.startswith(f"{n}.") for f in self._assigned_fields())
+        ]
+        return FieldLayout(self.fields, self.words, examples, ignored, doubts)
+
+    def _assigned_fields(self) -> set[str]:
+        return {name for names in self.fields.values() for name in names}
+
+    def _unassigned_fields(self) -> list[str]:
+        used = self._assigned_fields()
+        return [name for name in self.values if name not in used and name.rpartition(".")[0] not in used]
+
+    def _candidates(self, meaning: str) -> list[str]:
+        """Return the unassigned fields whose names suggest this meaning, likeliest first."""
+        spellings, ranks = FIELD_NAMES[meaning], {}
+        for name in self._unassigned_fields():
+            if meaning not in ("clock", "text") and all(isinstance(v, dict) for v in self.values[name].values()):
+                continue
+            for depth, spelling in enumerate((normalise_name(name), normalise_name(name.rpartition(".")[2]))):
+                if spelling in spellings and name not in ranks:
+                    ranks[name] = (name != meaning, name in (CONTAINER, TIMESTAMP), depth, spellings.index(spelling))
+        return sorted(ranks, key=ranks.__getitem__)
+
+    def _assign(self, meaning: str, names: Sequence[str]) -> None:
+        """Assign the first field, and any that occur only in other records (services name them differently)."""
+        chosen: list[str] = []
+        for name in names:
+            if all(self.values[name].keys().isdisjoint(self.values[other]) for other in chosen):
+                chosen.append(name)
+        self.fields.setdefault(meaning, chosen)
+
+    def _column(self, meaning: str) -> dict[int, str]:
+        names = reversed(self.fields[meaning])
+        return {row: to_string(value).strip() for name in names for row, value in self.values.get(name, {}).items()}
+
+    def _distinct_values(self, name: str, *kinds: int) -> set[str]:
+        return {to_string(v) for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds}
+
+    def _holds_clocks(self, name: str) -> bool:
+        clocks = [
+            parse_clock(to_string(value))
+            for value in list(self.values[name].values())[:20]
+            if to_string(value)[:1] in "{[(<m"
+        ]
+        return any(not isinstance(clock, str) for clock in clocks)
+
+    def _choose_kind(self) -> None:
+        named = self._candidates("kind")
+        known = {
+            name: [kind for v in self.values[name].values() if isinstance(v, str) and (kind := self.words.kind(v))]
+            for name in dict.fromkeys([*named, *self._unassigned_fields()])
+        }
+        fitting = [name for name, kinds in known.items() if kinds and name in named]
+        if not self.fields["clock"] and not fitting:
+            fitting = [name for name, kinds in known.items() if 2 * len(kinds) > len(self.values[name])]
+        fitting.sort(key=lambda name: (name != "kind", -len(set(known[name])), -len(known[name])))
+        self._assign("kind", fitting or [name for name in named if name != "event" or not self.fields["clock"]])
+        self.kinds = {row: self.words.kind(word) for row, word in self._column("kind").items()}
+
+    def _choose_process(self) -> None:
+        """Among `service`, `host`, `pid` etc., prefer a field whose values are destinations, then one that varies."""
+        addressed = {name for to in self._candidates("destinations") for name in self._processes_in(to)}
+
+        def rank(name: str) -> tuple[bool, ...]:
+            return (
+                name != "process",
+                addressed.isdisjoint(self._distinct_values(name)),
+                len(self._distinct_values(name)) < 2,
+            )
+
+        self._assign("process", sorted(self._candidates("process"), key=rank))
+
+    def _processes_in(self, name: str, *kinds: int) -> set[str]:
+        values = (v for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds)
+        return {process for value in values for process in parse_process_list(value) or ()}
+
+    def _choose_message(self) -> None:
+        """Among fields such as `id`, `msg` and `seq`, prefer the one whose values occur in both sends and receipts."""
+
+        def count_matches(name: str) -> int:
+            return len(self._distinct_values(name, SEND) & self._distinct_values(name, RECEIVE, DELIVER))
+
+        def is_prose(name: str) -> bool:
+            return any(" " in text.strip() for text in self._distinct_values(name, SEND, RECEIVE, DELIVER))
+
+        def rank(name: str) -> tuple[bool | int, ...]:
+            received = self._distinct_values(name, RECEIVE, DELIVER)
+            is_id = normalise_name(name) in FIELD_NAMES["message"][:3] or (name == "message" and not is_prose(name))
+            return (
+                2 * count_matches(name) < len(received),
+                not is_id,
+                is_prose(name),
+                -len(self._distinct_values(name, SEND)),
+            )
+
+        names = sorted(self._candidates("message"), key=rank)
+        if any(self.kinds.values()):
+            names = [name for name in names if self._distinct_values(name, SEND, RECEIVE, DELIVER)]
+        if self.fields["clock"]:
+            names = [name for name in names if self.kinds and (count_matches(name) or not is_prose(name))]
+        self._assign("message", names)
+
+    def _is_topic(self, name: str) -> bool:
+        """Return whether a destination field is really a topic: receipts have it too, and it names no process."""
+        named = self._processes_in(name, RECEIVE, DELIVER)
+        return (
+            name != "destinations"
+            and bool(named and self.fields["process"])
+            and named.isdisjoint(self._column("process").values())
+        )
+
+    def _doubts(self) -> list[str]:
+        """Return warnings about ignored or absent fields that may change the verdict."""
+        doubts = [
+            f"the first records have no field `{shorten(name)}` (--field {meaning}={shorten(name)})"
+            for meaning, name in self.overrides.items()
+            if name and self.fields[meaning][0] not in self.values
+        ]
+        if self.fields["destinations"] or "destinations" in self.overrides:
+            return doubts
+        process = self._column("process")
+        processes = set(process.values())
+        for name in self._unassigned_fields():
+            sends = {row: v for row, v in self.values[name].items() if self.kinds.get(row) == SEND}
+            named = self._processes_in(name, SEND)
+            if (
+                named
+                and named <= processes
+                and all(parse_process_list(v) != [process.get(row)] for row, v in sends.items())
+            ):
+                doubts.append(
+                    f"the field `{shorten(name)}` was ignored, but at sends it names other processes: give "
+                    f"--field destinations={shorten(name)}, or --field destinations= if these are no destinations"
+                )
+        return doubts
+
+
+def _first_nonempty(values: list[Any]) -> Any:
+    return next((value for value in values if value != []), [])

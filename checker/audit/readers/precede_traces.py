@@ -1,0 +1,48 @@
+"""Read precede's own trace files as logs. A step that receives a message without delivering it counts as an arrival."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pyarrow as pa
+
+from precede.checker.core.trace import read_trace
+from ..tables import DELIVER, EVENTS, KIND_NAMES, OTHER, RECEIVE, SEND
+
+
+def is_trace(path: Path) -> bool:
+    """Return whether a file starts like a precede trace."""
+    with path.open("rb") as file:
+        return b'"precede-trace"' in file.read(200)
+
+
+def read_events(path: Path, file: int, default: str) -> pa.Table:
+    """Read a trace as an `EVENTS` table, with step numbers in place of line numbers. Raises EnvironmentProblem."""
+    trace = read_trace(path)
+    name, process_name = trace.names.message, trace.names.place
+    rows: list[dict[str, Any]] = []
+    all_deliveries = {delivery for step in trace.steps for delivery in step.delivered}
+    for number, step in enumerate(trace.steps, 1):
+        before = len(rows)
+
+        def add(
+            process: int | None, kind: int, message: str | None = None, dests: Any = None, line: int = number
+        ) -> None:
+            text = trace.label(trace.steps[line - 1])
+            rows.append({"process": process_name(process or 1), "kind": kind, "message": message, "destinations": dests,
+                         "line": line, "text": text, "word": KIND_NAMES[kind], "file": file,
+                         "execution": default})  # fmt: skip
+
+        if step.is_send and step.message is not None:
+            add(step.process, SEND, name(step.message[:2]), [process_name(d) for d in sorted(step.message.dests)])
+        delivered = [(name(message), at) for message, at in step.delivered]
+        if step.kind == "receive" and step.message is not None:
+            arrived = (name(step.message[:2]), step.process)
+            if arrived not in delivered and step.process in step.message.dests:
+                add(step.process, RECEIVE if (step.id, step.process) in all_deliveries else OTHER, arrived[0])
+        for message, at in delivered:
+            add(at, DELIVER, message)
+        if len(rows) == before and step.process is not None:
+            add(step.process, OTHER)
+    return pa.Table.from_pylist(rows, schema=EVENTS)

@@ -1,0 +1,128 @@
+"""Match a user's regular expression against a log in a child process, so that endless backtracking can be killed.
+
+The child (`child`) reads a JSON request (path, expression, delimiter, lines to skip) from standard input, and prints
+one JSON list per match.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.portable import limit_memory
+from .encodings import ANSI_COLOUR, read_whole_text
+
+MAX_MEMORY = 4 * 2**30
+MAX_UNMATCHED_LENGTH = 2000
+FLUSH_SECONDS = 0.02
+
+
+class Match(NamedTuple):
+    """One result. `found` holds an event's named groups, or the text of a line that no match touches."""
+
+    execution: str
+    line: int
+    found: dict[str, str] | str
+
+
+def run_regex(path: Path, expression: str, delimiter: str | None, seconds: float, skip: int = 0) -> Iterator[Match]:
+    """Yield the matches after the first `skip` lines of a log. Raises EnvironmentProblem if the log is unreadable, and
+    UsageError if matching takes longer than `seconds`."""
+    with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as errors:
+        child = subprocess.Popen(
+            [sys.executable, "-P", "-c", f"from {__name__} import child; child()"],
+            stdin=subprocess.PIPE, stdout=output, stderr=errors,
+        )  # fmt: skip
+        request = json.dumps({"path": str(path), "expression": expression, "delimiter": delimiter, "skip": skip})
+        try:
+            child.communicate(request.encode(), timeout=seconds)
+        except subprocess.TimeoutExpired:
+            output.seek(0)
+            lines = output.read().splitlines()
+            at = json.loads(lines[-2])[1] if len(lines) > 1 else 1
+            raise UsageError(
+                f"{path}: the regular expression did not come to its end within {seconds:g} s (it got to line {at:,} "
+                "at least); give one that backtracks less, or a larger --parse-limit"
+            ) from None
+        finally:
+            child.kill()
+            child.wait()
+        if child.returncode:
+            errors.seek(0)
+            error_lines = errors.read().decode(errors="replace").strip().splitlines()
+            raise EnvironmentProblem(
+                f"{path}: {error_lines[-1][:200] if error_lines else 'the reader of the log ended early'}"
+            )
+        output.seek(0)
+        yield from (Match(*json.loads(line)) for line in output)
+
+
+def child() -> None:
+    """Run the child process: print each `Match` as a line of JSON."""
+    request = json.load(sys.stdin)
+    limit_memory(MAX_MEMORY)
+    try:
+        text = "\n" * request["skip"] + read_whole_text(Path(request["path"])).split("\n", request["skip"])[-1]
+        _print_matches(ANSI_COLOUR.sub("", text), request["expression"], request["delimiter"])
+    except MemoryError:
+        sys.exit("out of memory while the log was matched")
+    except (OSError, ValueError, EnvironmentProblem) as error:
+        sys.exit(str(error).removeprefix(f"{request['path']}: "))
+
+
+def _print_matches(text: str, expression: str, delimiter: str | None) -> None:
+    pattern = re.compile(expression, re.MULTILINE | re.ASCII)
+    line, counted, shown = 1, 0, time.monotonic()
+    for name, begin, end in _split_executions(text, delimiter):
+        for offset, found in _scan(pattern, text, begin, end):
+            line += text.count("\n", counted, offset)
+            counted = offset
+            sys.stdout.write(json.dumps([name, line, found]) + "\n")
+            if time.monotonic() - shown > FLUSH_SECONDS:
+                sys.stdout.flush()
+                shown = time.monotonic()
+
+
+def _scan(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator[tuple[int, dict[str, str] | str]]:
+    """Yield the matches and the unmatched lines with their offsets. A match has the offset of its `host` group."""
+    for match in pattern.finditer(text, begin, end):
+        if match.end() > match.start():
+            yield from _whole_lines(text, begin, match.start())
+            groups = {key: value for key, value in match.groupdict().items() if value is not None}
+            yield min(max(match.start("host" if "host" in groups else 0), match.start()), match.end()), groups
+            begin = match.end()
+    yield from _whole_lines(text, begin, end)
+
+
+def _whole_lines(text: str, begin: int, end: int) -> Iterator[tuple[int, str]]:
+    """Yield the non-blank lines that lie entirely between the offsets `begin` and `end`."""
+    for part in text[begin:end].split("\n"):
+        stop = begin + len(part)
+        if part.strip() and (begin == 0 or text[begin - 1] == "\n") and text[stop : stop + 1] in "\n":
+            yield begin, part[:MAX_UNMATCHED_LENGTH]
+        begin = stop + 1
+
+
+def _split_executions(text: str, delimiter: str | None) -> list[tuple[str, int, int]]:
+    """Split the log into (name, begin, end) parts. The name is the delimiter's `trace` group, or the part's number."""
+    if delimiter is None:
+        return [("", 0, len(text))]
+    found: list[Any] = [m for m in re.compile(delimiter, re.MULTILINE | re.ASCII).finditer(text) if m.group()]
+    parts, used = [], {""}
+    if text[: found[0].start() if found else len(text)].strip():
+        parts.append(("", 0, found[0].start() if found else len(text)))
+    for number, (match, after) in enumerate(zip(found, [*found[1:], None], strict=False), 1):
+        name = match.groupdict().get("trace") or str(number)
+        while name in used:
+            name += f" ({number})"
+        used.add(name)
+        parts.append((name, match.end(), after.start() if after else len(text)))
+    return parts

@@ -1,0 +1,125 @@
+"""Read text logs with a regular expression that has named groups, as the ShiViz visualiser does.
+
+Expressions are translated from JavaScript's syntax to Python's. Those of ShiViz's public example logs are built in.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from .fields import Record
+from .records import Entry, Skipped, skip_line
+from .regex_process import run_regex
+from .vocabulary import Vocabulary
+
+MAX_REGEX_LENGTH = 10_000
+REQUIRED_GROUPS = ("host", "clock")
+TRACE_DELIMITER = r"^=== (?<trace>.*) ===$"
+_BROADCAST = (
+    r"\[\w+\] \[(?<date>([^ ]+ [^ ]+))\] [^ ]+ \[akka://Broadcast/user/(?<host>\w+)\] (?<clock>.*\}) (?<event>.*)"
+)
+KNOWN_PARSERS: dict[str, tuple[str, str | None]] = {
+    "chord": (r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)", None),
+    "broadcast": (_BROADCAST, None),
+    "simpledb": (r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})", None),
+    "facebook": (
+        r"(?<ip>(\d{1,3}\.){3}\d{1,3}) (?<date>(\d{1,2}/){2}\d{4} (\d{2}:){2}\d{2} (AM|PM)) "
+        r"(?<action>(INFO|GET|POST)) (?<event>.*)\n(?<host>\w*) (?<clock>.*)",
+        TRACE_DELIMITER,
+    ),
+    "ewd998": (
+        r"^State [0-9]+: <(?<event>\w*) .*>\n\/\\ Host = (?<host>.*)\n\/\\ Clock = \"(?<clock>.*)\"\n"
+        r"\/\\ active = (?<active>.*)\n\/\\ color = (?<color>.*)\n\/\\ counter = (?<counter>.*)",
+        TRACE_DELIMITER,
+    ),
+}
+"""Maps a --parser name to (expression, delimiter between executions or None), as published by ShiViz."""
+GROUP_FIELDS = {
+    "host": "process",
+    "to": "destinations",
+    "from": "sender",
+    "event": "text",
+    "id": "message",
+    "topic": "channel",
+}
+"""Maps each named group to the event field that it captures."""
+GROUP_FIELDS |= {name: name for name in (*GROUP_FIELDS.values(), "kind", "clock", "time", "partition", "execution")}
+"""The field that each named group stands for."""
+
+
+def translate_regex(expression: str) -> str:
+    """Translate a JavaScript regular expression with named groups into Python's syntax. Raises UsageError if Python
+    rejects it."""
+    return compile_regex(expression).pattern
+
+
+def compile_regex(expression: str) -> re.Pattern[str]:
+    """Translate and compile a JavaScript expression. `^` and `$` match at each line; digits and words are ASCII."""
+    if len(expression) > MAX_REGEX_LENGTH:
+        raise UsageError(f"the expression is longer than {MAX_REGEX_LENGTH:,} characters")
+    text = re.sub(r"\(\?<(?=[A-Za-z_])", "(?P<", expression)
+    text = re.sub(r"\\k<(\w+)>", r"(?P=\1)", text).replace("[^]", r"[\s\S]")
+    try:
+        return re.compile(text, re.MULTILINE | re.ASCII)
+    except (re.error, RecursionError, OverflowError, MemoryError) as error:
+        raise UsageError(f"not a regular expression that can be used: {error}") from None
+
+
+def resolve_parser(expression: str, delimiter: str | None) -> tuple[str, str | None]:
+    """Return an expression (or a named built-in one) and its delimiter in Python's syntax. Raises UsageError."""
+    if expression in KNOWN_PARSERS:
+        known = KNOWN_PARSERS[expression]
+        expression, delimiter = known[0], delimiter or known[1]
+    meant = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
+    missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in meant]
+    if missing and not {"process", "kind", "message"} <= meant:
+        raise UsageError(
+            f"--parser needs the named groups (?<host>...) and (?<clock>...), or (?<host>...), (?<kind>...) and "
+            f"(?<message>...); it lacks {' and '.join(missing)}. Known by name: {', '.join(KNOWN_PARSERS)}"
+        )
+    return translate_regex(expression), translate_regex(delimiter) if delimiter else None
+
+
+Parser = tuple[str, str | None]
+"""The regular expression for an event, and the one for the line between two executions (or None)."""
+
+
+def has_embedded_parser(head: str) -> bool:
+    """Return whether a log starts with its own expression and delimiter, as ShiViz's file upload expects."""
+    return "\n" in head and all(f"(?<{group}>" in head.partition("\n")[0] for group in REQUIRED_GROUPS)
+
+
+def read_embedded_parser(head: str, path: Path) -> Parser:
+    """Return the expression and delimiter from the first two lines. Raises EnvironmentProblem if they are unusable."""
+    expression, delimiter = head.split("\n", 2)[:2]
+    try:
+        return resolve_parser(expression, delimiter.strip() or None)
+    except UsageError as error:
+        raise EnvironmentProblem(f"{path}: the expression in its first line: {error}") from None
+
+
+def read_entries(
+    path: Path, parser: Parser, seconds: float, skip: int, words: Vocabulary, default: str
+) -> Iterator[Entry]:
+    """Yield an entry for each match after the first `skip` lines of a log, and for each unmatched line."""
+    has_ids = "(?P<kind>" in parser[0]
+    for run, line, found in run_regex(path, *parser, seconds, skip):
+        if isinstance(found, str):
+            yield line, skip_line(found, words) if has_ids else Skipped()
+        else:
+            yield line, {"execution": f"{default}: {run}" if run else default} | groups_to_record(found)
+
+
+def groups_to_record(groups: Mapping[str, str | None]) -> Record:
+    """Convert the named groups of a match to a record. Groups that are not standard fields are added to its text."""
+    record: Record = {
+        GROUP_FIELDS[name]: value for name, value in groups.items() if name in GROUP_FIELDS and value is not None
+    }
+    others = [f"{name}={value}" for name, value in groups.items() if name not in GROUP_FIELDS and value]
+    record["text"] = " ".join([record.get("text", "").strip(), *others])
+    if "destinations" in record:
+        record["destinations"] = re.sub(r"\s", ",", record["destinations"])
+    return record

@@ -1,0 +1,230 @@
+"""Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.core.loading.digest import model_digest
+from precede.checker.spark.session import check_options, resolve_master
+from precede.checker.spark.storage import StoragePath
+from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
+from .execution_analysis import PROBLEM_CODES
+from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
+from .message_ids import replace_column
+from .read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey
+from .readers.detection import CLOCKS, SHIVIZ
+from .report import build_json_report, format_location
+from .sources import Log, ReadOptions, find_logs, read_all
+from .store import AuditStore
+from .tables import IGNORED, shorten
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+SPARK_THRESHOLD = 2**30
+"""The total log size in bytes above which the audit uses Spark even without --master."""
+MAX_BATCH_EVENTS = 2_000_000
+BATCH = 1000
+MAX_TRACES = 101
+"""The most trace excerpts on an HTML page: the violations that a document lists, plus one crown."""
+NO_MESSAGE_HINT = (
+    "no message has both a send and a delivery, so nothing was judged; add the other processes' logs with "
+    "--together NAME, or say how to read the log with --field, --send and --deliver, or --parser"
+)
+MAX_DOCUMENTS = 1000
+"""The number of execution documents that a large result is cut down to. --out has all of them."""
+
+
+@dataclass(frozen=True)
+class AuditRequest:
+    """The arguments of an audit: log files or folders, the output folder, and a Spark master (None: decide by size)."""
+
+    paths: Sequence[Path]
+    read_options: ReadOptions
+    out: StoragePath | None = None
+    master: str | None = None
+    memory: int = 2 * 2**30
+    diagrams: int = 5
+    order: str | None = None
+    algorithm: ModelChoice | None = None
+    traces: int = 0
+    """How many trace excerpts around violations the result should include, for an HTML page."""
+    spark: SparkSession | None = None
+    """A session of the caller, which is used in place of `master`."""
+
+
+VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
+RowBatches = Iterator[list[dict[str, Any]]]
+"""Batches of `PARTS` rows."""
+
+
+def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOutcome:
+    """Run the audit. Raises EnvironmentProblem if a file cannot be read or written, or UsageError."""
+    if request.algorithm:
+        load_replayable_model.cache_clear()  # its file may have changed since an earlier audit in this process
+        load_replayable_model(request.algorithm)
+    logs = find_logs(request.paths, request.read_options)
+    size = sum(log.path.stat().st_size for log in logs)
+    uses_spark = bool(request.master or request.spark) or size > SPARK_THRESHOLD
+    if uses_spark:
+        check_options(request.master, request.memory)
+    store = AuditStore(request.out, describe_inputs(request, logs)) if request.out else None
+    done = store.finished_executions() if store else set()
+    diagrams = max(request.diagrams if store else 0, request.traces)
+    options = AuditOptions(
+        [request.read_options.name(log.path) for log in logs],
+        diagrams,
+        store is not None,
+        False,
+        request.read_options.words,
+        request.order,
+        algorithm=request.algorithm,
+    )
+    survey = LogSurvey(logs, request.read_options)
+    if uses_spark:
+        from .on_spark import audit_on_spark
+
+        batches = audit_on_spark(
+            survey, options, done, request.master, request.memory, request.out, progress, request.spark
+        )
+    else:
+        batches = _audit_locally(survey, options, done, progress)
+    engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"
+    result = AuditOutcome([], dict.fromkeys(VERDICTS, 0), 0, 0, 0, len(done), engine, request.read_options.notes)
+    if store:
+        for rows in batches:
+            store.add(rows)
+    doubts: dict[str, str] = {}
+    traces_left = request.traces
+    for row in store.read_rows(["document", "traces"]) if store else (row for rows in batches for row in rows):
+        document = json.loads(row["document"])
+        own = _collect_doubts(document)
+        if own.keys() - {"model"} and not document["early_deliveries"]:
+            document["verdict"] = "incomplete"  # an earlier version may have stored another one
+        doubts = own | doubts
+        _add_to_result(result, document)
+        if traces_left > 0 and document["early_deliveries"]:
+            result.traces[document["execution"]] = row["traces"][:traces_left]
+            traces_left -= len(row["traces"])
+    result.documents.sort(key=lambda document: document["execution"])
+    result.logs = [account.as_json(options.files[account.log.number]) for account in survey.stats]
+    found = [doubts[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in doubts]
+    result.doubts = survey.doubts() or found[:1] or ([] if result.executions else [NO_MESSAGE_HINT])
+    if store:
+        store.finish(build_json_report(result), request.diagrams)
+    return result
+
+
+def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
+    """Return the reasons why an execution was not checked completely, keyed by problem code."""
+    doubts = {
+        one["code"]: f"{format_location(one)}: {PROBLEM_CODES[one['code']]}" for one in reversed(document["problems"])
+    }
+    if document["copies"] == document["undelivered"]:
+        doubts["no-message"] = f"{shorten(document['execution'])}: {NO_MESSAGE_HINT}"
+    elif document["processes"] < 2:
+        doubts["one-process"] = f"{shorten(document['execution'])}: {ONE_PROCESS_HINT}"
+    if (model := document.get("model")) and model["verdict"] == UNDECIDED:
+        doubts["model"] = f"--model {model['name']}: {model['explanation']}"
+    return doubts
+
+
+def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:
+    result.executions += 1
+    result.events += document["events"]
+    result.deliveries += document["copies"] - document["undelivered"]
+    result.problems += sum(document["problem_counts"].values())
+    result.verdicts[document["verdict"]] += 1
+    if (model := document.setdefault("model", None)) and model["verdict"] not in (FOLLOWS, UNDECIDED):
+        result.deviation = result.deviation or model
+    result.documents.append(document)
+    if len(result.documents) > 2 * MAX_DOCUMENTS:
+        result.documents.sort(key=_priority)
+        del result.documents[MAX_DOCUMENTS:]
+
+
+def _priority(document: dict[str, Any]) -> tuple[bool, int, str]:
+    """Return a sort key that puts executions with violations first, then those with problems."""
+    return not document["early_deliveries"], -len(document["problem_counts"]), document["execution"]
+
+
+def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:
+    """Describe the logs and options of an audit, so that --out is only resumed with the same ones."""
+    stats = [log.path.stat() for log in logs]
+    options = {
+        "fields": dict(request.read_options.fields),
+        "words": dict(request.read_options.words.custom),
+        "order": request.order,
+        "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
+    }
+    return {
+        **{name: value for name, value in options.items() if value},
+        "logs": [
+            {
+                "path": str(log.place.absolute()),
+                "bytes": stat.st_size,
+                "changed": stat.st_mtime_ns,
+                "read_as": SHIVIZ if log.format == CLOCKS else log.format,
+            }
+            for log, stat in zip(logs, stats, strict=True)
+        ],
+        "parser": request.read_options.parser and list(request.read_options.parser),
+        "together": request.read_options.together,
+        "diagrams": request.diagrams,
+    }
+
+
+def _audit_locally(
+    survey: LogSurvey, options: AuditOptions, done: set[str], progress: Callable[[str], None]
+) -> RowBatches:
+    table = read_all(survey.logs, survey.options, progress)
+    options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
+    if any(account.skipped.count for account in survey.stats):
+        table = table.filter(pc.not_equal(table["kind"], IGNORED))
+    if survey.joined:
+        indices = pc.index_in(table["execution"], pa.array(list(survey.joined)))
+        table = replace_column(
+            table, "execution", pc.coalesce(pc.take(list(survey.joined.values()), indices), table["execution"])
+        )
+    rows: list[dict[str, Any]] = []
+    events, count = 0, 0
+    groups = list(group_by_execution(table))
+    options = options._replace(is_long=table.num_rows > LONG_LOG_EVENTS)
+    for count, (name, slice_of) in enumerate(groups, 1):
+        if name in done:
+            continue
+        progress(f"execution {count:,} of {len(groups):,}, {table.num_rows:,} events in all")
+        part = slice_of(table)
+        rows.append(audit(name, part, options))
+        events += part.num_rows
+        if events >= MAX_BATCH_EVENTS or len(rows) >= BATCH:
+            yield rows
+            rows, events = [], 0
+    yield rows
+
+
+Slice = Callable[[pa.Table], pa.Table]
+
+
+def group_by_execution(table: pa.Table) -> Iterator[tuple[str, Slice]]:
+    """Yield each execution's name, in order of first occurrence, with a function that selects its rows."""
+    encoded = table["execution"].combine_chunks().dictionary_encode()
+    encoded = encoded.combine_chunks() if isinstance(encoded, pa.ChunkedArray) else encoded
+    names = encoded.dictionary.to_pylist()
+    if len(names) == 1:
+        yield names[0], lambda whole: whole
+        return
+    codes = encoded.indices.to_numpy()
+    order = np.argsort(codes, kind="stable")
+    ends = np.cumsum(np.bincount(codes, minlength=len(names)))
+    for number, name in enumerate(names):
+        rows = order[ends[number - 1] if number else 0 : ends[number]]
+        yield name, lambda whole, rows=rows: whole.take(rows)  # type: ignore[misc]

@@ -1,0 +1,230 @@
+"""Find the log files that the user named, detect the format of each, and read all their events into one table."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import sys
+import tempfile
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.spark.hdfs import COPY_CHUNK_BYTES, HdfsPath
+from precede.checker.spark.storage import StoragePath, parse_storage_path
+from precede.checker.support.errors import EnvironmentProblem
+from .readers import encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
+from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
+from .readers.records import Entry, build_events_table
+from .tables import IGNORED
+
+__all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
+
+MAX_LOGS = 100_000
+LOG_SUFFIXES = {".log", ".ndjson", ".jsonl", ".json", ".csv", ".tsv", ".parquet", ".gz", ".txt", ".out"}
+NON_LOG_SUFFIXES = {".md", ".py", ".go", ".java", ".sh", ".html", ".svg", ".png", ".planted", ".yml", ".yaml", ".toml"}
+"""Files in a folder with these suffixes are skipped: a manual or program may have lines that look like events."""
+SIDECAR = re.compile(r"\..*\.(crc|sw[a-p])|\.#.*|\.DS_Store|_(common_)?metadata|_SUCCESS", re.DOTALL)
+APPLE_DOUBLE = b"\0\5\x16\7"
+
+
+@dataclass(frozen=True)
+class Log:
+    """A log file. `default_execution` names the execution of events that name none; `number` is the log's index."""
+
+    path: Path
+    number: int
+    form: LogFormat
+    default: str
+    inside: bool = False
+    original: HdfsPath | None = None
+
+    @property
+    def place(self) -> StoragePath:
+        """The log's original location; `path` may be a temporary copy."""
+        return self.original or self.path
+
+    @property
+    def format(self) -> str:
+        """The name of the log's format."""
+        return self.form.format
+
+
+def fetch(place: HdfsPath, folder: Path, reading: ReadOptions) -> Path:
+    """Copy a log or a folder of logs from HDFS into `folder`, and return the copy. Raises EnvironmentProblem."""
+    status = place.status()
+    if status is None or ".." in (place.server, place.name):
+        raise EnvironmentProblem(f"{place}: no such log")
+    copy = folder.joinpath(place.server.replace(":", "-"), *place.path.parts[1:])
+    (copy if status.isdir else copy.parent).mkdir(parents=True, exist_ok=True)
+    if status.isdir:
+        for entry in place.iterdir():
+            fetch(entry, folder, reading)
+    else:
+        with copy.open("wb") as file:
+            shutil.copyfileobj(place.reader(), file, COPY_CHUNK_BYTES)
+        os.utime(copy, ns=(status.modification_time * 10**6,) * 2)  # a resumed audit compares it
+    reading.fetched[copy] = place
+    return copy
+
+
+@contextmanager
+def local_copies(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[Path]]:
+    """Provide the logs as local paths. A log is read twice, so standard input (-), pipes and HDFS are copied."""
+    named = [parse_storage_path(log, "LOG") for log in logs]
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        paths = [log if isinstance(log, Path) else fetch(log, Path(folder, "hdfs"), reading) for log in named]
+        for index, log in enumerate(logs):
+            if log == "-" or paths[index].is_fifo():
+                paths[index] = Path(folder, "stdin" if log == "-" else f"pipe-{index + 1}")
+                reading.piped.add(paths[index])
+                opened = nullcontext(sys.stdin.buffer) if log == "-" else open(log, "rb")  # noqa: SIM115
+                with opened as source, paths[index].open("ab") as copy:
+                    shutil.copyfileobj(source, copy)
+        try:
+            yield paths
+        except EnvironmentProblem as problem:
+            message = str(problem)
+            for path in paths:
+                message = message.replace(str(path), reading.name(path))
+            raise EnvironmentProblem(message.replace(folder + os.sep, "")) from None
+
+
+def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
+    """Return the logs that `paths` name, directly or as folders, with their formats. Raises EnvironmentProblem."""
+    files: dict[Path, bool] = {}  # whether it was found in a folder
+    for path in paths:
+        if path.is_dir():
+            inside = sorted(_files_in(path, paths, reading))
+            if not inside:
+                raise EnvironmentProblem(f"{path}: a folder without logs")
+            files |= dict.fromkeys(inside, True) | files
+        else:
+            files[path] = False
+    if len(files) > MAX_LOGS:
+        raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
+    names = Counter(path.name for path in files)
+    logs: list[Log] = []
+    for path, is_inside in files.items():
+        with _skip_if_unreadable(path, is_inside, reading):
+            if not path.is_file():
+                raise EnvironmentProblem(f"{path}: {'not a regular file' if path.exists() else 'no such log'}")
+            if is_inside and path.suffix in NON_LOG_SUFFIXES:
+                raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
+            form = detect_format(path, reading)
+            if len(files) > 1 and form.layout.missing == ["process"]:
+                own = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
+                form = replace(form, layout=replace(form.layout, process=escape_name(own)))
+            if is_inside and path.name[0] in "._" and len(form.layout.missing) > 1:
+                raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
+            original = reading.fetched.get(path)
+            default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
+            logs.append(Log(path, len(logs), form, escape_name(default), is_inside, original))
+    if not logs:
+        raise no_logs_error(reading)
+    return logs
+
+
+def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iterator[Path]:
+    """Yield the files of a folder that may be logs. Record a doubt for each folder in it that is not entered."""
+
+    def skip(path: Path, why: str) -> None:
+        reading.doubts.append(f"left out: {reading.name(path)}: {why}")
+
+    for parent, folders, names in os.walk(
+        folder, onerror=lambda e: skip(Path(e.filename), f"cannot be read: {e.strerror}")
+    ):
+        for link in filter(Path.is_symlink, (Path(parent, name) for name in sorted(folders))):
+            if not any(link.resolve().is_relative_to(path.resolve()) for path in given):
+                skip(link, "a link to another folder; name it too if it has logs")
+        for path in (Path(parent, name) for name in names):
+            is_broken_link = not os.path.exists(path)
+            if (is_broken_link or (path.is_file() and path.stat().st_size)) and not _is_sidecar(path):
+                yield path
+
+
+def _is_sidecar(path: Path) -> bool:
+    """Return whether a file is metadata that Hadoop, macOS or an editor keeps beside other files."""
+    if SIDECAR.fullmatch(path.name):
+        return True
+    if path.name.startswith("._"):
+        with suppress(OSError), path.open("rb") as file:
+            return file.read(4) == APPLE_DOUBLE
+    return False
+
+
+def no_logs_error(options: ReadOptions) -> EnvironmentProblem:
+    """Return the error for a folder in which every file was skipped."""
+    return EnvironmentProblem(f"none of the files of the folder is a log; {[*options.doubts, *options.notes][0]}")
+
+
+@contextmanager
+def _skip_if_unreadable(path: Path, is_inside: bool, options: ReadOptions) -> Iterator[None]:
+    """Skip an unreadable file that was found in a folder. If it is named like a log, the audit becomes incomplete."""
+    try:
+        try:
+            yield
+        except OSError as error:
+            raise EnvironmentProblem(f"{path}: cannot be read: {error.strerror}") from None
+        except RecursionError:
+            raise EnvironmentProblem(f"{path}: a value is nested too deeply") from None
+    except EnvironmentProblem as problem:
+        if not is_inside:
+            raise
+        options.left_out.add(path)
+        message = str(problem).replace(str(path), options.name(path))
+        is_log = LOG_SUFFIXES.intersection(path.suffixes) and path.stem.lower() not in ("readme", "license", "notes")
+        (options.doubts if is_log else options.notes).append(f"left out: {message}")
+
+
+def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:
+    """Read one log as an `EVENTS` table. Raises EnvironmentProblem, or UsageError if --parser times out."""
+    form, origin = log.form, (log.number, log.default)
+
+    def blocks() -> Iterator[encodings.Line]:
+        for first, block in encodings.read_blocks(log.path):
+            progress(f"reading {log.path.name}, line {first:,}")
+            yield first, block
+
+    entries: Iterable[Entry]
+    if log.format == NDJSON:
+        return pa.concat_tables(ndjson.parse_block(block, first, form.layout, *origin) for first, block in blocks())
+    if log.format == PARQUET:
+        return parquet_logs.read_events(log.path, form.layout, *origin)
+    if log.format == TRACE:
+        return precede_traces.read_events(log.path, *origin)
+    if log.format in (JSON, SPANS):
+        entries = json_documents.read_entries(log.path) if log.format == JSON else spans.read_entries(log.path)
+    elif form.parser:
+        entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
+    else:
+        entries = form.read_entries((line for block in blocks() for line in encodings.split_block(*block)), log.default)
+    table = build_events_table(entries, form.layout, *origin)
+    if form.parser and not pc.any(pc.not_equal(table["kind"], IGNORED)).as_py():
+        raise EnvironmentProblem(f"{log.path}: no event of the log matches the expression of --parser")
+    return table
+
+
+def read_all(logs: Sequence[Log], reading: ReadOptions, progress: Callable[[str], None]) -> pa.Table:
+    """Read all logs, in order, into one `EVENTS` table."""
+    tables = [table for log in logs for table in read_log_or_skip(log, reading, progress)]
+    if not tables:
+        raise no_logs_error(reading)
+    return pa.concat_tables(tables)
+
+
+def read_log_or_skip(
+    log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None
+) -> list[pa.Table]:
+    """Return a list with the log's `EVENTS` table. For an unreadable file in a folder, add a note and return []."""
+    tables = []
+    with _skip_if_unreadable(log.path, log.inside, reading):
+        progress(f"reading {log.path.name}")
+        tables.append(read_log(log, reading, progress))
+    return tables

@@ -1,0 +1,109 @@
+"""Arrow schemas of the audit's tables. Each column carries its description as metadata.
+
+The readers convert every log to `EVENTS`. `--out` stores each finished execution as a row of `PARTS`, and derives
+`EXECUTIONS`, `PROBLEMS` and `VIOLATIONS` from those rows. All four are Parquet files.
+"""
+
+from __future__ import annotations
+
+import pyarrow as pa
+
+from precede.checker.core.trace.values import printable
+
+OTHER, SEND, DELIVER, RECEIVE = range(4)
+BROKEN = -1
+"""The kind of a line that looks like an event but cannot be parsed; the column `text` says why."""
+IGNORED = -2
+"""The kind of a line that does not look like an event."""
+UNCLEAR = 4
+"""The kind of an event that has a message id, but an unknown or missing verb."""
+UNUSABLE_BITS = {"time": 1, "destinations": 2}
+"""The bit of each optional field in the column `unusable`."""
+MAX_DISPLAY_LENGTH = 60
+KIND_NAMES = ("other", "send", "deliver", "receive")
+MAX_NAME_LENGTH = 1000
+"""The most characters in the name of a process, message or execution."""
+MAX_TEXT_LENGTH = 2000
+
+
+def _column(name: str, arrow_type: pa.DataType, text: str) -> pa.Field:
+    return pa.field(name, arrow_type, metadata={"description": text})
+
+
+EVENTS = pa.schema(
+    [
+        _column("execution", pa.string(), "the name of the execution"),
+        _column("process", pa.string(), "the process of the event"),
+        _column("kind", pa.int8(), "0 other, 1 send, 2 deliver, 3 receive, 4 unclear, -1 broken, -2 passed over"),
+        _column("message", pa.string(), "the id of the message; null for other events, and where clocks stand for ids"),
+        _column("destinations", pa.list_(pa.string()), "of a send; null where the log does not say"),
+        _column("time", pa.float64(), "when, in the log's own unit; null where the log does not say"),
+        _column("clock", pa.string(), "the vector clock as the log spells it; null for logs with message ids"),
+        _column("text", pa.string(), "what the log says of the event, or why a line is broken; or null"),
+        _column("file", pa.int32(), "the number of the log among those given, from 0"),
+        _column("line", pa.int64(), "the line, or the row of a Parquet file, from 1"),
+        _column("sender", pa.string(), "who sent the message; null where the log does not say"),
+        _column("channel", pa.string(), "its topic or queue, with the partition; or null"),
+        _column("name", pa.string(), "of a send: what to call the message in place of its id; or null"),
+        _column("word", pa.string(), "the log's word for an event of kind 0 or 4; or null"),
+        _column("unusable", pa.int8(), "optional fields whose values were unusable: 1 time, 2 destinations, summed"),
+    ]
+)
+
+PROBLEM_COLUMNS = [
+    _column("file", pa.string(), "the log"),
+    _column("line", pa.int64(), "the line, or the row of a Parquet file, from 1"),
+    _column("code", pa.string(), "what kind of problem: see `precede audit --help`"),
+    _column("text", pa.string(), "what is wrong, in words"),
+]
+VIOLATION_COLUMNS = [
+    _column("early", pa.string(), "the message that was delivered too early"),
+    _column("process", pa.string(), "where"),
+    _column("early_file", pa.string(), "the log with that delivery"),
+    _column("early_line", pa.int64(), "its line"),
+    _column(
+        "late", pa.string(), "the last one there that should have come before; null where the one is not delivered"
+    ),
+    _column("late_line", pa.int64(), "the line of its delivery, or null"),
+    _column("fifo", pa.bool_(), "whether an earlier message of the same sender to the process came later or never"),
+    _column("held_events", pa.int64(), "events of the process for which the early one should have been held; or null"),
+    _column("held_time", pa.float64(), "the same in the time of the log, or null"),
+]
+EXECUTION_COLUMN = _column("execution", pa.string(), "the name of the execution")
+PROBLEMS = pa.schema([EXECUTION_COLUMN, *PROBLEM_COLUMNS])
+VIOLATIONS = pa.schema([EXECUTION_COLUMN, *VIOLATION_COLUMNS])
+PARTS = pa.schema(
+    [
+        EXECUTION_COLUMN,
+        _column("document", pa.string(), "what was found, as the JSON of one of the `executions` of precede-audit"),
+        _column("problems", pa.list_(pa.struct(PROBLEM_COLUMNS)), "what is not well-formed"),
+        _column("violations", pa.list_(pa.struct(VIOLATION_COLUMNS)), "deliveries too early"),
+        _column("diagrams", pa.list_(pa.string()), "space-time diagrams around violations, SVG"),
+        _column("traces", pa.list_(pa.string()), "the same as the texts of trace files"),
+        _column("shiviz", pa.string(), "the execution as a log for ShiViz, or null where it is too long"),
+    ]
+)
+EXECUTIONS = pa.schema(
+    [
+        EXECUTION_COLUMN,
+        _column("verdict", pa.string(), "synchronous, causal, fifo, none, or incomplete where nothing is violated"),
+        _column("processes", pa.int64(), "processes"),
+        _column("events", pa.int64(), "events of the log"),
+        _column("messages", pa.int64(), "messages with a send"),
+        _column("copies", pa.int64(), "of them to their destinations"),
+        _column("undelivered", pa.int64(), "copies that the log does not deliver"),
+        _column("problems", pa.int64(), "what is not well-formed"),
+        _column("early_deliveries", pa.int64(), "deliveries that violate causal order"),
+        _column("held_events", pa.int64(), "events that holding back would have cost in all"),
+    ]
+)
+
+
+def shorten(text: str) -> str:
+    """Return a name from a log in printable form: on one line and of bounded length."""
+    return printable(text if len(text) <= MAX_DISPLAY_LENGTH else f"{text[: MAX_DISPLAY_LENGTH - 15]}...{text[-12:]}")
+
+
+def events_from_columns(columns: dict[str, pa.Array], rows: int) -> pa.Table:
+    """Build an `EVENTS` table from some of its columns, filling the others with nulls."""
+    return pa.table([columns.get(field.name, pa.nulls(rows, field.type)) for field in EVENTS], schema=EVENTS)

@@ -1,1 +1,0 @@
-"""Build the precompiled Numba kernels that ship with the package: `python -m precede.checker.building`."""

@@ -1,0 +1,163 @@
+"""Build workloads: small sample jobs that together call every Numba kernel, so that the builder can precompile them."""
+
+from __future__ import annotations
+
+import io
+import json
+from collections.abc import Callable, Iterator
+from contextlib import chdir, redirect_stderr, redirect_stdout
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from types import SimpleNamespace
+from typing import Any
+
+COMMANDS = (
+    "check ks --sends 2",
+    "check ks --sends 2 --symmetry",
+    "check null --sends 2",
+    "check ses --sends 2 --engine states",
+    "check ks-lookahead --sends 2 --channel fifo",
+    "check null --sends 3 --property CausalOrder",
+    "check birman-joseph --sends 1 --engine histories",
+    "check mattern-fuenfrocken --sends 1 --engine histories",
+    "check gk --sends 2 --engine histories",
+    "check rst --sends 2 --engine histories --channel fifo --duplicate 1 --crash 1 --restart 1",
+    "check ks-dynamic --sends 1",
+    "check ks --sends 2 --engine states --duplicate 1 --lose 1 --crash 1 --restart 1",
+    "check ks --sends 2 --engine states --channel fifo",
+    "check ks --sends 2 --engine states --search dfs",
+    "check ks --sends 2 --engine states --search random --walks 10",
+    "check ks --sends 2 --engine states --fingerprints",
+    "check ks --sends 2 --engine states --symmetry",
+    "check null --sends 2 --engine states --symmetry",
+    "check ks --scenario script",
+    "audit log",
+    *(f"study simulate {name} --processes 3 --measured 10 --engine kernel" for name in ("rst", "prs", "ses")),
+    *(f"study simulate {name} --processes 3 --measured 10 --engine kernel" for name in ("ks", "jang")),
+    "study simulate sa --processes 3 --measured 10 --set K=1 --engine kernel",
+    "study simulate sa --processes 3 --measured 10 --set K=1 --engine model",
+    "study simulate gk --processes 3 --measured 10 --channel fifo --dependence 0.5 --engine kernel",
+)
+
+SAMPLE_SCENARIO = """
+processes 3
+m1: 1 -> 3
+m2: 1 -> 2
+m3: 2 -> 3 after m2
+arrive at 3: m3, m1
+"""
+
+SAMPLE_LOG = (
+    (
+        "overtaken by a chain",
+        "a send m1 c",
+        "a send m2 b",
+        "b deliver m2",
+        "b send m3 c",
+        "c deliver m3",
+        "c deliver m1",
+    ),
+    ("overtaken on a channel", "a send m1 b", "a send m2 b", "b deliver m2", "b deliver m1"),
+    ("a crown of three", "a send m1 b", "b send m2 c", "c send m3 a", "b deliver m1", "c deliver m2", "a deliver m3"),
+    ("deliveries before sends", "b deliver m1", "a send m1 b"),
+)
+"""The executions of the log to audit: each has a name, then events as "process kind message destination"."""
+
+NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)
+"""The exit codes of a command that ran to a result (see `errors`)."""
+
+
+def list_workloads() -> Iterator[Callable[[], None]]:
+    """Yield the sample jobs, which must run in the scratch folder that `run_workloads` prepares."""
+    yield from (partial(run_command, line) for line in COMMANDS)
+    yield exercise_symmetry_sampling
+    yield exercise_spark_tasks
+    yield exercise_digest_hash
+    yield partial(run_command, "check null --sends 4 --engine states")  # only large levels make early calls
+
+
+def run_workloads(after: Callable[[int], None]) -> None:
+    """Run every workload in a temporary folder, and call `after` with the index of each when it finishes."""
+    with TemporaryDirectory() as folder, chdir(folder):
+        Path("script").write_text(SAMPLE_SCENARIO)
+        Path("log").write_text("".join(format_sample_log()))
+        for number, workload in enumerate(list_workloads()):
+            workload()
+            after(number)
+
+
+def format_sample_log() -> Iterator[str]:
+    """Yield `SAMPLE_LOG` as JSON lines."""
+    for name, *events in SAMPLE_LOG:
+        for process, kind, message, *to in map(str.split, events):
+            event = {"execution": name, "process": process, "kind": kind, "message": message}
+            yield json.dumps(event | ({"destinations": to} if to else {})) + "\n"
+
+
+def run_command(line: str) -> None:
+    """Run a precede command with its output captured. Raises RuntimeError if it ends without a result."""
+    from precede.checker import cli
+
+    output = io.StringIO()
+    with redirect_stdout(output), redirect_stderr(output):
+        code = cli.run(line.split())
+    if code not in NORMAL_EXIT_CODES:
+        raise RuntimeError(f"precede {line} ended with exit code {code}:\n{output.getvalue()}")
+
+
+def exercise_symmetry_sampling() -> None:
+    """Call the kernels that a large search with symmetry needs when it switches to sampling."""
+    from precede.checker.core.bounds import Bounds
+    from precede.checker.core.limits import LimitMonitor, Limits
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.search.explicit.abstraction_levels import FULL
+    from precede.checker.search.explicit.decoding import Decoder
+    from precede.checker.search.explicit.property_monitors import PropertyMonitor
+    from precede.checker.search.explicit.state_space import StateSpace
+    from precede.checker.search.histories.closure import Closure
+
+    bounds = Bounds(processes=2, sends=1)
+    space = StateSpace(ModelCalls(load_model("ks"), bounds), bounds, None, judge_facts=False)
+    with LimitMonitor(Limits(), None) as watch:
+        closure = Closure(space, PropertyMonitor(Decoder(space), ()), watch, FULL, by_symmetry=True)
+        closure.run()
+        closure._switch_to_sampling()
+
+
+def exercise_spark_tasks() -> None:
+    """Run a small `precede explore` through the workers' tasks, without starting Spark."""
+    from precede.checker.core.bounds import Bounds
+    from precede.checker.core.limits import LimitMonitor, Limits
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.search.explicit.decoding import Decoder
+    from precede.checker.search.explicit.property_monitors import PropertyMonitor
+    from precede.checker.search.explicit.state_space import StateSpace
+    from precede.checker.spark.explore.folder import ExplorationFolder
+    from precede.checker.spark.explore.search import SparkSearch
+
+    bounds = Bounds(processes=2, sends=1, crashes=1, restarts=1)
+    space = StateSpace(ModelCalls(load_model("ks"), bounds), bounds, None, judge_facts=False)
+    decoder, folder = Decoder(space), ExplorationFolder(Path("explored"))
+    try:
+        records = folder.open({})
+        with LimitMonitor(Limits(), None) as watch:
+            run = SparkSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [], folder, {})
+            run.restore(records)
+            jobs: Any = SimpleNamespace(
+                broadcast=lambda value: SimpleNamespace(value=value),
+                cores=lambda: 1,
+                shuffle=lambda shares, expansion: list(expansion.gather(0, expansion.scatter(*shares))),
+            )
+            run.run_with_jobs(jobs)
+    finally:
+        folder.close()
+
+
+def exercise_digest_hash() -> None:
+    """Call the hash kernel with which the tests compute digests."""
+    from precede.checker.simulation.random_streams import hash_triple
+
+    hash_triple(1, 2, 3)

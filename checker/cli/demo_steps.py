@@ -1,0 +1,130 @@
+"""`precede demo`: check three algorithms, draw a counterexample to a broken one, and cross-check with TLC."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.diagram import draw_diagram
+from precede.checker.core.problem import STATE_SEARCH, build_problem
+from precede.checker.core.report import describe_bounds, format_table
+from precede.checker.core.result import Result
+from precede.checker.core.trace import write_trace
+from precede.checker.core.trace.text import format_run
+from precede.checker.output.viewer import build_document, render_page
+from precede.checker.papers.tasks import fast_java_startup
+from precede.checker.search.dispatch import CheckOutcome, check_problem
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import write_text
+from precede.checker.support.formats import DEMO
+from precede.checker.support.progress import ProgressLine
+from precede.checker.support.stop_reason import raise_if_interrupted
+from precede.checker.tlc import compare_results, run_tlc
+from precede.checker.tlc.report import format_comparison
+
+MODELS = ("rst", "ks", "jang")
+CHECK_BOUNDS = Bounds(processes=3, sends=4)
+BROKEN_MODEL = "rst"
+BROKEN_READING = "RST-1b"
+TLC_MODEL = "ks"
+TLC_BOUNDS = Bounds(processes=3, sends=3)
+TLC_WORKERS = 2
+STATES_ON_PAGE = 1500
+"""The number of states precomputed for the HTML viewer. All of them would double the time of the demo."""
+TRACE_FILE = "precede-demo.json"
+DRAWING_FILE = "precede-demo.svg"
+PAGE_FILE = "precede-demo.html"
+
+Printer = Callable[[str | Text], None]
+
+
+def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple[int, dict[str, Any]]:
+    """Do all of it, writing a trace, a drawing and a page into `folder`; the exit code and everything found, as JSON.
+
+    The exit code is 0 when everything is as the algorithms claim, and 1 otherwise. Without Java, TLC is skipped.
+    """
+    print_line("Causal order: if one message can have influenced another, whoever gets both gets them in that order.\n")
+    print_line(
+        "1. Three published algorithms promise it: those of Raynal, Schiper and Toueg (rst), of Kshemkalyani and"
+    )
+    print_line("Singhal (ks), and of Jang et al. (jang). precede tries every run of")
+    print_line(f"{describe_bounds(CHECK_BOUNDS)}.\n")
+    results = [check_model(model, CHECK_BOUNDS, progress).result for model in MODELS]
+    rows = [["", "verdict", "distinct states", "transitions", "seconds", "judged"]]
+    rows += [
+        [
+            r.model,
+            r.verdict,
+            f"{r.distinct_states:,}",
+            f"{r.transitions:,}",
+            f"{r.seconds:.1f}",
+            ", ".join(p.name for p in r.properties),
+        ]
+        for r in results
+    ]
+    for line in format_table(rows, right=[2, 3, 4]):
+        print_line(line)
+
+    print_line(
+        f"\n2. Now one step of {BROKEN_MODEL} is read in another way ({BROKEN_READING}): the receiver of a multicast"
+    )
+    print_line(
+        "records only its own copy, and forgets those that went to others. This is the shortest run that goes wrong."
+    )
+    print_line("Messages are named by sender and number: 3.1 is the first message of process 3.\n")
+    broken, text = check_broken_model(folder, progress)
+    print_line(text)
+    print_line(f"Drawn in {folder / DRAWING_FILE}, recorded in {folder / TRACE_FILE}.")
+
+    print_line(f"\n3. For a second opinion, the model checker TLC explores a TLA+ specification of {TLC_MODEL}.")
+    print_line("It must find the same verdict and the same number of states.\n")
+    document = DEMO.document(checked=[r.as_json() for r in results], broken=broken.as_json(), comparison=None)
+    as_claimed = all(r.verdict == "holds" for r in results) and broken.verdict == "violated"
+    try:
+        with fast_java_startup():
+            our_result, tlc_result = cross_check_with_tlc(progress)
+    except EnvironmentProblem as error:
+        print_line(f"Skipped the comparison with TLC: {error}")
+        return (0 if as_claimed else 1), document
+    for line in format_comparison(our_result, tlc_result):
+        print_line(line)
+    table = compare_results(our_result, tlc_result)
+    document["comparison"] = [row._asdict() for row in table]
+    return (0 if as_claimed and all(row.equal for row in table) else 1), document
+
+
+def check_model(model: str, bounds: Bounds, progress: ProgressLine, readings: tuple[str, ...] = ()) -> CheckOutcome:
+    """Search all global states of a built-in model and check the properties that its paper claims."""
+    found = check_problem(
+        replace(build_problem(model, bounds.processes, bounds.sends, readings=readings), search=STATE_SEARCH), progress
+    )
+    raise_if_interrupted(found.result.stopped)
+    return found
+
+
+def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, str]:
+    """Check the broken reading and write its counterexample to files. Return the result and the run as text."""
+    found = check_model(BROKEN_MODEL, CHECK_BOUNDS, progress, (BROKEN_READING,))
+    if found.trace is None:
+        return found.result, "No violation was found, although one was expected."
+    write_trace(found.trace, folder / TRACE_FILE)
+    write_text(folder / DRAWING_FILE, draw_diagram(found.trace))
+    document = build_document(found.trace, ahead=STATES_ON_PAGE)
+    write_text(folder / PAGE_FILE, render_page([document], document["called"]))
+    return found.result, format_run(found.trace, differences=True)
+
+
+def cross_check_with_tlc(progress: ProgressLine) -> tuple[Result, Any]:
+    """Return our result and TLC's for one model. Raises EnvironmentProblem without Java or TLC."""
+    found = check_model(TLC_MODEL, TLC_BOUNDS, progress)
+    calls, properties, our_result = found.problem.calls, found.problem.properties, found.result
+    tlc_result = run_tlc(
+        TLC_MODEL, calls.loaded.readings, TLC_BOUNDS, properties, workers=TLC_WORKERS, on_progress=progress
+    )
+    raise_if_interrupted(tlc_result.stopped)
+    return our_result, tlc_result

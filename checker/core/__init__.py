@@ -1,0 +1,1 @@
+"""Semantics layer: bounds, models, properties, single runs, results and traces."""

@@ -1,0 +1,110 @@
+"""The bounds of a model-checking run: processes, sends, destination sets, channel guarantees and faults."""
+
+from __future__ import annotations
+
+from dataclasses import asdict, dataclass
+from itertools import combinations
+from typing import Any, Literal, get_args
+
+from precede.checker.support.errors import ConfigurationError, UsageError
+from precede.models import Sets
+
+Dests = Literal["unicast", "multicast", "broadcast", "groups"]
+Channel = Literal["unordered", "fifo", "fifo-delivery", "fifo-arrival", "rendezvous"]
+SelfAddressed = Literal["forbidden", "network", "at-send"]
+DESTS: tuple[str, ...] = get_args(Dests)
+CHANNELS: tuple[str, ...] = get_args(Channel)
+SELF_ADDRESSING_MODES: tuple[str, ...] = get_args(SelfAddressed)
+MAX_PROCESSES = 62
+MAX_SENDS = 2000
+MAX_MULTICAST_PROCESSES = 12
+MAX_FAULTS = 100
+
+
+@dataclass(frozen=True)
+class Bounds:
+    """The bounds of one exploration (checker/README.md). A run may have fewer sends than `sends`.
+
+    `sends_per_process` is at most `sends`; None means no separate bound. With `dests="groups"` a message goes to the
+    other members of one of its sender's `groups`. The last four fields bound the faults: how many packets may be
+    duplicated or lost, and how often processes may crash or restart.
+    """
+
+    processes: int = 3
+    sends: int = 3
+    sends_per_process: int | None = None
+    dests: str = "multicast"
+    channel: str = "unordered"
+    self_addressed: str = "forbidden"
+    groups: Sets = ()
+    duplicates: int = 0
+    losses: int = 0
+    crashes: int = 0
+    restarts: int = 0
+
+    def __post_init__(self) -> None:
+        for value, allowed, option in (
+            (self.dests, DESTS, "--dests"),
+            (self.channel, CHANNELS, "--channel"),
+            (self.self_addressed, SELF_ADDRESSING_MODES, "--self"),
+        ):
+            if value not in allowed:
+                raise UsageError(f"{option} {value}: choose one of {', '.join(allowed)}")
+        for count, option in zip(self.faults, ("--duplicate", "--lose", "--crash", "--restart"), strict=True):
+            if not 0 <= count <= MAX_FAULTS:
+                raise ConfigurationError(f"{option} {count}: give 0 to {MAX_FAULTS}")
+        if bool(self.groups) != (self.dests == "groups"):
+            raise UsageError(
+                "--dests groups and --groups go together: --groups 1,2;2,3 names the members of each group"
+            )
+        if any(not 1 <= p <= self.processes for group in self.groups for p in group) or any(
+            len(group) < 2 for group in self.groups
+        ):
+            raise ConfigurationError(
+                f"--groups: every group needs at least two members, numbered 1 to {self.processes}"
+            )
+        if self.processes < 2:
+            raise ConfigurationError(f"--processes {self.processes}: at least 2 processes are needed to order messages")
+        if self.sends < 1:
+            raise ConfigurationError(f"--sends {self.sends}: at least 1 send is needed")
+        if self.sends_per_process is not None and self.sends_per_process < 1:
+            raise ConfigurationError(f"--sends-per-process {self.sends_per_process}: at least 1 is needed")
+        if self.processes > MAX_PROCESSES:
+            raise ConfigurationError(f"--processes {self.processes}: at most {MAX_PROCESSES} are supported")
+
+        if self.sends > MAX_SENDS:
+            raise ConfigurationError(f"{self.sends} sends: at most {MAX_SENDS:,} are supported")
+
+    @property
+    def faults(self) -> tuple[int, int, int, int]:
+        """The maximum numbers of duplicates, losses, crashes and restarts."""
+        return self.duplicates, self.losses, self.crashes, self.restarts
+
+    @property
+    def per_process(self) -> int:
+        """The largest number of sends of one process."""
+        return min(self.sends, self.sends_per_process or self.sends)
+
+    def destination_sets(self, sender: int) -> tuple[frozenset[int], ...]:
+        """Return the destination sets that `sender` may choose, by size and then in lexicographic order.
+
+        Raises ConfigurationError if there are too many to enumerate.
+        """
+        others = [p for p in range(1, self.processes + 1) if p != sender or self.self_addressed != "forbidden"]
+        if self.dests == "broadcast":
+            return (frozenset(others),)
+        if self.dests == "groups":
+            own = {group & frozenset(others) for group in self.groups if sender in group}
+            return tuple(sorted((dests for dests in own if dests), key=lambda dests: (len(dests), sorted(dests))))
+        if self.dests == "multicast" and self.processes > MAX_MULTICAST_PROCESSES:
+            raise ConfigurationError(
+                f"--processes {self.processes} --dests multicast: trying every set of destinations is possible for "
+                f"at most {MAX_MULTICAST_PROCESSES} processes; choose --dests unicast or broadcast, or list the sends in a "
+                "--scenario"
+            )
+        sizes = (1,) if self.dests == "unicast" else range(1, len(others) + 1)
+        return tuple(frozenset(c) for size in sizes for c in combinations(others, size))
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the bounds in the JSON form of results and traces."""
+        return asdict(self) | {"groups": [sorted(group) for group in self.groups]}

@@ -1,0 +1,137 @@
+"""The SVG symbols ("marks") for sends, deliveries, faults and waits, shared by the diagram and its legend."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from .layout import LANE_HEIGHT, MAX_SQUARES, SQUARE_SPACING, Bar
+from .style import MUTED_COLOUR, OFFENDER, ORDINARY, RING_RADIUS, SIGNAL, TEXT_COLOUR, Role
+from .svg import element, group, line, text
+
+BAR_HEIGHT = LANE_HEIGHT - 3
+FAULT_COLOUR = "#8f1d1d"
+
+
+def send_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw a send: a filled disc."""
+    return [element("circle", cx=x, cy=y, r=5, fill=ink_colour(role), stroke="#ffffff", stroke_width=1.2)]
+
+
+def deliver_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw a delivery: a white square."""
+    return [
+        element("rect", x=x - 5, y=y - 5, width=10, height=10, fill="#ffffff", stroke=ink_colour(role), stroke_width=2)
+    ]
+
+
+def arrival_mark(x: float, y: float, role: Role) -> list[str]:
+    """Draw the receipt of a packet without a delivery: a small white disc."""
+    return [element("circle", cx=x, cy=y, r=4, fill="#ffffff", stroke=ink_colour(role), stroke_width=1.6)]
+
+
+def signal_mark(x: float, y: float, role: Role = SIGNAL) -> list[str]:
+    """Draw the receipt of a signal (control message): a disc smaller than that of an arrival."""
+    return [element("circle", cx=x, cy=y, r=3, fill="#ffffff", stroke=SIGNAL.colour, stroke_width=1.4)]
+
+
+def internal_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw an internal step: a diamond."""
+    return [
+        element("polygon", points=_format_points((x, y - 6), (x + 6, y), (x, y + 6), (x - 6, y)), fill=MUTED_COLOUR)
+    ]
+
+
+def joint_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw one process's part in a joint step: a white diamond, which lies on a double line."""
+    corners = _format_points((x, y - 7), (x + 7, y), (x, y + 7), (x - 7, y))
+    return [element("polygon", points=corners, fill="#ffffff", stroke=MUTED_COLOUR, stroke_width=1.8)]
+
+
+def crash_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw a crash: a bold cross."""
+    return cross_mark(x, y, 6, 3)
+
+
+def restart_mark(x: float, y: float, role: Role = ORDINARY) -> list[str]:
+    """Draw a restart: a triangle that points to the right."""
+    corners = _format_points((x - 4, y - 7), (x + 8, y), (x - 4, y + 7))
+    return [element("polygon", points=corners, fill="#ffffff", stroke=FAULT_COLOUR, stroke_width=2)]
+
+
+def lost_mark(x: float, y: float) -> list[str]:
+    """Draw the loss of a packet: a cross at the end of its arrow."""
+    return cross_mark(x, y, 4.5, 2.2)
+
+
+def duplicate_mark(x: float, y: float) -> list[str]:
+    """Draw the duplication of a packet: a circled 2."""
+    disc = element("circle", cx=x, cy=y, r=7, fill="#ffffff", stroke=FAULT_COLOUR, stroke_width=1.4)
+    return [disc, text(x, y + 3.5, "2", font_size=10, font_weight="700", fill=FAULT_COLOUR, text_anchor="middle")]
+
+
+def cross_mark(x: float, y: float, size: float, width: float) -> list[str]:
+    """Draw a diagonal cross."""
+    style: dict[str, str | float] = {"stroke": FAULT_COLOUR, "stroke_width": width, "stroke_linecap": "round"}
+    return [
+        line(x - size, y - size, x + size, y + size, **style),
+        line(x - size, y + size, x + size, y - size, **style),
+    ]
+
+
+MARKS: dict[str, Callable[[float, float, Role], list[str]]] = {
+    "send": send_mark,
+    "delivery": deliver_mark,
+    "arrival": arrival_mark,
+    "signal": signal_mark,
+    "internal": internal_mark,
+    "joint": joint_mark,
+    "crash": crash_mark,
+    "restart": restart_mark,
+    "none": lambda x, y, role: [],
+}
+
+
+def delivery_squares(x: float, y: float, roles: list[Role], is_delivery: bool) -> list[str]:
+    """Draw a square for each delivery of a step: right of the step's mark, or at it if that is a delivery."""
+    xs = [x + SQUARE_SPACING * (i + (not is_delivery)) for i in range(len(roles))]
+    return [
+        part
+        for square_x, role in zip(xs, roles[:MAX_SQUARES], strict=False)
+        for part in deliver_mark(square_x, y, role)
+    ]
+
+
+def violation_mark(x: float, y: float, title: str) -> str:
+    """Draw a double ring where the property is violated."""
+    rings = [
+        element("circle", cx=x, cy=y, r=r, fill="none", stroke=OFFENDER.colour, stroke_width=1.8)
+        for r in (RING_RADIUS - 4, RING_RADIUS)
+    ]
+    return group(title, *rings, class_="violation")
+
+
+def wait_bar(x1: float, x2: float, y: float, process_y: float, bar: Bar, role: Role, name: str) -> list[str]:
+    """Draw a hatched bar for a waiting packet or a held message, below the process's line and joined to it at both
+    ends. A cross at its end shows that the waiting packet is lost."""
+    kind = "held" if bar.is_held else "wait"
+    body = element(
+        "rect", x=x1, y=y, width=x2 - x1, height=BAR_HEIGHT, rx=3,
+        fill=f"url(#{kind}-{role.id})", stroke=role.colour, stroke_width=1,
+    )  # fmt: skip
+    ties = [line(x1 + 0.5, process_y, x1 + 0.5, y + 3, stroke=role.colour, stroke_width=1.2)]
+    if bar.until is not None and not bar.is_lost:
+        ties.append(line(x2 - 0.5, process_y, x2 - 0.5, y + 3, stroke=role.colour, stroke_width=1.2))
+    label = text(
+        x1 + 5, y + BAR_HEIGHT - 3.5, name, font_size=10.5, font_weight="600", fill=ink_colour(role),
+        stroke="#ffffff", stroke_width=4, stroke_linejoin="round", paint_order="stroke",
+    )  # fmt: skip
+    return [*ties, body, *(lost_mark(x2, y + BAR_HEIGHT / 2) if bar.is_lost else ()), label]
+
+
+def ink_colour(role: Role) -> str:
+    """Return the colour of a mark or a name."""
+    return TEXT_COLOUR if role is ORDINARY else role.colour
+
+
+def _format_points(*corners: tuple[float, float]) -> str:
+    return " ".join(f"{round(x, 1):g},{round(y, 1):g}" for x, y in corners)

@@ -1,0 +1,71 @@
+"""Tells apart messages that have equal fields because their sender restarted (models/README.md, "Assumptions").
+
+An *incarnation* is the life of a process between two restarts. It is identified by the number of messages that the
+process sent before it. The tag is the class of the message: a model's `==` ignores it, and state identity does not.
+"""
+
+from __future__ import annotations
+
+from dataclasses import fields, is_dataclass
+from functools import cache
+from typing import Any, ClassVar
+
+from precede.models import Message, Model
+from .causal_past import Sent
+
+UNTAGGED = -1
+"""The tag of a plain `Message`, which matches any message with the same fields."""
+NAME_ONLY = -2
+"""The tag of a program's delivery, which matches any message with the same sender and number."""
+
+_CLASS_PREFIX = "Message_"
+
+
+class _TaggedMessage(Message):
+    __slots__ = ()
+    tag: ClassVar[int]
+
+    def _replace(self, /, **fields: Any) -> Any:
+        changed = Message(*self)._replace(**fields)
+        return type(self)(*changed) if changed.sender == self.sender else changed
+
+
+@cache
+def _tagged_class(tag: int) -> type[Message]:
+    members = {"__slots__": (), "__module__": __name__, "__qualname__": f"{_CLASS_PREFIX}{tag}", "tag": tag}
+    return type("Message", (_TaggedMessage,), members)
+
+
+def __getattr__(name: str) -> type[Message]:
+    """Find a tagged class by its qualified name, so that messages can be passed to another process."""
+    if not name.startswith(_CLASS_PREFIX):
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    return _tagged_class(int(name.removeprefix(_CLASS_PREFIX)))
+
+
+def tag_message(message: Message, tag: int) -> Message:
+    """Return an equal message that carries `tag`: an incarnation, or NAME_ONLY."""
+    return _tagged_class(tag)(*message)
+
+
+def tag_of(message: Message) -> int:
+    """Return the incarnation of a message, UNTAGGED or NAME_ONLY."""
+    return message.tag if isinstance(message, _TaggedMessage) else UNTAGGED
+
+
+def holds_tagged_message(value: Any) -> bool:
+    """Return whether nested tuples, frozensets and dataclasses hold a tagged message."""
+    if is_dataclass(value) and not isinstance(value, type | Model):
+        value = tuple(getattr(value, field.name, None) for field in fields(value))
+    return isinstance(value, _TaggedMessage) or (
+        isinstance(value, tuple | frozenset) and any(map(holds_tagged_message, value))
+    )
+
+
+def can_refer_to(message: Message, sent: Sent, process: int) -> bool:
+    """Return whether `message`, in a step that the model returns at `process`, can refer to the send `sent`."""
+    sender, number, dests = sent.message
+    if message[:2] != (sender, number - sent.earlier):
+        return False
+    tag = tag_of(message)
+    return process in dests if tag == NAME_ONLY else message.dests == dests and tag in (UNTAGGED, sent.earlier)

@@ -1,0 +1,172 @@
+"""Stops a search at its limits on states, time and memory, or on Ctrl-C and SIGTERM."""
+
+from __future__ import annotations
+
+import signal
+import sys
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from types import FrameType, TracebackType
+from typing import Any
+
+from precede.checker.support.clock import paused_for, search_time
+from precede.checker.support.errors import Stop
+from precede.checker.support.hooks import notify
+from precede.checker.support.portable import available_signals, current_memory, is_alarm_set, set_alarm
+from precede.checker.support.progress import Progress
+from precede.checker.support.progress import counted as counted
+from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason, is_interrupt, time_is_up
+from .loading.user_code import find_user_call_frame
+
+
+@dataclass(frozen=True)
+class Limits:
+    """Limits of one search; None means unlimited. `memory_bytes` is the resident size of the whole process."""
+
+    states: int | None = None
+    seconds: float | None = None
+    memory_bytes: int | None = None
+    spent: float = 0.0
+    """The part of `seconds` that earlier searches for the same problem have used."""
+    is_nested: bool = False
+    """Whether this search runs inside another one, which keeps handling the signals."""
+
+
+GRACE_SECONDS = 2.0
+"""Seconds after the time limit before a model call that does not return is aborted."""
+
+
+_pending_signals: list[list[int]] = []
+"""For each active `forward_signals`, innermost last: the signals that have stopped a search."""
+
+
+@contextmanager
+def forward_signals() -> Iterator[None]:
+    """Treat signals as a library must: Ctrl-C or SIGTERM stops the search, and then reaches the caller's own handler.
+
+    The signal is raised again when the context ends, so child processes and temporary files are gone by then.
+    A signal that the caller ignores stays ignored.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    _pending_signals.append([])
+    try:
+        yield
+    finally:
+        for number in dict.fromkeys(_pending_signals.pop()):
+            signal.raise_signal(number)
+
+
+def record_signal(number: int) -> None:
+    """Remember a signal that has stopped a search, so that `forward_signals` raises it again."""
+    if _pending_signals:
+        _pending_signals[-1].append(number)
+
+
+class Aborted(Stop):
+    """Aborts a model call that outlasts the time limit or Ctrl-C. A second Ctrl-C raises it anywhere."""
+
+    def __init__(self) -> None:
+        super().__init__(f"{paused_for() or 'the last call of the model'} was broken off")
+
+
+class LimitMonitor:
+    """Decides when a search must stop, and records why in `reason`.
+
+    As a context manager it turns the first Ctrl-C or SIGTERM into an orderly stop. A second one, or a model call that
+    continues past the time limit or the first signal, raises `Aborted`.
+    """
+
+    def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None, engine: str = "") -> None:
+        self.engine = engine
+        self.limits = limits
+        self.on_progress = on_progress
+        self._started = search_time()
+        self.reason: Stopped | None = None
+        self.finished = False
+        self._old_handlers: dict[int, Any] = {}
+        self._has_alarm = False
+        self._running_call: FrameType | None = None
+
+    def __enter__(self) -> LimitMonitor:
+        if threading.current_thread() is threading.main_thread() and not self.limits.is_nested:
+            for number in (signal.SIGINT, signal.SIGTERM):
+                if not _pending_signals or signal.getsignal(number) not in (signal.SIG_IGN, None):
+                    self._old_handlers[number] = signal.signal(number, self._on_interrupt)
+            for alarm in available_signals("SIGALRM"):
+                if (
+                    not _pending_signals or not is_alarm_set()
+                ):  # a caller's alarm, such as that of pytest-timeout, must ring
+                    self._old_handlers[alarm] = signal.signal(alarm, self._on_alarm)
+                    self._has_alarm = True
+            if self._has_alarm and self.limits.seconds is not None:
+                set_alarm(max(0.0, self._seconds_left()) + GRACE_SECONDS)
+        return self
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+    ) -> None:
+        if self._has_alarm:
+            set_alarm(0)
+        for number, handler in self._old_handlers.items():
+            signal.signal(number, handler)
+
+    def _on_interrupt(self, number: int, frame: FrameType | None) -> None:
+        record_signal(number)
+        if self.reason is not None:
+            raise Aborted
+        self.reason = INTERRUPTED
+        self._running_call = find_user_call_frame(frame)
+        if self._has_alarm:
+            set_alarm(GRACE_SECONDS)
+        if sys.stderr is not None and sys.stderr.isatty():
+            notify("\nstopping after the call that is running; Ctrl-C again breaks it off")
+
+    def _on_alarm(self, number: int, frame: FrameType | None) -> None:
+        if self.finished:
+            return
+        before, self._running_call = self._running_call, find_user_call_frame(frame)
+        is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._running_call)
+        if not paused_for() and self.is_interrupted() and is_stuck:
+            raise Aborted
+        goes_on = self.reason is None and not paused_for()
+        left = self._seconds_left() if self.limits.seconds and goes_on else 0.0
+        set_alarm(max(0.0, left) + GRACE_SECONDS)
+
+    def record(self, broken: Aborted) -> None:
+        """Add to the reason which activity was aborted."""
+        self.reason = (self.reason or INTERRUPTED) + f"; {broken}"
+
+    @property
+    def seconds(self) -> float:
+        """Seconds since the start, without those of `pause_time_limit`."""
+        return search_time() - self._started
+
+    def _seconds_left(self) -> float:
+        return (self.limits.seconds or 0.0) - self.limits.spent - self.seconds
+
+    def is_interrupted(self) -> bool:
+        """Return whether a signal or the time limit demands a stop; cheap enough to call for every model call."""
+        if self.reason is None and self.limits.seconds is not None and self._seconds_left() < 0:
+            self.reason = time_is_up(self.limits.seconds)
+        return self.reason is not None
+
+    def must_stop(self, states: int, transitions: int, frontier: int, depth: int, engine: str = "") -> bool:
+        """Report progress (under the name `engine`, or else `self.engine`); return whether to stop."""
+        if self.on_progress is not None:
+            engine = (engine or self.engine) if self.limits.states is None else ""
+            self.on_progress(Progress(states, transitions, frontier, depth, self.seconds, current_memory(), engine))
+        if self.is_interrupted():
+            return True
+        if self.limits.states is not None and states >= self.limits.states:
+            self.reason = Stopped(
+                f"the limit of {counted(self.limits.states, 'state')} was reached", StopReason.STATE_LIMIT
+            )
+        elif self.limits.memory_bytes is not None and current_memory() > self.limits.memory_bytes:
+            self.reason = Stopped(
+                f"the memory limit of {self.limits.memory_bytes:,} bytes was reached", StopReason.MEMORY
+            )
+        return self.reason is not None

@@ -1,0 +1,214 @@
+"""Loads a model: a built-in one by name, or a user's class from a Python file.
+
+A *reading* selects one interpretation of an ambiguous step of the paper: "J-3a" is variant a of ambiguity J-3.
+"""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Sequence
+from dataclasses import Field, dataclass, field, fields
+from difflib import get_close_matches
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from precede.checker.support.errors import SpecificationError, UsageError
+from precede.models import Model
+from precede.models.catalog import CATALOG
+from precede.models.wrapped import WRAPPERS, wrapped
+from ..bounds import CHANNELS, DESTS
+from ..programs.model import PROGRAM_MODEL_NAME, Program
+from .labels import ModuleLabels, instrument
+from .model_options import select_readings, select_settings
+from .user_code import (
+    execute_module,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    run_file,
+    user_code_lock,
+)
+
+STRING_ATTRIBUTES = ("title", "source", "assumes", "size")
+REQUIRED_METHODS = {"start": ("me", "processes"), "send": ("state", "message"), "receive": ("state", "packet")}
+
+
+@dataclass(frozen=True)
+class LoadedModel:
+    """A model instance, ready to be called. `readings` maps each of its reading ids to the selected letter."""
+
+    name: str
+    model: Model
+    readings: dict[str, str]
+    built_in: bool
+    settings: dict[str, Any] = field(default_factory=dict)
+    """The parameters that were set, name -> value."""
+    labels: ModuleLabels | None = field(default=None, compare=False, repr=False)
+    """The labelled statements of the model's module; None where there is no source."""
+
+
+def load_model(
+    spec: str | Path | type[Model] | Model, readings: Sequence[str] = (), settings: Sequence[str] = ()
+) -> LoadedModel:
+    """Load the model `spec`, select `readings` such as "J-3a", and set parameters by `settings` such as "K=5".
+
+    `spec` is a built-in name, optionally with a wrapper as in ks@oldest; or path/to/file.py:Class, whose file is
+    executed; or a class or an instance. Raises UsageError (no such model, class or reading) or SpecificationError (the
+    object is not a model).
+    """
+    if isinstance(spec, Program):
+        if readings or settings:
+            raise UsageError("--reading and --set are for models: a program takes its options in its own command")
+        return LoadedModel(PROGRAM_MODEL_NAME, spec, {}, built_in=False)
+    spec = str(spec) if isinstance(spec, Path) else spec
+    if not isinstance(spec, str):
+        return _load_class_or_instance(spec, readings, settings)
+    base, _, wrapper = spec.partition("@")
+    built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
+    if built_in:
+        module, labels = _instrument_module(sys.modules[CATALOG[base].__module__])
+        cls: type[Model] = getattr(module, CATALOG[base].__name__)
+    elif ":" in spec or spec.endswith(".py"):
+        path, _, class_name = spec.rpartition(":") if ":" in spec else (spec, "", "")
+        file = run_file(Path(path))
+        cls, labels = _find_model_class(file.module, path, class_name), file.labels
+    elif base in CATALOG:
+        raise UsageError(f"no wrapper is called {wrapper!r}: after {base}@ may follow {', '.join(WRAPPERS)}")
+    else:
+        raise UsageError(_unknown_model_message(spec))
+    letters = select_readings(spec, cls, readings)
+    values = select_settings(spec, cls, settings)
+    model = _instantiate(cls, letters, values)
+    if built_in and wrapper:
+        if not model.direct or model.semantic:
+            raise UsageError(f"{spec}: only a direct model with causal order can be wrapped, and {base} is not one")
+        try:
+            outer = wrapped(model, wrapper)
+        except ValueError as error:
+            raise UsageError(f"{spec}: {base} cannot be wrapped in this way: {error}") from error
+        return LoadedModel(spec, outer, letters, built_in, values)
+    return LoadedModel(spec, model, letters, built_in, values, labels)
+
+
+def _load_class_or_instance(
+    model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]
+) -> LoadedModel:
+    cls = model if isinstance(model, type) else type(model)
+    if not issubclass(cls, Model):
+        raise UsageError(
+            f"{cls.__name__} is not a subclass of precede.models.Model: write `class {cls.__name__}(Model)`"
+        )
+    name = _class_spec(cls)
+    _check_class(cls, name)
+    if not isinstance(model, type):
+        if readings or settings:
+            raise UsageError(
+                f"{cls.__name__}(...) already has its readings and parameters: give the class to choose them"
+            )
+        letters = {reading_id: getattr(model, f.name) for reading_id, (f, _) in cls.readings().items()}
+        return LoadedModel(name, model, letters, built_in=False)
+    letters, values = select_readings(name, cls, readings), select_settings(name, cls, settings)
+    return LoadedModel(name, _instantiate(cls, letters, values), letters, built_in=False, settings=values)
+
+
+def _class_spec(cls: type[Model]) -> str:
+    """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
+    file = getattr(sys.modules.get(cls.__module__), "__file__", None)
+    return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
+
+
+def _unknown_model_message(spec: str) -> str:
+    near = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
+    hint = f"did you mean {near[0]}?" if near else f"choose one of {', '.join(CATALOG)}."
+    return f"no model is called {spec!r}: {hint} A model of your own is given as path/to/file.py:Class"
+
+
+_instrumented_modules: dict[tuple[str, str], tuple[ModuleType, ModuleLabels]] = {}
+"""The cache of instrumented modules, by module name and source."""
+
+
+def _instrument_module(origin: ModuleType) -> tuple[ModuleType, ModuleLabels | None]:
+    """Return a cached copy of a built-in module with label coverage; the module itself if it has no source."""
+    with user_code_lock:
+        try:
+            source = inspect.getsource(origin)
+        except OSError:
+            return origin, None
+        key = origin.__name__, source
+        if key not in _instrumented_modules:
+            code, labels = instrument(source, origin.__file__ or origin.__name__)
+            name = f"{origin.__name__}__counted"
+            _instrumented_modules[key] = execute_module(code, labels, name, origin.__file__, origin.__package__), labels
+        return _instrumented_modules[key]
+
+
+def _find_model_class(module: ModuleType, path: str, name: str) -> type[Model]:
+    classes = [n for n, v in vars(module).items() if isinstance(v, type) and v.__module__ == module.__name__]
+    models = [n for n in classes if issubclass(getattr(module, n), Model)]
+    if not name:
+        if len(models) == 1:
+            raise UsageError(f"{path}: which class? Give {path}:{models[0]}")
+        choice = f"one of {format_names(models)}" if models else "a subclass of precede.models.Model"
+        raise UsageError(f"{path}: which class? Give {path}:Class, where Class is {choice}")
+    cls = getattr(module, name, None)
+    if cls is None:
+        near = get_close_matches(name, models or classes, 1, 0.5)
+        hint = f" Did you mean {near[0]}?" if near else ""
+        raise UsageError(f"{path} has no class {name!r}; its classes: {format_names(models or classes)}.{hint}")
+    if not isinstance(cls, type) or not issubclass(cls, Model):
+        raise SpecificationError(
+            f"{path}: {name} is not a subclass of precede.models.Model: write `class {name}(Model)`"
+        )
+    _check_class(cls, path)
+    return cls
+
+
+def _check_class(cls: type[Model], path: str) -> None:
+    """Raise SpecificationError if a field or a method of a user's class does not fit the model interface."""
+    undecorated = [n for n, v in vars(cls).items() if isinstance(v, Field)]
+    if undecorated:
+        raise SpecificationError(
+            f"{path}: {cls.__name__}.{undecorated[0]} is a field: put @dataclass(frozen=True) above the class"
+        )
+    for name in STRING_ATTRIBUTES:
+        if not isinstance(getattr(cls, name), str):
+            raise SpecificationError(f"{path}: {cls.__name__}.{name} is {getattr(cls, name)!r}: give a string")
+    if cls.load not in DESTS:
+        raise SpecificationError(f"{path}: {cls.__name__}.load is {cls.load!r}: give one of {', '.join(DESTS)}")
+    if cls.channel not in CHANNELS:
+        raise SpecificationError(
+            f"{path}: {cls.__name__}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}"
+        )
+    for method, parameters in REQUIRED_METHODS.items():
+        function = getattr(cls, method)
+        wanted = f"def {method}(self, {', '.join(parameters)})"
+        if function is getattr(Model, method):
+            raise SpecificationError(f"{path}: {cls.__name__} does not define {method}: write `{wanted}`")
+        if not inspect.isfunction(function):
+            raise SpecificationError(f"{path}: {cls.__name__}.{method} is not a plain method: write `{wanted}`")
+        signature = inspect.signature(function)
+        try:
+            signature.bind(None, *parameters)
+        except TypeError:
+            given = f"def {method}{signature}"
+            raise SpecificationError(f"{path}: {cls.__name__} has `{given}`: write `{wanted}`") from None
+        if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
+            raise SpecificationError(f"{path}: {cls.__name__}.{method} is async: write a plain `{wanted}`")
+
+
+def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:
+    chosen = values | {f.name: letters[reading_id] for reading_id, (f, _) in cls.readings().items()}
+    try:
+        with redirect_stdout_to_stderr():
+            model = cls(**chosen)
+            hash(model)
+    except BaseException as error:
+        raise_if_stop(error)
+        names = ", ".join(f.name for f in fields(cls) if f.init)
+        raise SpecificationError(
+            f"{cls.__name__} cannot be made: {format_exception(error)}; give its fields ({names}) hashable defaults"
+        ) from None
+    return model

@@ -1,0 +1,113 @@
+"""A digest of a model's source. Results, traces and folders store it, to detect later changes of the model."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator, Mapping
+from dataclasses import fields
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+from precede import models
+from precede.models import Model
+from ..programs import Program
+from . import LoadedModel
+
+MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
+
+
+def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
+    """Return the fields of a `Result` that identify the model."""
+    return {
+        "model": loaded.name,
+        "program": loaded.model.command if isinstance(loaded.model, Program) else None,
+        "readings": loaded.readings,
+        "settings": tuple(f"{name}={_format_setting(value)}" for name, value in loaded.settings.items()),
+        "digest": model_digest(loaded.model),
+        "order": "semantic" if loaded.model.semantic else "causal",
+    }
+
+
+def _format_setting(value: Any) -> str:
+    """Format a parameter value as `--set` takes it: 5, or sets of processes such as 1,2;2,3."""
+    if isinstance(value, tuple):
+        return ";".join(",".join(map(str, sorted(part))) for part in value)
+    return str(value)
+
+
+def model_digest(model: Model) -> str:
+    """Return sixteen hexadecimal digits that change with the model's source, its readings and its parameters.
+
+    The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
+    """
+    if isinstance(model, Program):
+        return model.digest
+    total = hashlib.sha256(_format_configuration(model).encode())
+    for file in sorted(_source_files(model), key=lambda path: path.name):
+        total.update(file.name.encode() + b"\0" + file.read_bytes() + b"\0")
+    return total.hexdigest()[:16]
+
+
+def _format_configuration(model: Model) -> str:
+    """Format the readings and parameters of a model, and of the model that it wraps."""
+    parts = [type(model).__name__]
+    for field in fields(model):
+        value = getattr(model, field.name, None)
+        if isinstance(value, Model):
+            value = _format_configuration(value)
+        elif isinstance(value, tuple):
+            value = [sorted(part) if isinstance(part, frozenset) else part for part in value]
+        parts.append(f"{field.name}={value}")
+    return ";".join(parts)
+
+
+def _source_files(model: Model) -> set[Path]:
+    """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
+    found: set[Path] = set()
+    visited: set[int] = set()
+    stack: list[tuple[Mapping[str, Any], Path | None]] = [
+        (namespace, None) for part in _nested_models(model) for namespace in _method_globals(type(part))
+    ]
+    while stack:
+        namespace, importer = stack.pop()
+        if id(namespace) in visited:
+            continue
+        visited.add(id(namespace))
+        path = _source_path(namespace)
+        if path is not None and (importer is None or path.parent in (importer.parent, MODELS_FOLDER)):
+            found.add(path)
+            stack += [(used, path) for used in _referenced_namespaces(namespace) if id(used) not in visited]
+    return found
+
+
+def _nested_models(model: Model) -> Iterator[Model]:
+    yield model
+    for field in fields(model):
+        value = getattr(model, field.name, None)
+        if isinstance(value, Model):
+            yield from _nested_models(value)
+
+
+def _method_globals(cls: type) -> Iterator[Mapping[str, Any]]:
+    """Yield the global namespaces of the methods of a class and of its bases."""
+    for base in cls.__mro__:
+        yield from (value.__globals__ for value in vars(base).values() if hasattr(value, "__globals__"))
+
+
+def _referenced_namespaces(namespace: Mapping[str, Any]) -> Iterator[Mapping[str, Any]]:
+    """Yield the global namespaces of the modules, classes and functions in `namespace`."""
+    for value in list(namespace.values()):
+        if isinstance(value, ModuleType):
+            yield vars(value)
+        elif isinstance(value, type):
+            yield from _method_globals(value)
+        elif hasattr(value, "__globals__"):
+            yield value.__globals__
+
+
+def _source_path(namespace: Mapping[str, Any]) -> Path | None:
+    """Return the source file of a module's namespace; None if there is none."""
+    file = namespace.get("__file__")
+    path = Path(file).resolve() if isinstance(file, str) else None
+    return path if path is not None and path.suffix == ".py" and path.is_file() else None

@@ -1,0 +1,185 @@
+"""Runs user code: executes each Python file once, redirects its output, and reports its errors with file and line."""
+
+from __future__ import annotations
+
+import os
+import signal
+import sys
+import traceback
+from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from hashlib import sha256
+from io import StringIO
+from itertools import count
+from pathlib import Path
+from threading import RLock, get_ident
+from types import CodeType, FrameType, ModuleType
+from typing import Any, TypeVar
+
+from precede.checker.support.errors import SpecificationError, Stop, UsageError
+from precede.checker.support.hooks import before_first_file
+from precede.checker.support.portable import hold_while_forking
+from .labels import ModuleLabels, instrument
+
+
+@dataclass(frozen=True)
+class UserFile:
+    """An executed user file: its source, its instrumented module, and its labels."""
+
+    source: bytes
+    module: ModuleType
+    labels: ModuleLabels
+
+
+_loaded_files: dict[tuple[Path, bytes], UserFile] = {}
+"""The files executed so far, by path and source.
+
+So a model and a property from one file share its classes, and an edited file becomes a new module.
+"""
+
+user_code_lock = RLock()
+"""Held while user code runs, because the coverage marks and `sys.stdout` are shared by all threads."""
+hold_while_forking(user_code_lock)
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+
+_user_code_callers: set[CodeType] = set()
+"""The code objects of the functions that are decorated with `calls_user_code`."""
+
+
+def run_file(path: Path) -> UserFile:
+    """Run a file as `python file.py` would. Raises UsageError (no such file) or SpecificationError (it fails)."""
+    try:
+        source = path.read_bytes()
+    except OSError as error:
+        raise UsageError(f"cannot read {str(path)!r}: {error.strerror}; give path/to/file.py:Name") from None
+    with user_code_lock:
+        key = path.resolve(), source
+        if key not in _loaded_files:
+            _loaded_files[key] = _execute_file(path, source)
+        return _loaded_files[key]
+
+
+def _execute_file(path: Path, source: bytes) -> UserFile:
+    try:
+        code, labels = instrument(source.decode("utf-8-sig"), str(path))
+    except UnicodeDecodeError as error:
+        raise SpecificationError(f"{path} is not a Python file in UTF-8: byte {error.start} is wrong") from None
+    except SyntaxError as error:
+        raise SpecificationError(f"{path}, line {error.lineno}: {format_exception(error)}") from None
+    except (ValueError, RecursionError, MemoryError) as error:
+        raise SpecificationError(f"{path} is not a Python file: {format_exception(error)}") from None
+    folder = str(path.resolve().parent)
+    if folder not in sys.path:
+        sys.path.append(folder)
+    digest = sha256(os.fsencode(path.resolve()) + b"\0" + source).hexdigest()[:8]
+    while before_first_file:
+        before_first_file.pop()(path)
+    try:
+        module = execute_module(code, labels, f"precede_user_{path.stem}_{digest}", str(path), None)
+    except BaseException as error:
+        raise_if_stop(error)
+        line = error_line(error, str(path))
+        advice = "the file must run without errors"
+        if "relative import" in str(error):
+            advice = "a file is run by itself: write `import name` for a file beside it"
+        raise SpecificationError(f"{path}, line {line}: {format_exception(error)}; {advice}") from None
+    return UserFile(source, module, labels)
+
+
+def execute_module(
+    code: CodeType, labels: ModuleLabels, name: str, file: str | None, package: str | None
+) -> ModuleType:
+    """Run instrumented code as a new module called `name`, with a number appended if that name is taken.
+
+    Earlier modules are never replaced, because pickle finds their classes by module name.
+    """
+    with redirect_stdout_to_stderr():
+        names = (name if number == 1 else f"{name}_{number}" for number in count(1))
+        module = ModuleType(next(free for free in names if free not in sys.modules))
+        module.__file__ = file
+        module.__package__ = package
+        module.__dict__.update(labels.namespace())
+        sys.modules[module.__name__] = module
+        try:
+            exec(code, module.__dict__)
+        except BaseException:
+            del sys.modules[module.__name__]
+            raise
+    return module
+
+
+class _ThreadStdout:
+    """Stands in for `sys.stdout`: it is standard error in the `thread` that runs user code, and `stream` in others."""
+
+    thread: int | None = None
+    stream: Any = None
+
+    def __getattr__(self, name: str) -> Any:
+        stream = sys.stderr if get_ident() == self.thread else self.stream
+        return getattr(StringIO() if stream is None else stream, name)
+
+
+_stdout = _ThreadStdout()
+"""The only instance. It is never freed, since `print` in another thread may still be using it."""
+
+
+class _StdoutRedirect:
+    """Redirects this thread's standard output to standard error. It is minimal: it surrounds millions of calls."""
+
+    def __enter__(self) -> None:
+        user_code_lock.acquire()
+        self._before, self._thread = sys.stdout, _stdout.thread
+        if self._thread is None and self._before is not _stdout:  # type: ignore[comparison-overlap]
+            _stdout.stream = self._before
+        _stdout.thread, sys.stdout = get_ident(), _stdout
+
+    def __exit__(self, *raised: object) -> None:
+        _stdout.thread, sys.stdout = self._thread, self._before
+        user_code_lock.release()
+
+
+def redirect_stdout_to_stderr() -> AbstractContextManager[None]:
+    """Return a context in which user code prints to standard error: standard output is reserved for the result."""
+    return _StdoutRedirect()
+
+
+def calls_user_code(function: Function) -> Function:
+    """Mark a function as an entry point into user code, so that `find_user_call_frame` finds its frames."""
+    _user_code_callers.add(function.__code__)
+    return function
+
+
+def find_user_call_frame(frame: FrameType | None) -> FrameType | None:
+    """Return the frame of the call into user code that encloses `frame`, or None. The frame identifies the call."""
+    while frame is not None and frame.f_code not in _user_code_callers:
+        frame = frame.f_back
+    return frame
+
+
+def raise_if_stop(error: BaseException) -> None:
+    """Re-raise `error` if it is a request to stop, such as Ctrl-C, that arrived while user code ran.
+
+    A plain KeyboardInterrupt counts only if Python's default SIGINT handler is active; else the user code raised it.
+    """
+    by_python = signal.getsignal(signal.SIGINT) is signal.default_int_handler
+    if isinstance(error, Stop) or (by_python and isinstance(error, KeyboardInterrupt)):
+        raise error
+
+
+def format_names(names: Sequence[str], limit: int = 12) -> str:
+    """Join the first `limit` names with commas, for a one-line error message."""
+    return ", ".join(names[:limit]) + (f" and {len(names) - limit} more" if len(names) > limit else "") or "none"
+
+
+def error_line(error: BaseException, filename: str) -> int | None:
+    """Return the innermost line of `filename` in the traceback of `error`; None if the file does not occur."""
+    frames = traceback.extract_tb(error.__traceback__)
+    return next((frame.lineno for frame in reversed(frames) if frame.filename == filename), None)
+
+
+def format_exception(error: BaseException) -> str:
+    """Format the type and the message of an exception in one line."""
+    text = " ".join(str(error.msg if isinstance(error, SyntaxError) else error).split())
+    return f"{type(error).__name__}: {text}" if text else type(error).__name__

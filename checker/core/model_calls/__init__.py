@@ -1,0 +1,431 @@
+"""The checker's only way to call a model. Every return value is checked against the contract of precede.models.
+
+Calls are also repeated, to detect nondeterminism, mutated arguments, hidden state and dependence on set order. For
+coverage, each call records its *marks*: one flag for each labelled statement of the model that it executed.
+"""
+
+from __future__ import annotations
+
+import inspect
+import traceback
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from itertools import islice
+from typing import Any
+
+from precede.checker.support.errors import ImpureModel, ModelError, Stop, UsageError
+from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
+from ..bounds import Bounds
+from ..identity import freeze, is_identical
+from ..incarnations import tag_message
+from ..loading import LoadedModel
+from ..loading.user_code import (
+    calls_user_code,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    user_code_lock,
+)
+from ..programs import Program
+from ..result import LabelCount
+from .contract import MAX_ALTERNATIVES, ContractChecker
+from .hidden_state import Call, HiddenStateDetector
+from .set_order import (
+    CANONICAL,
+    DEPENDS_ON_ORDER,
+    MAX_CACHED,
+    REBUILT,
+    REVERSED,
+    UNCHANGED,
+    SetOrder,
+    behaviour_key,
+    orders_to_try,
+)
+from .values import find_defect, is_plain
+
+FULLY_CHECKED_CALLS = 250
+FULL_CHECK_INTERVAL = 1024
+"""After the first calls, one in this many calls of a built-in model is fully checked. A user's model always is."""
+
+MAY_CHANGE, HAS_SETS = 1, 2
+"""The traits of an argument, as bits: it is not `is_plain`; it holds a set of two or more items."""
+
+STEP_METHODS = ("send", "receive", "signal", "internal", "joint")
+"""The model methods that return a choice of steps."""
+
+NONDETERMINISM_CAUSES = (
+    "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
+)
+
+
+class ModelCalls(ContractChecker):
+    """Checked calls of one model under given bounds. Counts label coverage, and caches nothing.
+
+    The methods raise ModelError, with one line, when the model breaks its contract or raises.
+    """
+
+    def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
+        """Raises UsageError when the model, with its readings, forbids the self-addressed messages of `bounds`."""
+        self.loaded = loaded
+        self.model: Model = loaded.model
+        self.program = loaded.model if isinstance(loaded.model, Program) else None
+        self.bounds = bounds
+        self._name = type(loaded.model).__name__
+        self._is_built_in = loaded.built_in
+        self._marks = loaded.labels.marks if loaded.labels else bytearray()
+        self._no_marks = bytes(len(self._marks))
+        self._mark_counts: dict[bytes, int] = {}
+        self._call_count = 0
+        self._calls_with_sets = 0
+        self._traits: dict[int, tuple[int, Any]] = {}
+        self._hidden_state: HiddenStateDetector | None = None
+        if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
+            raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
+        if bounds.losses:
+            self.model = self._adapt_model_to_losses()
+
+    def _adapt_model_to_losses(self) -> Model:
+        model = self._evaluate("for_losses", (self.bounds.losses,))
+        if not isinstance(model, type(self.model)):
+            raise ModelError(f"{self._name}.for_losses must return an instance of {self._name}")
+        return model
+
+    def _allows_self_addressed(self) -> bool:
+        try:
+            return self.bounds.self_addressed in self.model.own_copy_modes
+        except BaseException as error:
+            raise_if_stop(error)
+            raise self._error_from_exception("self_addressed", error) from error
+
+    def start(self, process: int) -> State:
+        """Return the initial state of `process`. Also raises ModelError if a time limit ends the call."""
+        try:
+            state: State = self._call("start", self._validate_start, process, self.bounds.processes)
+        except Stop as stop:
+            if isinstance(stop, KeyboardInterrupt):
+                raise
+            raise ModelError(f"{self.loaded.name}: start does not return") from None
+        return state
+
+    def build_message(self, sender: int, number: int, dests: frozenset[int], incarnation: int) -> Message:
+        """Build the argument of `send`, tagged with the sender's incarnation where restarts can reuse its number.
+
+        A program sees only names, and a direct built-in model delivers only the message that it receives.
+        """
+        message = Message(sender, number, dests)
+        if not self.bounds.restarts or self.program or (self._is_built_in and self.model.direct):
+            return message
+        return tag_message(message, incarnation)
+
+    def send(self, state: State, message: Message) -> tuple[Step, ...]:
+        """Return the alternative steps that send `message`; none if sending is not enabled.
+
+        With `--self at-send` the sender's own copy is received in the same step. If it must wait, it stays in transit.
+        """
+        steps: tuple[Step, ...] = self._call("send", self._validate_send, state, message)
+        if self.bounds.self_addressed != "at-send" or message.sender not in message.dests:
+            return steps
+        composed = []
+        for step in steps:
+            own = next((p for p in step.packets if isinstance(p, Packet) and p.to == message.sender), None)
+            if own is None and message in step.delivered:
+                composed.append(step)
+                continue
+            if own is None:
+                raise UsageError(
+                    "--self at-send: this model does not transmit the own copy in its send; choose --self network"
+                )
+            index = next(index for index, packet in enumerate(step.packets) if packet is own)
+            others = step.packets[:index] + step.packets[index + 1 :]
+            composed += [  # its delivery is part of the send event
+                Step(after.state, others + after.packets, step.delivered + after.delivered, step.depends_on, after.name)
+                for after in self.receive(step.state, own)
+            ] or [step]
+        return self._deduplicate_steps("send", tuple(composed))
+
+    def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
+        """Return the alternative steps that receive `packet`; none if the delivery condition does not hold yet."""
+        steps: tuple[Step, ...] = self._call("receive", self._validate_receive, state, packet)
+        return steps
+
+    def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
+        """Return the alternative steps that receive a signal (control message); none if it has to wait."""
+        steps: tuple[Step, ...] = self._call("signal", self._validate_signal, state, signal)
+        return steps
+
+    def internal(self, process: int, state: State) -> tuple[Step, ...]:
+        """Return the spontaneous steps that `process` may take."""
+        if type(self.model).internal is Model.internal:
+            return ()
+        steps: tuple[Step, ...] = self._call(
+            "internal", lambda result, _: self._validate_internal(result, process), state
+        )
+        return steps
+
+    def joint(self, states: tuple[State, ...]) -> tuple[Joint, ...]:
+        """Return the steps that all processes may take together."""
+        if type(self.model).joint is Model.joint:
+            return ()
+        joints: tuple[Joint, ...] = self._call("joint", self._validate_joint, states)
+        return joints
+
+    def facts_of_state(self, state: State) -> frozenset[Fact] | None:
+        """Return the facts "d must still get M" that `state` holds; None if the model does not define them."""
+        if type(self.model).state_facts is Model.state_facts:
+            return None
+        facts: frozenset[Fact] = self._call("state_facts", self._validate_facts, state)
+        return facts
+
+    def has_facts(self) -> bool:
+        """Return whether the model defines the facts of its states and packets, which Minimality needs."""
+        own = type(self.model)
+        return own.state_facts is not Model.state_facts and own.packet_facts is not Model.packet_facts
+
+    def facts_of_packet(self, packet: Packet) -> frozenset[Fact] | None:
+        """Return the facts that `packet` carries; None if the model does not define them."""
+        if type(self.model).packet_facts is Model.packet_facts:
+            return None
+        facts: frozenset[Fact] = self._call("packet_facts", self._validate_facts, packet)
+        return facts
+
+    @property
+    def channel_rule(self) -> str:
+        """The effective channel semantics: unordered, fifo, fifo-delivery or rendezvous. `fifo-arrival` affects only a
+        model that is not direct: its arrival step must then take the oldest packet of a channel."""
+        if self.bounds.channel != "fifo-arrival":
+            return self.bounds.channel
+        return "unordered" if self.model.direct else "fifo-delivery"
+
+    @property
+    def marks(self) -> dict[bytes, int]:
+        """The number of calls so far for each combination of marks."""
+        return self._mark_counts
+
+    def add_marks(self, marks: dict[bytes, int]) -> None:
+        """Add the coverage counts from a worker process."""
+        for left, count in marks.items():
+            self._mark_counts[left] = self._mark_counts.get(left, 0) + count
+
+    def forget_marks(self) -> None:
+        """Reset the label coverage counts."""
+        self._mark_counts = {}
+
+    @contextmanager
+    def marks_apart(self) -> Iterator[None]:
+        """Use fresh label counts inside the block, and restore the old ones afterwards."""
+        before, self._mark_counts = self._mark_counts, {}
+        try:
+            yield
+        finally:
+            self._mark_counts = before
+
+    def labels(self, marks: dict[bytes, int] | None = None) -> tuple[LabelCount, ...] | None:
+        """Return the coverage of the labelled statements over all calls so far, or over the calls counted in `marks`.
+        Return None if the model has no source or no labels."""
+        if self.loaded.labels is None or not self.loaded.labels.statements:
+            return None
+        own = type(self.model).__module__
+        owners = {cls.__name__ for cls in type(self.model).__mro__ if cls.__module__ == own}
+        return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
+
+    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
+        """Call the model's `method`, and return its result as validated and normalised by `validate`."""
+        if self.program:  # its replies are checked when they are parsed
+            return getattr(self.program, method)(*arguments)
+        self._call_count = number = self._call_count + 1
+        with user_code_lock:  # models of one module share its marks
+            if not self._is_built_in or number <= FULLY_CHECKED_CALLS or number % FULL_CHECK_INTERVAL == 0:
+                return self._call_twice(method, validate, arguments)
+            return self._call_once(method, validate, arguments)
+
+    def _call_once(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        marks, counts = self._marks, self._mark_counts
+        marks[:] = self._no_marks
+        result = validate(self._evaluate(method, arguments), *arguments)
+        now = bytes(marks)
+        counts[now] = counts.get(now, 0) + 1
+        return result
+
+    def _call_twice(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+        """Call the model again, to detect nondeterminism, changed arguments, hidden state and a use of set order."""
+        if self._hidden_state is None and not self._is_built_in:
+            self._hidden_state = HiddenStateDetector(self.model, self._start_all, self._is_repeatable)
+        traits = 0
+        for value in arguments:
+            traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+        before = [*map(freeze, arguments)] if traits & MAY_CHANGE else None
+        result = self._call_once(method, validate, arguments)
+        marks = bytes(self._marks)
+        if type(result) is not tuple or result:
+            self._check_immutable(method, result)
+        if before is not None and [*map(freeze, arguments)] != before:
+            raise self._contract_error(
+                f"{method} changes the state or packet that it is given: return new values instead"
+            )
+        call = Call(method, validate, arguments, result)
+        if traits & HAS_SETS:
+            result = self._test_set_orders(call)
+        else:
+            self._require_same_result(call)
+        if self._hidden_state and (dependent := self._hidden_state.find_dependent_call(call)):
+            raise self._nondeterminism_error(dependent.method)
+        self._marks[:] = marks
+        return result
+
+    def _find_traits(self, value: Any) -> tuple[int, Any]:
+        """Walk an argument once, and cache its traits by address. The entry holds the value, so the address stays."""
+        if len(self._traits) >= MAX_CACHED:
+            self._traits.clear()
+        has_sets = not self._is_built_in and REVERSED.apply(value) is not value
+        entry = self._traits[id(value)] = HAS_SETS * has_sets | MAY_CHANGE * (not is_plain(value)), value
+        return entry
+
+    def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
+        """Repeat a call with its sets in `order`. Return `call.result` itself if the new result is identical."""
+        method, validate, arguments, result = call
+        again = self._evaluate(method, _copy_packets(map(order.apply, arguments) if order else arguments))
+        if again is None and method in STEP_METHODS and not result:
+            return result
+        again = validate(again, *arguments)
+        return result if is_identical(again, result) else again
+
+    def _is_repeatable(self, call: Call, order: SetOrder | None = None) -> bool:
+        try:
+            return self._repeat(call, order) is call.result
+        except ModelError:
+            return False
+
+    def _require_same_result(self, call: Call) -> None:
+        if self._repeat(call) is not call.result:
+            raise self._nondeterminism_error(call.method)
+
+    def _test_set_orders(self, call: Call) -> Any:
+        """Raise ModelError if the behaviour depends on the order of a set; else return the result to use."""
+        self._calls_with_sets = count = self._calls_with_sets + 1
+        result, rule = call.result, self.channel_rule
+        for order in orders_to_try(count):
+            try:
+                again = self._repeat(call, order)
+                if again is call.result:
+                    continue
+                if call.method in STEP_METHODS and behaviour_key(again, rule) == behaviour_key(call.result, rule):
+                    # Schedules name alternatives and packets by position, so identical arguments must give one order.
+                    result = self._repeat(call, CANONICAL)
+                    if result is call.result or behaviour_key(result, rule) == behaviour_key(call.result, rule):
+                        continue
+            except ModelError:
+                pass
+            self._require_same_result(call)
+            if not self._is_repeatable(call, UNCHANGED) and not self._depends_on_insertion(call):
+                return call.result
+            if self._hidden_state and self._hidden_state.find_dependent_call(call):
+                raise self._nondeterminism_error(call.method)
+            raise ImpureModel(
+                f"{self._name}.{call.method} {DEPENDS_ON_ORDER}, keep the items in a tuple, or give one alternative "
+                "for each choice"
+            )
+        return result
+
+    def _depends_on_insertion(self, call: Call) -> bool:
+        """Return whether the behaviour differs between plain frozensets that were built in different orders."""
+        outcomes = set()
+        for order in (*REBUILT, CANONICAL):
+            try:
+                again = self._repeat(call, order)
+                outcomes.add(behaviour_key(again, self.channel_rule) if call.method in STEP_METHODS else freeze(again))
+            except ModelError:
+                outcomes.add(None)
+        return len(outcomes) > 1
+
+    def _start_all(self) -> None:
+        """Start the processes in descending order, which exposes a variable that remembers the last one."""
+        for process in range(self.bounds.processes, 0, -1):
+            self._evaluate("start", (process, self.bounds.processes))
+
+    def _nondeterminism_error(self, method: str) -> ModelError:
+        """Return the error for two different results of one call, and reset the model's variables for a later check."""
+        if self._hidden_state is None or not (paths := self._hidden_state.initial.changed_paths()):
+            return ImpureModel(f"{self._name}.{method} gave two answers to the same call: {NONDETERMINISM_CAUSES}")
+        self._hidden_state.initial.restore()
+        return ImpureModel(
+            f"{self._name}.{method} gave two answers to the same call: the model keeps state outside its state, in "
+            f"{format_names(paths, 3)}; move it into the state that start and each Step return"
+        )
+
+    @calls_user_code
+    def _evaluate(self, method: str, arguments: tuple[Any, ...]) -> Any:
+        """Run the model's method. A generator is consumed here, since that runs the model's code too."""
+        try:
+            if self._is_built_in:
+                result = getattr(self.model, method)(*arguments)
+                return result if result is None or type(result) is Step else self._collect_steps(method, result)
+            if self.bounds.restarts and self._hidden_state:
+                self._hidden_state.clear_cached_messages()
+            with redirect_stdout_to_stderr():
+                return self._collect_steps(method, getattr(self.model, method)(*arguments))
+        except BaseException as error:
+            raise_if_stop(error)
+            if isinstance(error, ModelError):  # from a wrapped model; the message is already complete
+                raise
+            raise self._error_from_exception(method, error) from error
+
+    def _collect_steps(self, method: str, result: Any) -> Any:
+        if result is None or isinstance(result, Step) or method not in STEP_METHODS:
+            return result
+        if isinstance(result, (list, tuple)):
+            return tuple(result[: MAX_ALTERNATIVES + 1])
+        if isinstance(result, Iterable) and not isinstance(result, str | bytes | dict):
+            return tuple(islice(result, MAX_ALTERNATIVES + 1))
+        return result
+
+    def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
+        frames = traceback.extract_tb(error.__traceback__)
+        files = self._source_files()
+        location = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
+        return self._contract_error(
+            f"{method} raised {format_exception(error)} ({location.filename}, line {location.lineno})"
+        )
+
+    def _source_files(self) -> set[str]:
+        """Return the source files of the model's class and its base classes."""
+        classes = [cls for cls in type(self.model).__mro__ if cls not in Model.__mro__]
+        members = [member for cls in classes for member in vars(cls).values()]
+        return {member.__code__.co_filename for member in members if inspect.isfunction(member)}
+
+    def _check_immutable(self, method: str, result: Any) -> None:
+        if method in ("state_facts", "packet_facts") or is_plain(result):
+            return
+        if method == "joint":
+            states, controls = [state for joint in result for state in joint.states], []
+        else:
+            states = [result] if method == "start" else [step.state for step in result]
+            controls = [] if method == "start" else [p.control for step in result for p in step.packets]
+        for what, values in (("state", states), ("control information", controls)):
+            found = next((words for value in values if (words := find_defect(value))), None)
+            if found:
+                raise self._contract_error(f"{method} returns {what} that holds {found}")
+
+
+def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:
+    """Return the arguments with packets copied, which exposes a model that relies on object identity."""
+    return tuple([Packet(*value) if type(value) is Packet else value for value in arguments])
+
+
+def _explain_forbidden_self_addressing(loaded: LoadedModel, bounds: Bounds) -> str:
+    """Say which reading forbids self-addressed messages, and what to choose instead."""
+    model = loaded.model
+    for reading_id, (field, reading) in model.readings().items():
+        others = ((letter, replace(model, **{field.name: letter})) for letter in reading.variants)
+        allowing = [letter for letter, other in others if bounds.self_addressed in other.own_copy_modes]
+        if allowing:
+            choice = " or ".join(f"--reading {reading_id}{letter}" for letter in allowing)
+            what = "this way of taking own copies" if model.self_addressed else "self-addressed messages"
+            forbidding = f"{reading_id}{loaded.readings[reading_id]} forbids {what}"
+            return f"--self {bounds.self_addressed}: {forbidding}; add {choice}, or leave --self forbidden"
+    if model.own_copy_modes:
+        return (
+            f"--self {bounds.self_addressed}: {loaded.name} takes own copies only with --self {model.own_copy_modes[0]}"
+        )
+    return f"--self {bounds.self_addressed}: {loaded.name} forbids self-addressed messages; leave --self forbidden"

@@ -1,0 +1,121 @@
+"""Copies a call's arguments so that their sets iterate in another order, to test that a model does not depend on it."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterator
+from operator import is_
+from typing import Any
+
+from precede.models import Message, Step
+from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, shape_of
+
+MAX_CACHED = 1 << 15
+"""The cache of copies is emptied when it has this many entries."""
+
+ROTATED_CALLS, ROTATED_SAMPLE = 500, 64
+"""Sets are reversed in every call. The other orders are tried in the first calls with sets, then in a sample."""
+
+DEPENDS_ON_ORDER = (
+    "depends on the iteration order of a set, which may differ between equal sets: use sorted(...) or min(...)"
+)
+
+_OPERATIONS = (
+    "__and__", "__or__", "__sub__", "__xor__", "__rand__", "__ror__", "__rsub__", "__rxor__", "copy", "difference",
+    "intersection", "symmetric_difference", "union",
+)  # fmt: skip
+
+
+class SetOrder:
+    """Replaces each set of two or more items in a value by `rebuild(items)`.
+
+    The destinations of a message stay as they are: the checker makes them, always in the same way.
+    """
+
+    def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]]) -> None:
+        self._rebuild = rebuild
+        self._copies: dict[Hashable, tuple[Any, Any]] = {}
+
+    def apply(self, value: Any) -> Any:
+        """Return a copy of an immutable value with its sets reordered, or the value itself if it has no such set."""
+        key: Hashable = id(value)
+        if cached := self._copies.get(key):
+            return cached[0]
+        value_type = type(value)
+        if (value_type is tuple or value_type is frozenset) and ATOMIC_TYPES.issuperset(map(type, value)):
+            if value_type is tuple or len(value) < 2:
+                return value
+            if cached := self._copies.get(key := tuple(value)):  # such sets are few, and share their copies
+                return cached[0]
+        if value_type in ATOMIC_TYPES or isinstance(value, Message):
+            return value
+        shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
+        parts = value if shape is None else shape.split(value)
+        copies = [part if type(part) in ATOMIC_TYPES else self.apply(part) for part in parts]
+        if value_type is frozenset and len(copies) > 1:
+            copy = self._rebuild(copies)
+        elif all(map(is_, copies, parts)):
+            copy = value
+        else:
+            copy = value_type(copies) if shape is None else shape.build(copies)
+        if len(self._copies) >= MAX_CACHED:
+            self._copies.clear()
+        self._copies[key] = copy, value
+        return copy
+
+
+def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
+    """Return a `SetOrder` whose sets, and all sets computed from them, iterate in the order given by `permute`."""
+
+    def iterate(self: Any) -> Iterator[Any]:
+        return iter(self.order or permute([*frozenset.__iter__(self)]))
+
+    def preserve_order(operation: Callable[..., Any]) -> Callable[..., Any]:
+        def method(*operands: Any) -> Any:
+            result = operation(*operands)
+            return set_class(result) if type(result) is frozenset and len(result) > 1 else result
+
+        return method
+
+    def rebuild(items: list[Any]) -> frozenset[Any]:
+        order = permute(items)
+        copy = set_class(order)  # `set(copy)` bypasses `__iter__`, but sees the order of insertion where hashes collide
+        copy.order = order
+        return copy  # type: ignore[no-any-return]
+
+    members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
+    set_class: Any = identified_as_frozenset(
+        type("frozenset", (frozenset,), members | {"__iter__": iterate, "order": ()})
+    )
+    return SetOrder(rebuild)
+
+
+UNCHANGED = _make_set_order(list)
+"""The control experiment: a model whose result changes here reacts to the copying, and not to the order."""
+REVERSED = _make_set_order(lambda items: items[::-1])
+ROTATED = (_make_set_order(lambda items: items[1:] + items[:1]), _make_set_order(lambda items: items[2:] + items[:2]))
+"""With REVERSED, these put each of up to four items first."""
+CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
+"""Plain frozensets whose order does not depend on how they were built."""
+REBUILT = (SetOrder(frozenset), SetOrder(lambda items: frozenset(items[::-1])))
+"""Plain frozensets with the items inserted in either order. They iterate differently only where hashes collide."""
+
+
+def orders_to_try(number: int) -> tuple[SetOrder, ...]:
+    """Return the orders with which to repeat a call that has sets in its arguments; `number` counts such calls."""
+    return (REVERSED, *ROTATED, *REBUILT) if number <= ROTATED_CALLS or number % ROTATED_SAMPLE == 0 else (REVERSED,)
+
+
+def behaviour_key(steps: Any, channel: str) -> Hashable:
+    """Return a key for comparing sets of alternative steps. It ignores their order, and any order of packets that the
+    `channel` semantics does not preserve."""
+
+    def packets_key(step: Step) -> Hashable:
+        if channel == "unordered":
+            return frozenset(Counter(map(freeze, step.packets)).items())
+        return freeze(tuple(sorted(step.packets, key=lambda packet: packet.to)))
+
+    return frozenset(
+        (freeze(step._replace(packets=(), name="")), packets_key(step)) if isinstance(step, Step) else freeze(step)
+        for step in steps
+    )

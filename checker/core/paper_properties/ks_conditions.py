@@ -1,0 +1,137 @@
+"""The necessary and the sufficient conditions of Kshemkalyani and Singhal (Section 3.3) for propagating a fact.
+
+A *fact* says "d must still get M". Sufficient condition 1 is printed without a negation: Deliver_d(M) happens at or
+before the event. Claims that end in "-printed" take it literally (reading KS-11a); the others negate it (KS-11b).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from precede.models import Fact, Packet
+from ..causal_past import Past
+from .ks_quantities import carried_facts, stored_facts
+from .registry import claim
+
+Facts = frozenset[Fact]
+
+
+def known_facts(past: Past) -> Facts:
+    """Return the fact (M, d) for every message M in `past` and each of its destinations d."""
+    return frozenset((s.id, d) for s in past.sent for d in s.message.dests)
+
+
+def delivered_facts(past: Past) -> Facts:
+    """Return the facts whose messages are delivered at or before the last event (condition 1)."""
+    return known_facts(past) & past.delivered
+
+
+def covered_facts(past: Past) -> Facts:
+    """Return the facts for which a later send to the same destination lies in the past (condition 2)."""
+    return frozenset(
+        (s.id, d)
+        for s in past.sent
+        for d in s.message.dests
+        if any(d in later.message.dests and s in later.past.sent for later in past.sent)
+    )
+
+
+def forbidden_facts(past: Past) -> Facts:
+    """Return the facts that the necessary conditions forbid propagating from here."""
+    return delivered_facts(past) | covered_facts(past)
+
+
+def demanded_facts(past: Past) -> Facts:
+    """Return the facts that the sufficient conditions demand propagating from here, with condition 1 negated."""
+    return known_facts(past) - delivered_facts(past) - covered_facts(past)
+
+
+def demanded_facts_as_printed(past: Past) -> Facts:
+    """Return the facts that the sufficient conditions demand propagating from here, with condition 1 as printed."""
+    return delivered_facts(past) - covered_facts(past)
+
+
+def restrict_to_copy(facts: Facts, packet: Packet) -> Facts:
+    """Restrict `facts` to one copy of a send: a fact about one of the destinations goes only to that destination."""
+    others = packet.message.dests - {packet.to}
+    return frozenset(fact for fact in facts if fact[1] not in others)
+
+
+def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past], Facts]) -> bool:
+    """Return whether the Delivery Condition, on the facts that `demanded` puts on a copy, delivers all earlier messages
+    to its destination first. By induction (Theorem 1) an awaited message follows all its own predecessors."""
+    first = {(m, d) for m, d in demanded(past) if d == packet.to}
+    waited_for = {s for s in past.sent if (s.id, packet.to) in first | past.delivered}
+    ordered = {s.id for s in waited_for}.union(*(s.past.to(packet.to) for s in waited_for))
+    return past.to(packet.to) <= ordered
+
+
+@claim("C-KS-SUF", "ks", statement="LOG has every fact that is neither known to be delivered nor covered")
+def needed_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
+    """Section 3.3, for the log that a process keeps."""
+    return demanded_facts(past) <= stored_facts(model, state)
+
+
+@claim(
+    "C-KS-SUF-msg",
+    "ks",
+    statement="a copy has every fact that is neither delivered nor covered, except those about its message's other "
+    "destinations",
+)
+def needed_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
+    """Section 3.3, for the facts that a copy carries."""
+    return restrict_to_copy(demanded_facts(past), packet) <= carried_facts(model, packet)
+
+
+@claim(
+    "C-KS-SUF-order",
+    "ks",
+    statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
+)
+def needed_facts_enforce_order(packet: Packet, past: Past) -> bool:
+    """Theorem 1, for one copy."""
+    return enforces_causal_order(packet, past, demanded_facts)
+
+
+@claim("C-KS-SUF-complement", "ks", statement="a fact meets the sufficient conditions, or a necessary one, not both")
+def conditions_are_complements(past: Past) -> bool:
+    """Section 3.3: "up to and only up to"."""
+    return demanded_facts(past) == known_facts(past) - forbidden_facts(past)
+
+
+@claim("C-KS-SUF-printed", "ks", statement="LOG has every fact that is known to be delivered and is not covered")
+def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
+    """Section 3.3 as printed."""
+    return demanded_facts_as_printed(past) <= stored_facts(model, state)
+
+
+@claim(
+    "C-KS-SUF-msg-printed",
+    "ks",
+    statement="a copy has every fact that is delivered and not covered, except those about its message's other "
+    "destinations",
+)
+def delivered_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
+    """Section 3.3 as printed."""
+    return restrict_to_copy(demanded_facts_as_printed(past), packet) <= carried_facts(model, packet)
+
+
+@claim(
+    "C-KS-SUF-order-printed",
+    "ks",
+    statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
+)
+def delivered_facts_enforce_order(packet: Packet, past: Past) -> bool:
+    """Theorem 1, for condition 1 as printed."""
+    return enforces_causal_order(packet, past, demanded_facts_as_printed)
+
+
+@claim(
+    "C-KS-SUF-complement-printed",
+    "ks",
+    statement="a fact meets the sufficient conditions as printed, or a necessary one, not both",
+)
+def printed_conditions_are_complements(past: Past) -> bool:
+    """Section 3.3 as printed."""
+    return demanded_facts_as_printed(past) == known_facts(past) - forbidden_facts(past)

@@ -1,0 +1,130 @@
+"""Checks the lemmas of Kshemkalyani and Singhal inside the procedures SND and RCV. See `ks` for the notation.
+
+They are checked for LOG between the numbered steps (reading KS-21b), and for O_M during RCV (KS-21c). The steps follow
+the model's readings. In-place deletion (KS-16b) has several outcomes, and all of them are checked.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from precede.models import Message, Packet
+from precede.models.deletion import in_place, marked
+from ..causal_past import MessageId, Past
+from .ks_quantities import has_repeated_destination, known_before_event, newest_clocks
+from .registry import claim
+
+Log = dict[MessageId, frozenset[int]]
+
+
+class ReceiveSnapshot(NamedTuple):
+    """LOG and O_M at some point inside RCV."""
+
+    LOG: Log
+    O_M: Log
+
+
+def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]]:
+    """Yield, per outcome, LOG before the event and after each step that changes it: SND(3) to (5), or RCV(4), (5)."""
+    LOG: Log = dict(before.LOG)
+    if isinstance(event, Message):
+        struck = {st: D - event.dests for st, D in LOG.items()}
+        added = {**struck, event[:2]: event.dests}
+        yield [LOG, struck, added, model.purged(added)]
+    elif isinstance(event, Packet):
+        for _, merged in after_RCV4(model, before, event):
+            yield [LOG, merged.LOG, model.purged(merged.LOG)]
+
+
+def after_RCV3(before: Any, packet: Packet) -> Log:
+    """Return O_M after RCV(3)."""
+    k, tk, Dests = packet.message
+    return {mt: D - {before.j} for mt, D in {**dict(packet.control), (k, tk): Dests}.items()}
+
+
+def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[ReceiveSnapshot, ReceiveSnapshot]]:
+    """Yield, for each outcome, LOG and O_M after loop 1 of RCV(4), and after loop 2."""
+    LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
+    delete = marked if model.deletion == "a" else in_place
+    for deleted in delete(model.redundant(LOG, O_M)):
+        one = ReceiveSnapshot(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
+        rest = {mt: D for mt, D in one.O_M.items() if mt not in one.LOG}
+        merged = replace(model, null_entries="c").merged(before.j, LOG, O_M, deleted)
+        yield one, ReceiveSnapshot(merged, rest)
+
+
+def only_newest_is_empty(entries: Log) -> bool:
+    """Return whether every empty entry is the newest of its sender (Lemma 7)."""
+    newest = newest_clocks(entries.items())
+    return all(D or t == newest[s] for (s, t), D in entries.items())
+
+
+def intermediate_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log, Log]]:
+    """Yield, for each outcome, O_M after RCV(3) and its remainder after RCV(4)."""
+    if isinstance(event, Packet):
+        for _, merged in after_RCV4(model, before, event):
+            yield after_RCV3(before, event), merged.O_M
+
+
+@claim("C-KS-L1-between", "ks", statement="Lemma 1 holds for LOG after every numbered step")
+def destinations_are_in_one_entry_between(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 1 (KS-21b)."""
+    return not any(
+        has_repeated_destination(LOG.items()) for run in intermediate_logs(model, before, event) for LOG in run
+    )
+
+
+@claim("C-KS-L2-between", "ks", statement="Lemma 2 holds for LOG from one numbered step to the next")
+def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 2 (KS-21b)."""
+    return all(
+        newest_clocks(later.items()).get(s, -1) >= t
+        for run in intermediate_logs(model, before, event)
+        for earlier, later in pairwise(run)
+        for s, t in newest_clocks(earlier.items()).items()
+    )
+
+
+@claim("C-KS-L4-between", "ks", statement="Lemma 4 holds for LOG from one numbered step to the next")
+def entries_only_shrink_between(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
+    """Lemma 4 (KS-21b)."""
+    known = known_before_event(process, event, past)
+    return all(
+        earlier[st] >= D if st in earlier else st not in known
+        for run in intermediate_logs(model, before, event)
+        for earlier, later in pairwise(run)
+        for st, D in later.items()
+    )
+
+
+@claim("C-KS-L7-between", "ks", statement="Lemma 7 holds for LOG after every numbered step")
+def empty_entries_are_the_newest_between(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 7 (KS-21b)."""
+    return all(only_newest_is_empty(LOG) for run in intermediate_logs(model, before, event) for LOG in run)
+
+
+@claim("C-KS-L1-RCV3", "ks", statement="Lemma 1 holds for O_M after RCV(3)")
+def destinations_are_in_one_entry_after_RCV3(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 1 (KS-21c)."""
+    return not any(has_repeated_destination(O_M.items()) for O_M, _ in intermediate_O_M(model, before, event))
+
+
+@claim("C-KS-L1-RCV4", "ks", statement="Lemma 1 holds for the rest of O_M after RCV(4)")
+def destinations_are_in_one_entry_after_RCV4(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 1 (KS-21c)."""
+    return not any(has_repeated_destination(O_M.items()) for _, O_M in intermediate_O_M(model, before, event))
+
+
+@claim("C-KS-L7-RCV3", "ks", statement="Lemma 7 holds for O_M after RCV(3)")
+def empty_entries_are_the_newest_after_RCV3(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 7 (KS-21c)."""
+    return all(only_newest_is_empty(O_M) for O_M, _ in intermediate_O_M(model, before, event))
+
+
+@claim("C-KS-L7-RCV4", "ks", statement="Lemma 7 holds for the rest of O_M after RCV(4)")
+def empty_entries_are_the_newest_after_RCV4(model: Any, before: Any, event: Any) -> bool:
+    """Lemma 7 (KS-21c)."""
+    return all(only_newest_is_empty(O_M) for _, O_M in intermediate_O_M(model, before, event))

@@ -1,0 +1,65 @@
+"""Claims about wider happens-before relations, which also count arrivals (X-1a) or extra messages (SA-12b).
+
+*Extra messages* are the control messages of Sanchez and Alvarez; SA-18 asks how long a chain of them can delay a copy.
+The checker's causal pasts record only deliveries, so instrumented models keep the additional history.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.models import Packet
+from precede.models.sa_witness import carried_column, longest_chain
+from .registry import claim
+
+SA_INSTRUMENTED_MODEL = "models/sa_witness.py"
+
+
+@claim(
+    "C-X-1a",
+    "MODEL@arrivals",
+    statement="deliveries are in causal order even if a message joins the past when it arrives",
+)
+def no_message_overtakes_by_arrivals(state: Any) -> bool:
+    """Jang et al., Definition 1; Gambhire and Kshemkalyani, Section 1 (models/arrivals.py)."""
+    return not state.overtaken
+
+
+@claim(
+    "C-SA-12b",
+    SA_INSTRUMENTED_MODEL,
+    statement="deliveries are in causal order even if extra messages count for happens-before",
+)
+def no_message_overtakes_by_extras(state: Any) -> bool:
+    """Sanchez and Alvarez, Section 3, for the relation that they exclude (models/sa_witness.py)."""
+    return not state.overtaken
+
+
+def awaited_chain_length(packet: Packet) -> int:
+    """Return the length of the longest chain of extra messages, each waiting for the next, that delays a copy."""
+    control, counted, _ = packet.control
+    return longest_chain(carried_column(control, packet.to), packet.to, counted)
+
+
+@claim("C-SA-18-0", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no extra message")
+def waits_for_no_extra(packet: Packet) -> bool:
+    """A counterexample shows that an extra message alone can delay a copy (SA-18)."""
+    return awaited_chain_length(packet) == 0
+
+
+@claim("C-SA-18-1", SA_INSTRUMENTED_MODEL, statement="a copy never waits for an extra message that waits for another")
+def chain_is_at_most_one(packet: Packet) -> bool:
+    """SA-18."""
+    return awaited_chain_length(packet) <= 1
+
+
+@claim("C-SA-18-2", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no chain of three extra messages")
+def chain_is_at_most_two(packet: Packet) -> bool:
+    """SA-18."""
+    return awaited_chain_length(packet) <= 2
+
+
+@claim("C-SA-18-3", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no chain of four extra messages")
+def chain_is_at_most_three(packet: Packet) -> bool:
+    """SA-18."""
+    return awaited_chain_length(packet) <= 3

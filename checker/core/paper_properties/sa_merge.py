@@ -1,0 +1,26 @@
+"""Checks whether merging matrices at a delivery restores counts that a send had cleared (Sanchez and Alvarez,
+SA-10)."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.models import Packet
+from precede.models.sa import SA, SAState
+from ..causal_past import Past
+from .ks_quantities import known_before_event
+from .registry import claim
+from .sa import extras_possible, user_messages
+
+
+@claim("C-SA-back", "sa", statement="a zero cell becomes non-zero only for a message that was not known before")
+def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any, after: SAState, past: Past) -> bool:
+    """Checked only while no extra (control) message can have been sent, since causal pasts omit them."""
+    if not isinstance(event, Packet) or extras_possible(model, past, len(before.M)):
+        return True
+    known = known_before_event(process, event, past)
+    for k, (old, new) in enumerate(zip(before.M, after.M, strict=True), 1):
+        for d, (was, x) in enumerate(zip(old, new, strict=True), 1):
+            if x and not was and user_messages(past, k, d)[x - 1] in known:
+                return False
+    return True

@@ -1,0 +1,155 @@
+"""A verification problem: a model, bounds, properties and search options, built from command-line options."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from precede.checker.support.errors import UsageError
+from .bounds import Bounds
+from .loading.model_options import parse_process_sets
+
+if TYPE_CHECKING:
+    from precede.checker.search.explicit import Limits
+    from precede.models import Model
+    from .model_calls import ModelCalls
+    from .properties import UserProperty
+    from .scenario import Scenario
+
+DEFAULT_STARVATION_SENDS = 2
+"""The default of --sends with --silence: the fewest sends after which a process can be waiting for a permit."""
+DEFAULT_PROCESSES = 3
+DEFAULT_SENDS = 4
+TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
+"""The default bound for TotalOrder. Unless senders address themselves, two senders share two receivers only among 4."""
+DEFAULT_RUNS = 10_000
+"""The default number of runs of a directed (guided random) search."""
+DEFAULT_STEPS, MAX_STEPS, MAX_Z3_PROCESSES = 8, 40, 6
+"""The length of the runs that Z3 searches, and its limits."""
+ENGINES = ("auto", "histories", "states")
+ORDERS = ("bfs", "dfs", "random")
+
+
+@dataclass(frozen=True)
+class SearchOptions:
+    """The engine and the search order. Raises UsageError if either is unknown.
+
+    The engine "auto" picks the faster of histories and global states. `keep` says whether the state engine stores whole
+    state vectors ("rows") or "fingerprints". `seed` and `walks` apply to the order "random".
+    """
+
+    engine: str = "auto"
+    order: str = "bfs"
+    keep: str = "rows"
+    symmetry: bool = False
+    seed: int = 0
+    walks: int = 10_000
+    assume_symmetry: bool = False
+    """Implies `symmetry`, but tests the model's symmetry on only a sample of its calls."""
+
+    def __post_init__(self) -> None:
+        if self.assume_symmetry:
+            object.__setattr__(self, "symmetry", True)
+        for option, value, known in (("engine", self.engine, ENGINES), ("search", self.order, ORDERS)):
+            if value not in known:
+                raise UsageError(f"{option} {value!r} is not one of {', '.join(known)}")
+
+
+AUTO_SEARCH = SearchOptions()
+STATE_SEARCH = SearchOptions("states")
+"""Breadth-first search of all global states, for callers that count them or must see each of them."""
+
+
+@dataclass(frozen=True)
+class Problem:
+    """A verification problem: the model, the bounds, the properties to check, how to search, and when to stop."""
+
+    calls: ModelCalls
+    bounds: Bounds
+    properties: tuple[str | UserProperty, ...]
+    scenario: Scenario | None = None
+    search: SearchOptions = AUTO_SEARCH
+    limits: Limits | None = None
+
+    @property
+    def notes(self) -> tuple[str, ...]:
+        """Remarks on the options, to show with the result."""
+        if self.bounds.channel != "fifo-arrival" or not self.calls.model.direct:
+            return ()
+        return ("the model has no arrival step of its own, so fifo-arrival is the same as unordered",)
+
+
+def build_problem(
+    model: str | type[Model] | Model,
+    processes: int | None = None,
+    sends: int | None = None,
+    sends_per_process: int | None = None,
+    dests: str | None = None,
+    groups: str | None = None,
+    channel: str | None = None,
+    self_addressed: str = "forbidden",
+    duplicates: int = 0,
+    losses: int = 0,
+    crashes: int = 0,
+    restarts: int = 0,
+    settings: Sequence[str] = (),
+    readings: Sequence[str] = (),
+    properties: Sequence[str | Callable[..., bool]] = (),
+    scenario: Path | None = None,
+) -> Problem:
+    """Build the problem that the options of `precede check` describe; omitted options get their defaults.
+
+    A model may also be a class or an instance, and a property a function. A scenario fixes the processes and messages.
+    Raises UsageError, ConfigurationError, SpecificationError or EnvironmentProblem.
+    """
+    from .loading import load_model
+    from .model_calls import ModelCalls
+    from .properties import select_properties
+
+    loaded = load_model(model, readings, settings)
+    script = None
+    if scenario is not None:
+        from .scenario import load_scenario, scripted_bounds
+
+        fixed = {"--processes": processes, "--sends": sends, "--sends-per-process": sends_per_process, "--dests": dests}
+        for option, value in fixed.items():
+            if value is not None:
+                raise UsageError(
+                    f"{option} and --scenario exclude each other: the scenario says who sends what to whom"
+                )
+        script = load_scenario(scenario)
+    selected = select_properties(
+        properties, loaded.model, loaded.name, faulty=any((duplicates, losses, crashes, restarts))
+    )
+    if "TotalOrder" in selected and script is None:
+        sends = TOTAL_ORDER_SENDS if sends is None else sends
+        processes = TOTAL_ORDER_PROCESSES if processes is None and self_addressed == "forbidden" else processes
+    bounds = Bounds(
+        processes=DEFAULT_PROCESSES if processes is None else processes,
+        sends=DEFAULT_SENDS if sends is None else sends,
+        sends_per_process=sends_per_process,
+        dests=dests or ("groups" if groups else loaded.model.load),
+        channel=channel or loaded.model.channel,
+        self_addressed=self_addressed,
+        groups=parse_process_sets(groups, f"--groups {groups}") if groups else (),
+        duplicates=duplicates,
+        losses=losses,
+        crashes=crashes,
+        restarts=restarts,
+    )
+    if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
+        return build_problem(
+            model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
+            crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario,
+        )  # fmt: skip
+    if script is not None:
+        bounds = scripted_bounds(script, bounds)
+    problem = Problem(ModelCalls(loaded, bounds), bounds, selected, script)
+    if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
+        raise UsageError(
+            "--property Minimality: the model does not say what its control information asserts (state_facts, "
+            "packet_facts), so there is nothing to judge"
+        )
+    return problem

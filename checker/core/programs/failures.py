@@ -1,0 +1,113 @@
+"""Reports a program's failure in one line, and writes a file of inputs that reproduces it without precede."""
+
+from __future__ import annotations
+
+import shlex
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Sequence
+from pathlib import Path
+
+from precede.checker.support.errors import ModelError, PrecedeError
+from .child import ChildProcess, ProgramExited
+from .nodes import Request
+from .protocol import LOGGING_ADVICE, MalformedReply, ProtocolViolation, excerpt, is_same_json, parse_reply
+
+NONDETERMINISM_ADVICE = "an answer must not depend on random numbers, the time, threads or the order of a hash table"
+RESET_ADVICE = "init must reset everything"
+EXTRA_LINE_WAIT_SECONDS = 0.03
+"""During diagnosis, the time to wait for an unexpected second line after a reply."""
+MAX_EXTRA_LINE_WAITS = 20
+
+
+class ProgramError(PrecedeError):
+    """A program hung, exited or broke the protocol. `inputs` is the file that reproduces it, if one was written."""
+
+    exit_code = ModelError.exit_code
+    inputs: Path | None = None
+
+
+class NondeterministicReply(ProtocolViolation):
+    """The program gave two different replies to the same inputs."""
+
+    def __init__(self, first: bytes, then: bytes) -> None:
+        super().__init__(
+            f"answered differently to the same inputs ({format_reply_pair(first, then)})", NONDETERMINISM_ADVICE
+        )
+
+
+def format_reply_pair(first: bytes, then: bytes) -> str:
+    """Format two replies for an error message; long ones start shortly before their first difference."""
+    common = next((i for i, (a, b) in enumerate(zip(first, then, strict=False)) if a != b), 0)
+    one, other = (excerpt(b"..." + line[common - 30 :] if common > 60 else line, 90) for line in (first, then))
+    return f"first {one}, then {other}"
+
+
+def extra_line_violation(line: bytes) -> ProtocolViolation:
+    """Return the protocol violation for an output line that answers no input."""
+    try:
+        parse_reply(line)
+    except ProtocolViolation as breach:
+        return breach
+    return MalformedReply(
+        f"printed a second line for one input ({excerpt(line)})", f"answer with exactly one line; {LOGGING_ADVICE}"
+    )
+
+
+def build_program_error(
+    command: str, violation: ProtocolViolation, request: Request, lines: Iterable[bytes] | None = None
+) -> ProgramError:
+    """Build the error for a violation in the reply to `request`. Writes its inputs, or `lines`, to a temporary file."""
+    text = f"the program {violation.what} after: {request.describe()}; {violation.advice}"
+    if isinstance(violation, MalformedReply):
+        text = f"the program {violation.what}; {violation.advice} (after: {request.describe()})"
+    try:
+        with tempfile.NamedTemporaryFile(prefix="precede-inputs-", suffix=".jsonl", delete=False) as file:
+            file.writelines(line + b"\n" for line in lines or request.lines())
+    except OSError as failure:
+        return ProgramError(f"{text} (the inputs could not be saved: {failure.strerror})")
+    error = ProgramError(f"{text}. To see it: {command} < {shlex.quote(file.name)}")
+    error.inputs = Path(file.name)
+    return error
+
+
+def diagnose_failure(
+    command: str,
+    start: Callable[[], ChildProcess],
+    violation: ProtocolViolation,
+    request: Request,
+    earlier: Sequence[Request],
+) -> ProgramError:
+    """Like `build_program_error`, but first try to reproduce the failure on fresh instances made by `start`.
+
+    If those do not fail, the cause may lie in the `earlier` requests to the same instance, so the file includes them.
+    """
+    if not isinstance(violation, NondeterministicReply | ProgramExited | MalformedReply) or (
+        isinstance(violation, ProgramExited) and not earlier
+    ):
+        return build_program_error(command, violation, request)
+    answers = []
+    for tried in (request, *earlier[-1:], request):
+        child = start()
+        try:
+            for index, step in enumerate(
+                [*map(Request.leading_to, tried.before.path() if tried.before else ()), tried]
+            ):
+                answer = parse_reply(child.request(step.line)).line
+                time.sleep(EXTRA_LINE_WAIT_SECONDS if index < MAX_EXTRA_LINE_WAITS else 0)
+                if child.read() or child.lines:
+                    raise extra_line_violation(child.lines[0])
+            answers.append(answer)
+        except ProtocolViolation as reproduced:
+            return build_program_error(command, reproduced, step)
+        finally:
+            child.close()
+    if not is_same_json(answers[0], answers[-1]):
+        return build_program_error(command, violation, request, request.lines() * 2)
+    advice = f"{violation.advice}, and {RESET_ADVICE}"
+    if not isinstance(violation, NondeterministicReply):
+        advice = (
+            f"{violation.advice}; these inputs alone do not cause it, so the file has earlier ones too ({RESET_ADVICE})"
+        )
+    lines = [line for asked in (*earlier, request) for line in asked.lines()]
+    return build_program_error(command, ProtocolViolation(violation.what, advice), request, lines)

@@ -1,0 +1,140 @@
+"""Represents the state of an external program's process by the sequence of its inputs and replies.
+
+These states form a tree of nodes. The root follows `init`, and each input leads to a child.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from precede.models import Message, Packet, Signal
+from ..identity import identified_by_equality
+from .protocol import Reply
+
+Input = Message | Packet | Signal | None
+"""An input to a process: a message to send, an arriving packet or signal, or its timer firing (None)."""
+
+
+class Body(NamedTuple):
+    """The control information of a program's packet: its body as a JSON string.
+
+    `multicasts` are the messages known to its sender, except broadcasts. The program never sees them. They tell precede
+    the destinations of an earlier message that is piggybacked inside the body.
+    """
+
+    text: str
+    multicasts: frozenset[Message] = frozenset()
+
+    def shown(self) -> Any:
+        """Decode the body into Python values, with sorted keys."""
+        return json.loads(self.text, object_hook=lambda fields: dict(sorted(fields.items())))
+
+
+@identified_by_equality
+class Node:
+    """The state of a process after its last input, `event`, which was sent as `line` and answered with `reply`.
+
+    `timer`: whether its timer is set. `fired`: how often the timer has fired since the process sent or delivered a new
+    message. Nodes with different input sequences are different states.
+    """
+
+    __slots__ = ("_script", "event", "fired", "line", "me", "multicasts", "parent", "processes", "reply", "timer")
+
+    def __init__(self, me: int, processes: int, parent: Node | None, event: Input, line: bytes, reply: Reply) -> None:
+        self.me, self.processes, self.parent = me, processes, parent
+        self.event, self.line, self.reply = event, line, reply
+        self.timer: bool = parent is not None and event is not None and parent.timer
+        if reply.timer is not None:
+            self.timer = reply.timer
+        self.fired: int = parent.fired if parent else 0
+        self.multicasts: frozenset[Message] = parent.multicasts if parent else frozenset()
+        self._script: tuple[bytes, list[bytes]] | None = None
+
+    def ancestors(self) -> Iterator[Node]:
+        """Yield this node and its ancestors, back to `init`."""
+        node: Node | None = self
+        while node is not None:
+            yield node
+            node = node.parent
+
+    def path(self) -> list[Node]:
+        """Return the nodes from `init` to this one."""
+        return list(self.ancestors())[::-1]
+
+    def script(self) -> tuple[bytes, list[bytes]]:
+        """Return the input bytes that drive a program into this state, and the lines that it first replied with."""
+        if self._script is None:
+            path = self.path()
+            self._script = b"".join([node.line + b"\n" for node in path]), [node.reply.line for node in path]
+        return self._script
+
+    def shown(self) -> dict[str, Any]:
+        """Return the fields for a trace: the messages sent, received and delivered, and the program's own `state`."""
+        path = self.path()
+        fields: dict[str, Any] = {
+            "sent": [_format_id(node.event) for node in path if isinstance(node.event, Message)],
+            "received": [_format_id(node.event.message) for node in path if isinstance(node.event, Packet)],
+            "delivered": [_format_id(message) for node in path for message in node.reply.delivered],
+        }
+        if any(node.timer for node in path):
+            fields["timer"] = "set" if self.timer else "not set"
+        if self.reply.state is not None:
+            state = json.loads(self.reply.state)
+            own = state if isinstance(state, dict) else {"state": state}
+            fields |= {f"state.{name}" if name in fields else name: value for name, value in sorted(own.items())}
+        return fields
+
+
+@identified_by_equality
+class MergingNode(Node):
+    """A node that equals every other node of its process in which the program reports the same `state`."""
+
+    __slots__ = ()
+
+    def _key(self) -> tuple[object, ...]:
+        return self.reply.state, self.me, self.processes, self.timer, self.fired, self.multicasts
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, MergingNode) and self._key() == other._key()
+
+    def __hash__(self) -> int:
+        return hash(self._key())
+
+
+def describe_input(event: Input) -> str:
+    """Describe an input in a few words, such as "receive 2.1 from 2"."""
+    if isinstance(event, Message):
+        return f"send {_format_id(event)}"
+    if event is None:
+        return "timer"
+    return f"receive {_format_id(event.message) if isinstance(event, Packet) else 'a packet'} from {event.sender}"
+
+
+def _format_id(message: Message | tuple[int, int]) -> str:
+    return f"{message[0]}.{message[1]}"
+
+
+class Request(NamedTuple):
+    """One input for process `me` in the state `before`; `before` is None for `init`."""
+
+    me: int
+    before: Node | None
+    event: Input
+    line: bytes
+
+    @classmethod
+    def leading_to(cls, node: Node) -> Request:
+        """Return the request whose reply created `node`."""
+        return cls(node.me, node.parent, node.event, node.line)
+
+    def lines(self) -> list[bytes]:
+        """Return all input lines from `init` on, including this one."""
+        return [*(node.line for node in (self.before.path() if self.before else ())), self.line]
+
+    def describe(self, limit: int = 8) -> str:
+        """Describe the last `limit` inputs up to this one, such as "init as process 1, send 1.1"."""
+        events = [*(node.event for node in self.before.path()[1:]), self.event] if self.before else []
+        skipped = [f"{len(events) - limit} more inputs"] if len(events) > limit else []
+        return ", ".join([f"init as process {self.me}", *skipped, *map(describe_input, events[-limit:])])

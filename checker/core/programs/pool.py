@@ -1,0 +1,134 @@
+"""A pool of running instances of an external program, which answers batches of requests.
+
+A program cannot be reset to an earlier state. So each request is sent with all inputs before it, from `init` on, and
+the replies to those are compared with the original ones. Requests are pipelined, without waiting for replies.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+
+from precede.checker.support import portable
+from .child import ChildProcess
+from .failures import NondeterministicReply, diagnose_failure, extra_line_violation
+from .nodes import Request
+from .protocol import ProtocolViolation, is_same_json, parse_reply
+
+MAX_CHILDREN = 8
+REQUESTS_PER_CHILD = 1000
+"""One more instance of the program is started for this many requests in a batch."""
+MAX_PENDING = 400
+"""The maximum number of unanswered requests for each instance."""
+BATCH_WAIT_SECONDS = 0.001
+"""The time to let replies accumulate in the pipes; waking up for every line costs more than the program's work."""
+HISTORY_LENGTH = 2000
+"""The number of latest requests kept for each instance, to reproduce a failure that depends on them."""
+
+ReplyHandler = Callable[[Request, bytes], object]
+"""A callback that receives a request and its reply line; it may raise `ProtocolViolation`."""
+
+_NO_SCRIPT: tuple[bytes, list[bytes]] = b"", []
+
+
+class _Instance:
+    """One instance of the program, with its pending and its answered requests."""
+
+    def __init__(self, child: ChildProcess) -> None:
+        self.child = child
+        self.pending: deque[tuple[Request, list[bytes]]] = deque()
+        self.done: deque[Request] = deque(maxlen=HISTORY_LENGTH)
+
+
+class Pool:
+    """Starts instances of a program on demand. `repeated` counts the replies that were compared with earlier ones."""
+
+    def __init__(self, command: str, start: Callable[[], ChildProcess]) -> None:
+        self._command, self._start = command, start
+        self._instances: list[_Instance] = []
+        self.repeated = 0
+
+    def close(self) -> None:
+        """Terminate all instances. A later request starts a new one."""
+        while self._instances:
+            self._instances.pop().child.close()
+
+    def run_requests(
+        self, requests: Sequence[Request], on_reply: ReplyHandler, interrupted: Callable[[], bool] = lambda: False
+    ) -> None:
+        """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
+        wanted = 1 + len(requests) // REQUESTS_PER_CHILD
+        while (
+            requests
+            and len(self._instances) < wanted
+            and len(self._instances) < min(MAX_CHILDREN, portable.cpu_count())
+        ):
+            self._instances.append(_Instance(self._start()))
+        index = 0
+        try:
+            while index < len(requests) or any(instance.pending for instance in self._instances):
+                if interrupted():
+                    self.close()
+                    return
+                for instance in self._instances:
+                    more = requests[index : index + MAX_PENDING - len(instance.pending)]
+                    index += len(more)
+                    self._write(instance, more)
+                busy = [instance for instance in self._instances if instance.pending]
+                self._wait(busy)
+                for instance in busy:
+                    self._read(instance, on_reply)
+        except BaseException:
+            self.close()  # pending replies would be mistaken for replies to later requests
+            raise
+
+    def _write(self, instance: _Instance, requests: Sequence[Request]) -> None:
+        parts: list[bytes] = []
+        for request in requests:
+            inputs, answers = request.before.script() if request.before else _NO_SCRIPT
+            parts += inputs, request.line, b"\n"
+            instance.pending.append((request, answers))
+        instance.child.write(b"".join(parts))
+
+    def _wait(self, instances: list[_Instance]) -> None:
+        if all(len(instance.pending) > MAX_PENDING // 8 for instance in instances):
+            time.sleep(BATCH_WAIT_SECONDS)
+        readable = [pipe for instance in instances for pipe in instance.child.readable]
+        portable.wait_for_pipes(readable, [pipe for instance in instances for pipe in instance.child.writable], 0.05)
+
+    def _read(self, instance: _Instance, on_reply: ReplyHandler) -> None:
+        """Handle the complete replies of one instance, and check the repeated ones against the originals."""
+        has_news = instance.child.read()
+        lines, index = instance.child.lines, 0
+        request = instance.pending[0][0]
+        try:
+            while instance.pending:
+                request, expected = instance.pending[0]
+                end = index + len(expected)
+                if lines[index:end] != expected and request.before:
+                    for node, line in zip(request.before.path(), lines[index:end], strict=False):
+                        if line != node.reply.line:
+                            request = Request.leading_to(node)
+                            require_same_reply(node.reply.line, line)
+                    request = instance.pending[0][0]
+                if end >= len(lines):
+                    break
+                on_reply(request, lines[end])
+                instance.done.append(instance.pending.popleft()[0])
+                self.repeated += len(expected)
+                index = end + 1
+            del lines[:index]
+            if lines and not instance.pending:
+                raise extra_line_violation(lines[0])
+            if not has_news:
+                instance.child.require_alive()
+        except ProtocolViolation as breach:
+            self.close()
+            raise diagnose_failure(self._command, self._start, breach, request, list(instance.done)) from None
+
+
+def require_same_reply(first: bytes, again: bytes) -> None:
+    """Raise `ProtocolViolation` unless the line `again` is the same reply as `first`."""
+    if first != again and not is_same_json(first, parse_reply(again).line):
+        raise NondeterministicReply(first, again)

@@ -1,0 +1,157 @@
+"""The JSON-lines protocol of external programs: builds the input lines, and parses and validates the replies."""
+
+from __future__ import annotations
+
+import json
+import re
+from difflib import get_close_matches
+from typing import Any, NamedTuple
+
+from precede.models import Message
+from ..causal_past import MessageId
+
+TIMER_LINE = b'{"type":"timer"}'
+REPLY_FIELDS = ("packets", "delivered", "state", "timer")
+PACKET_FIELDS = ("to", "body", "message", "ack")
+MAX_ITEMS = 500
+"""The maximum number of packets, and of deliveries, in one reply."""
+MAX_LINE_BYTES = 99_000
+"""The maximum length of a reply. It must fit into a trace, whose strings hold 100,000 characters."""
+LOGGING_ADVICE = "logs belong on standard error"
+
+_MESSAGE_ID = re.compile(r"([1-9]\d{0,3})\.([1-9]\d{0,8})", re.ASCII)
+_compact_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+
+
+class ProtocolViolation(Exception):
+    """The program broke the protocol. `what` completes the sentence "the program ...", and `advice` says what to do."""
+
+    def __init__(self, what: str, advice: str = "") -> None:
+        super().__init__(what)
+        self.what, self.advice = what, advice
+
+
+class MalformedReply(ProtocolViolation):
+    """The program printed a line that is not a valid reply. An earlier input may have caused it."""
+
+
+class OutgoingPacket(NamedTuple):
+    """A packet in a reply: its receiver, its body as JSON, the message that it names, and its `ack` flag."""
+
+    to: int
+    body: str
+    message: MessageId | None
+    ack: bool
+
+
+class Reply(NamedTuple):
+    """One validated reply. `state` is a JSON string; it and `timer` are None if the reply omits them."""
+
+    line: bytes
+    packets: tuple[OutgoingPacket, ...]
+    delivered: tuple[MessageId, ...]
+    state: str | None
+    timer: bool | None
+
+
+def init_line(me: int, processes: int) -> bytes:
+    """Build the input that resets the program to process `me`."""
+    return b'{"type":"init","me":%d,"processes":%d}' % (me, processes)
+
+
+def send_line(message: Message) -> bytes:
+    """Build the input with which the application sends `message`."""
+    name = f"{message.sender}.{message.number}"
+    return _compact_json({"type": "send", "message": name, "to": sorted(message.dests)}).encode()
+
+
+def receive_line(sender: int, body: str) -> bytes:
+    """Build the input for an arriving packet; `body` is a JSON string."""
+    return b'{"type":"receive","from":%d,"body":%s}' % (sender, body.encode())
+
+
+def excerpt(line: bytes | str, max_length: int = 120) -> str:
+    """Shorten a program's line to `max_length` characters for an error message, without control characters."""
+    text = line.decode(errors="replace") if isinstance(line, bytes) else line
+    text = text if len(text) <= max_length else text[: max_length - 3] + "..."
+    return "".join(c if c.isprintable() else " " for c in text)
+
+
+def require_short(line: bytes | str) -> None:
+    """Raise `ProtocolViolation` if a line, or a body that will be part of one, is too long."""
+    if len(line) > MAX_LINE_BYTES:
+        raise ProtocolViolation(f"printed more than {MAX_LINE_BYTES:,} bytes in one line", "an answer must be shorter")
+
+
+def parse_reply(line: bytes) -> Reply:
+    """Parse and validate a reply. A null field counts as omitted. Raises `ProtocolViolation`."""
+    require_short(line)
+    try:
+        fields = json.loads(line.decode("utf-8-sig"))
+    except (ValueError, RecursionError):
+        advice = "an answer must be on one line" if line.strip() == b"{" else LOGGING_ADVICE
+        raise MalformedReply(f"printed '{excerpt(line)}', which is not JSON", advice) from None
+    if not isinstance(fields, dict):
+        raise MalformedReply(
+            f"printed '{excerpt(line)}', which is no JSON object", f"an empty answer is {{}}, and {LOGGING_ADVICE}"
+        )
+    try:
+        _require_known_fields(fields, REPLY_FIELDS, "an answer")
+        state = fields.get("state")
+        return Reply(
+            line,
+            tuple(map(_parse_packet, _parse_list(fields, "packets"))),
+            tuple(map(_parse_message_id, _parse_list(fields, "delivered"))),
+            None if state is None else _compact_json(state),
+            _parse_flag(fields, "timer"),
+        )
+    except TypeError as error:
+        raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
+    except (ValueError, RecursionError):
+        raise ProtocolViolation(f"answered {excerpt(line)}", "a value is NaN, infinite or nested too deeply") from None
+
+
+def is_same_json(one: bytes, other: bytes) -> bool:
+    """Return whether two valid replies differ at most in white space and in the order of their keys."""
+    return one == other or json.dumps(json.loads(one), sort_keys=True) == json.dumps(json.loads(other), sort_keys=True)
+
+
+def _require_known_fields(found: dict[str, Any], fields: tuple[str, ...], what: str) -> None:
+    for name in found:
+        if name not in fields:
+            near = get_close_matches(name[:40].lower(), fields, 1)
+            hint = f'did you mean "{near[0]}"?' if near else f"its fields are {', '.join(fields)}, and {LOGGING_ADVICE}"
+            raise TypeError(f'{what} has no field "{excerpt(name, 40)}": {hint}')
+
+
+def _parse_list(found: dict[str, Any], name: str) -> list[Any]:
+    items = found.get(name)
+    if items is not None and (not isinstance(items, list) or len(items) > MAX_ITEMS):
+        raise TypeError(f'"{name}" must be a list of at most {MAX_ITEMS} items')
+    return items or []
+
+
+def _parse_flag(found: dict[str, Any], name: str) -> bool | None:
+    flag = found.get(name)
+    if flag is not None and not isinstance(flag, bool):
+        raise TypeError(f'"{name}" must be true or false')
+    return flag
+
+
+def _parse_packet(found: Any) -> OutgoingPacket:
+    if isinstance(found, dict):
+        _require_known_fields(found, PACKET_FIELDS, "a packet")
+    if not isinstance(found, dict) or type(found.get("to")) is not int or "body" not in found:
+        raise TypeError('a packet is {"to": the number of one process, "body": any value}')
+    message, ack = found.get("message"), bool(_parse_flag(found, "ack"))
+    if ack and message is not None:
+        raise TypeError('a packet with "ack" carries no "message": name the acknowledged message in its body')
+    require_short(body := _compact_json(found["body"]))
+    return OutgoingPacket(found["to"], body, None if message is None else _parse_message_id(message), ack)
+
+
+def _parse_message_id(name: Any) -> MessageId:
+    match = _MESSAGE_ID.fullmatch(name) if isinstance(name, str) else None
+    if match is None:
+        raise TypeError(f'{excerpt(json.dumps(name), 40)} names no message: use the text of its send, such as "2.1"')
+    return int(match[1]), int(match[2])

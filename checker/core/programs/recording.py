@@ -1,0 +1,102 @@
+"""Records a program's inputs and replies for a trace, and replays them without running the program."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import takewhile
+from typing import NamedTuple, NoReturn
+
+from .failures import ProgramError
+from .model import Program
+from .nodes import Node, Request
+from .pool import ReplyHandler
+from .protocol import ProtocolViolation
+from .reply_cache import ReplyCache
+
+_INIT = '{"type":"init"'
+_UNRECORDED = b'{"state":"not recorded"}'
+
+
+class Exchange(NamedTuple):
+    """One input and its reply, both as lines of JSON, in the step with this number (0: before the first)."""
+
+    step: int
+    process: int
+    input: str
+    answer: str
+
+
+class Recording(NamedTuple):
+    """A program's command and options (see `Program`), and all its exchanges in one run."""
+
+    command: str
+    merge_states: bool
+    timers: int
+    exchanges: tuple[Exchange, ...]
+
+
+def record_program(program: Program, states: Iterable[Iterable[object]]) -> Recording:
+    """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
+    return Recording(program.command, program.merge_states, program.timers, tuple(_collect_exchanges(states)))
+
+
+def _collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
+    latest: dict[int, Node] = {}
+    for number, made in enumerate(states):
+        for node in made:
+            if isinstance(node, Node):
+                new = list(takewhile(lambda n: n is not latest.get(n.me), node.ancestors())) or [node]
+                yield from (Exchange(number, n.me, n.line.decode(), n.reply.line.decode()) for n in reversed(new))
+                latest[node.me] = node
+
+
+@dataclass(frozen=True, eq=False)
+class RecordedProgram(Program):
+    """A stub that replays the recorded run, and reports which other steps are enabled along it.
+
+    Those other steps have no effect, since their replies are unknown. So the stub must not be used for a search.
+    """
+
+    exchanges: tuple[Exchange, ...] = ()
+
+    @classmethod
+    def of(cls, recording: Recording) -> RecordedProgram:
+        """Build the stub from a recording."""
+        return cls(recording.command, recording.merge_states, recording.timers, exchanges=recording.exchanges)
+
+    @cached_property
+    def answers(self) -> ReplyCache:
+        """The recorded replies."""
+        return _RecordedReplies(self)
+
+    @cached_property
+    def digest(self) -> str:
+        """Empty, because files that a trace names are never read."""
+        return ""
+
+
+class _RecordedReplies(ReplyCache):
+    def __init__(self, program: RecordedProgram) -> None:
+        super().__init__(program.command, _refuse_to_start, program.merge_states)
+        self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
+        """Maps (number of the previous exchange or 0, next input) to the number and the reply of the next exchange."""
+        latest: dict[int, int] = {}
+        for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
+            key = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")
+            latest[process], _ = self._transitions.setdefault(key, (number, answer.encode(errors="replace")))
+
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
+        for request in requests:
+            number, answer = 0, _UNRECORDED
+            for line in request.lines():
+                number, answer = self._transitions.get((number, line), (-1, _UNRECORDED))
+            try:
+                on_reply(request, answer)
+            except ProtocolViolation as breach:
+                raise ProgramError(f"in the trace the program {breach.what}") from None
+
+
+def _refuse_to_start() -> NoReturn:
+    raise ProgramError("a program is not run because a trace names it: give --program COMMAND")

@@ -1,0 +1,231 @@
+"""Caches the replies of an external program, so that each input is sent to each of its states only once.
+
+A state (`Node`) is a sequence of inputs. With --merge-states, nodes that report the same "state" count as one.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Sequence
+
+from precede.models import Message, Packet, Step
+from ..causal_past import MessageId
+from .child import ChildProcess
+from .failures import build_program_error, extra_line_violation, format_reply_pair
+from .nodes import Input, MergingNode, Node, Request
+from .pool import Pool, ReplyHandler, require_same_reply
+from .protocol import (
+    TIMER_LINE,
+    ProtocolViolation,
+    Reply,
+    init_line,
+    is_same_json,
+    parse_reply,
+    receive_line,
+    send_line,
+)
+from .steps import build_step, note_multicasts, unknown_message_violation
+
+RECHECK_DELAY_SECONDS = 1.05
+"""The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
+RECHECK_SAMPLE_SIZE = 100
+"""This many of the first requests are repeated at the end, and about as many of the later ones."""
+MAX_IDLE_INPUTS = 150
+"""After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
+
+
+class ReplyCache:
+    """The tree of a program's states, which grows as steps are requested. All methods may raise ProgramError."""
+
+    def __init__(self, command: str, start: Callable[[], ChildProcess], merge_states: bool) -> None:
+        self.command = command
+        self.pool = Pool(command, start)
+        self.steps: dict[tuple[int, Input], Step] = {}
+        """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
+        self.sets_timers = False
+        self._node_class = MergingNode if merge_states else Node
+        self._roots: dict[tuple[int, int], Node] = {}
+        self._replies: dict[bytes, Reply] = {}
+        self._lines: dict[Input, bytes] = {None: TIMER_LINE}
+        self._representatives: dict[Node, Node] = {}
+        self._first_replies_time = 0.0
+
+    def close(self) -> None:
+        """Terminate the running instances of the program; keep the cached replies."""
+        self.pool.close()
+
+    def clear(self) -> None:
+        """Drop all cached replies, so that the next run begins with `init` again."""
+        self.steps, self._roots, self._replies, self._representatives, self._lines = {}, {}, {}, {}, {None: TIMER_LINE}
+
+    def root(self, me: int, processes: int) -> Node:
+        """Return the state of process `me` after `init`."""
+
+        def handle_reply(request: Request, line: bytes) -> None:
+            reply = self._parse_and_cache(line)
+            if reply.packets or reply.delivered:
+                advice = 'answer init with {"timer": true}, and send the first packets when the timer fires'
+                raise ProtocolViolation("sent or delivered something at its start", advice)
+            self._roots[me, processes] = self._node_class(me, processes, None, None, request.line, reply)
+
+        if (me, processes) not in self._roots:
+            self._send_requests([Request(me, None, None, init_line(me, processes))], handle_reply)
+        return self._roots[me, processes]
+
+    def step(self, node: Node, event: Input) -> Step:
+        """Return the step that the program takes on the input `event` in the state `node`."""
+        step = self.steps.get((id(node), event))
+        if step is None:
+            self._send_requests([self._make_request(node, event)], self._handle_reply)
+            step = self.steps[id(node), event]
+        return step
+
+    def prefetch(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
+        """Request many steps in one batch, so that `step` finds them in the cache.
+
+        If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
+        """
+        pairs = (
+            [(n, self._representatives[n], e) for n, e in wanted if self._representatives.get(n, n) is not n]
+            if self._representatives
+            else []
+        )
+        asked = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
+        requests = [self._make_request(node, key[1]) for key, node in asked.items() if key not in self.steps]
+        if requests and _is_livelocked(requests[-1].before):
+            advice = "do its packets cause each other without end? With --merge-states such a circle closes"
+            raise build_program_error(
+                self.command, ProtocolViolation("still transmits, and delivers nothing new,", advice), requests[-1]
+            )
+        self.pool.run_requests(requests, self._handle_reply, interrupted)
+        if not interrupted():
+            for node, twin, event in pairs:
+                self._require_same_reply(node, twin, event)
+
+    def recheck_determinism(self, important: Iterable[Node] = ()) -> None:
+        """Have a fresh instance of the program repeat, after a delay, the `important` states and a sample of all."""
+        steps = list(self.steps.values())
+        sample = [*steps[:RECHECK_SAMPLE_SIZE], *steps[RECHECK_SAMPLE_SIZE :: 1 + len(steps) // RECHECK_SAMPLE_SIZE]]
+        nodes = [*important, *(node_of(step) for step in reversed(sample))]
+        first = {(id(node.parent), node.line): node.reply.line for node in nodes}
+        self.close()
+        time.sleep(max(0.0, self._first_replies_time + RECHECK_DELAY_SECONDS - time.monotonic()))
+        requests = [Request.leading_to(node) for node in nodes]
+        self.pool.run_requests(
+            requests, lambda request, line: require_same_reply(first[id(request.before), request.line], line)
+        )
+
+    def require_known_messages(self) -> None:
+        """Raise ProgramError for the first delivery of a message that no packet can have brought.
+
+        The search notices such a delivery, but does not know the inputs that led to it.
+        """
+        brings: dict[Input, set[MessageId]] = {}
+        known: dict[int, set[MessageId]] = {}
+        for step in self.steps.values():
+            node = node_of(step)
+            new = {node.event[:2]} if isinstance(node.event, Message) else brings.get(node.event, set())
+            here = known[id(node)] = known.get(id(node.parent), set()) | new
+            for message in step.delivered:
+                if message[:2] not in here:
+                    raise build_program_error(
+                        self.command, unknown_message_violation("delivered", message[:2]), Request.leading_to(node)
+                    )
+            for packet in step.packets:
+                if isinstance(packet, Packet):
+                    brings.setdefault(packet, set()).update(here)
+
+    @property
+    def sends_extra_packets(self) -> bool:
+        """Whether the program has transmitted in response to an input other than a send."""
+        return any(step.packets and not isinstance(event, Message) for (_, event), step in self.steps.items())
+
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
+        self.pool.run_requests(requests, on_reply)
+
+    def _make_request(self, node: Node, event: Input) -> Request:
+        line = self._lines.get(event)
+        if line is None:
+            assert event is not None
+            line = send_line(event) if isinstance(event, Message) else receive_line(event.sender, event.control.text)
+            self._lines[event] = line
+        return Request(node.me, node, event, line)
+
+    def _parse_and_cache(self, line: bytes) -> Reply:
+        reply = self._replies[line] = parse_reply(line)
+        self.sets_timers |= bool(reply.timer)
+        return reply
+
+    def _handle_reply(self, request: Request, line: bytes) -> None:
+        me, before, event, asked = request
+        assert before is not None
+        reply = self._replies.get(line) or self._parse_and_cache(line)
+        node = self._node_class(me, before.processes, before, event, asked, reply)
+        self._note_multicasts(node)
+        step = build_step(node)
+        if self._node_class is MergingNode:
+            if reply.state is None:
+                raise ProtocolViolation(
+                    'answered without "state"', "--merge-states needs the whole state in every answer"
+                )
+            self._representatives[node] = node
+        self.steps[id(before), event] = step
+        if len(self.steps) <= RECHECK_SAMPLE_SIZE:
+            self._first_replies_time = time.monotonic()
+
+    def _note_multicasts(self, node: Node) -> None:
+        note_multicasts(node)
+
+    def _require_same_reply(self, node: Node, twin: Node, event: Input) -> None:
+        one, other = node_of(self.step(node, event)), node_of(self.step(twin, event))
+        if not is_same_json(one.reply.line, other.reply.line):
+            first, then = Request.leading_to(one), Request.leading_to(other)
+            did = f'answered differently in the same "state" ({format_reply_pair(one.reply.line, other.reply.line)})'
+            advice = f"and after: {then.describe()}. Put all that it remembers into the state, or omit --merge-states"
+            raise build_program_error(self.command, ProtocolViolation(did, advice), first, first.lines() + then.lines())
+
+
+class LiveReplies(ReplyCache):
+    """Replies for a single run, with one instance per process. No input is repeated, so the program may be random."""
+
+    def __init__(self, command: str, start: Callable[[], ChildProcess]) -> None:
+        super().__init__(command, start, merge_states=False)
+        self._start = start
+        self._children: dict[int, ChildProcess] = {}
+
+    def close(self) -> None:
+        """Terminate the instances of the program."""
+        while self._children:
+            self._children.popitem()[1].close()
+
+    def _note_multicasts(self, node: Node) -> None:
+        """Do nothing: a simulation knows the destinations of all messages, and these sets would grow with the run."""
+
+    def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
+        for request in requests:
+            if request.me not in self._children:
+                self._children[request.me] = self._start()
+            child = self._children[request.me]
+            try:
+                on_reply(request, child.request(request.line))
+                if child.lines:
+                    raise extra_line_violation(child.lines[0])
+            except ProtocolViolation as breach:
+                raise build_program_error(self.command, breach, request) from None
+
+
+def _is_livelocked(node: Node | None) -> bool:
+    """Return whether a long sequence of inputs without a send or a new delivery, but with packets, led to `node`."""
+    if node is None or len(path := node.path()) <= (window := MAX_IDLE_INPUTS + node.processes**2):
+        return False
+    old = {message for earlier in path[:-window] for message in earlier.reply.delivered}
+    is_idle = all(
+        not isinstance(last.event, Message) and old.issuperset(last.reply.delivered) for last in path[-window:]
+    )
+    return is_idle and sum(len(last.reply.packets) for last in path[-window:] if last.event is not None) >= window // 2
+
+
+def node_of(step: Step) -> Node:
+    """Return the state to which a program's step leads."""
+    assert isinstance(step.state, Node)
+    return step.state

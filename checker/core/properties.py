@@ -1,0 +1,327 @@
+"""Resolves the properties to check: built-in names, claims of papers, and user-defined Python functions.
+
+A function's parameter names determine its *kind*: whether it is evaluated on states, packets, steps or global states.
+"""
+
+from __future__ import annotations
+
+import inspect
+import json
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, replace
+from difflib import get_close_matches
+from functools import partial
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from precede.checker.support.errors import PropertyError, SpecificationError, UsageError
+from precede.models import Model, Packet, Signal
+from precede.models.catalog import CATALOG
+from .loading.user_code import (
+    calls_user_code,
+    error_line,
+    format_exception,
+    format_names,
+    raise_if_stop,
+    redirect_stdout_to_stderr,
+    run_file,
+)
+from .model_calls.set_order import DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
+from .model_calls.values import type_with_article
+from .programs import Body, Node, Program
+
+LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+"""The built-in properties that every engine can check."""
+GLOBAL_PROPERTIES = ("TotalOrder", "Agreement", "SendProgress")
+"""The built-in properties about all processes together. Only the state engine and single runs check them."""
+BUILT_IN_PROPERTIES = (*LOCAL_PROPERTIES, *GLOBAL_PROPERTIES)
+LIVENESS = ("Delivery", "Agreement", "SendProgress")
+"""The properties that a quiescent state or a fair cycle violates."""
+
+PARAMETERS_BY_KIND = {
+    "state": ("model", "process", "state", "past"),
+    "packet": ("model", "packet", "past"),
+    "step": ("model", "process", "before", "event", "after", "past"),
+    "global": ("model", "states", "deliveries", "pasts"),
+}
+"""The parameter names that a property function of each kind may use."""
+_MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "after"})
+
+
+@dataclass(frozen=True)
+class UserProperty:
+    """A property given as a Python predicate on a process state, a packet, a step or a global state.
+
+    `evaluate` takes the parameters named in `needs` as keywords; it returns a bool or raises PropertyError.
+    """
+
+    name: str
+    kind: str
+    needs: frozenset[str]
+    judge: Callable[..., bool]
+    for_each_past: bool = False
+    """Whether to call the function once per causal past although it takes none, because it counts its calls."""
+    words: str | None = None
+    """The first paragraph of the user's docstring, possibly empty; None for properties that precede defines."""
+    function: Callable[..., Any] | None = None
+    """The unwrapped function, which `precede prove` executes symbolically."""
+
+
+def property_name(item: str | UserProperty) -> str:
+    """Return the name of a built-in or user-defined property."""
+    return item if isinstance(item, str) else item.name
+
+
+def is_global(item: str | UserProperty) -> bool:
+    """Return whether a property is about all processes together."""
+    return item in GLOBAL_PROPERTIES if isinstance(item, str) else item.kind == "global"
+
+
+def depends_on_delivery_order(item: str | UserProperty) -> bool:
+    """Return whether a property distinguishes states that differ only in the order of a process's deliveries."""
+    return item == "TotalOrder" if isinstance(item, str) else "deliveries" in item.needs
+
+
+def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
+    """Raise UsageError if a property is global. `who` names the engine or option that cannot check it."""
+    for item in filter(is_global, properties):
+        why = "needs global states" if item == "SendProgress" else "compares processes"
+        raise UsageError(
+            f"{who} cannot judge {property_name(item)}, which {why}: plain `precede check` can; or "
+            "name other properties with --property"
+        )
+
+
+def add_claim_statement(name: str, explanation: str) -> str:
+    """Return the explanation of a violation, with the claim's statement appended if the property is a claim."""
+    if explanation != f"{name} does not hold":
+        return explanation
+    from .paper_properties import CLAIMS
+
+    return f'{explanation} ("{CLAIMS[name].statement}")' if name in CLAIMS else explanation
+
+
+def _find_claim(spec: str, name: str | None) -> UserProperty | None:
+    """Return the paper's claim with the id `spec` as a property; None if there is none."""
+    from .paper_properties import CLAIMS
+
+    claim = next((c for c in CLAIMS.values() if c.id.lower() == spec.lower()), None)
+    if claim is None:
+        return None
+    if name in CATALOG and name not in claim.models:
+        raise UsageError(f"--property {spec}: {claim.id} is a claim about {', '.join(claim.models)}, not about {name}")
+    kind, needs = _infer_kind(claim.id, claim.judge)
+    return UserProperty(claim.id, kind, needs, _wrap_with_error_checks(claim.id, claim.judge), function=claim.judge)
+
+
+FAULT_PROPERTIES = ("Delivery", "Integrity")
+"""The properties that faults endanger in any algorithm. With faults they are checked by default."""
+
+
+def select_properties(
+    specs: Sequence[str | Callable[..., bool]],
+    model: Model,
+    name: str | None = None,
+    *,
+    faulty: bool = False,
+    beside: Sequence[str | UserProperty] = (),
+) -> tuple[str | UserProperty, ...]:
+    """Resolve `specs`: built-in names, claim ids such as C-KS-L1, path/to/file.py:function, or functions.
+
+    Without `specs`, return the properties that the model claims, plus `FAULT_PROPERTIES` if `faulty`. `name` is the
+    model's name. Results are keyed by name, so each property gets a unique one, also among those in `beside`. Raises
+    UsageError (no such property) or SpecificationError (the object cannot be a property).
+    """
+    if not specs:
+        return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
+    named = {spec: _find_claim(spec, name) or _resolve_property(spec) for spec in specs if isinstance(spec, str)}
+    found: dict[str, str | UserProperty] = {}
+    for spec in specs:
+        others = (*beside, *named.values(), *found.values())
+        item = named[spec] if isinstance(spec, str) else _property_with_unique_name(spec, others)
+        found.setdefault(property_name(item), item)
+    chosen = tuple(found.values())
+    return tuple(map(_adapt_to_program, chosen)) if isinstance(model, Program) else chosen
+
+
+def unwrap_partial(function: Any) -> tuple[Any, tuple[Any, ...], dict[str, Any]]:
+    """Return the function inside any `functools.partial`, with the positional and keyword arguments bound to it."""
+    if type(function) is not partial:
+        return function, (), {}
+    inner, args, keywords = unwrap_partial(function.func)
+    return inner, (*args, *function.args), keywords | function.keywords
+
+
+def _property_with_unique_name(function: Callable[..., bool], others: Sequence[str | UserProperty]) -> UserProperty:
+    """Return a function as a property, under a name that no other property has."""
+    from .paper_properties import CLAIMS
+
+    for other in others:
+        if isinstance(other, UserProperty) and other.function is function:
+            return other
+    inner = unwrap_partial(function)[0]
+    base = str(getattr(function, "__name__", getattr(inner, "__name__", type(inner).__name__)))
+    taken = {*BUILT_IN_PROPERTIES, *CLAIMS, *map(property_name, others)}
+    names = (base if number == 1 else f"{base}#{number}" for number in count(1))
+    return _make_user_property(next(name for name in names if name not in taken), base, function)
+
+
+def _adapt_to_program(item: str | UserProperty) -> str | UserProperty:
+    """Wrap a property so that it receives a program's states and packet bodies as decoded JSON."""
+    if isinstance(item, str):
+        return item
+    if item.words is None:
+        raise UsageError(f"--property {item.name} is a claim about a built-in model, not about a program")
+    evaluate = item.judge
+    return replace(
+        item, judge=lambda **values: evaluate(**{name: decode_program_value(value) for name, value in values.items()})
+    )
+
+
+def decode_program_value(value: Any) -> Any:
+    """Return a value as a property function receives it: a program's `state` or packet body is decoded from JSON.
+
+    Raises PropertyError for a state that the program did not report.
+    """
+    if isinstance(value, Node):
+        if value.reply.state is None:
+            raise PropertyError(
+                'a property reads the state, but the program answered without "state": add it to every answer, also '
+                "to that to init"
+            )
+        return json.loads(value.reply.state)
+    if isinstance(value, Packet | Signal) and isinstance(value.control, Body):
+        return value._replace(control=value.control.shown())
+    return tuple(map(decode_program_value, value)) if type(value) is tuple else value
+
+
+def _claimed_properties(model: Model) -> tuple[str, ...]:
+    claims = type(model).claims
+    name = type(model).__name__
+    if not isinstance(claims, tuple) or not claims:
+        raise SpecificationError(
+            f"{name}.claims is {claims!r}: give a tuple of names, such as ('CausalOrder', 'Delivery')"
+        )
+    unknown = [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]
+    if unknown:
+        raise SpecificationError(
+            f"{name}.claims names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}"
+        )
+    return claims
+
+
+def _resolve_property(spec: str) -> str | UserProperty:
+    if spec in BUILT_IN_PROPERTIES:
+        return spec
+    if ":" in spec or spec.endswith(".py"):
+        path, _, name = spec.rpartition(":") if ":" in spec else (spec, "", "")
+        return _load_from_file(spec, path, name)
+    near = get_close_matches(spec.lower(), [name.lower() for name in BUILT_IN_PROPERTIES], 1, 0.5)
+    names = [name for name in BUILT_IN_PROPERTIES if name.lower() in near]
+    hint = f"did you mean {names[0]}?" if names else f"choose one of {', '.join(BUILT_IN_PROPERTIES)}."
+    raise UsageError(
+        f"no property is called {spec!r}: {hint} A property of your own is given as path/to/file.py:function"
+    )
+
+
+def _load_from_file(spec: str, path: str, name: str) -> UserProperty:
+    module = run_file(Path(path)).module
+    functions = [n for n, v in vars(module).items() if inspect.isfunction(v) and v.__module__ == module.__name__]
+    function = getattr(module, name, None) if name else None
+    if function is None:
+        near = get_close_matches(name, functions, 1, 0.5)
+        hint = f" Did you mean {near[0]}?" if near else ""
+        missing = f"{path} has no function {name!r}; its functions" if name else f"{path}: which function? It has"
+        raise UsageError(f"{missing}: {format_names(functions)}.{hint}")
+    return _make_user_property(spec, f"{path}: {name}", function)
+
+
+def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> UserProperty:
+    """Turn a plain function, or a partial of one, into a property. Raises SpecificationError otherwise."""
+    inner = unwrap_partial(function)[0]
+    if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
+        name = where.rpartition(" ")[2]
+        raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
+    kind, needs = _infer_kind(spec, function)
+    description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
+    return UserProperty(
+        spec,
+        kind,
+        needs,
+        _test_set_orders(spec, _wrap_with_error_checks(spec, function)),
+        words=description,
+        function=function,
+    )
+
+
+def _test_set_orders(spec: str, judge: Callable[..., bool]) -> Callable[..., bool]:
+    """Wrap a property so that it raises PropertyError if it depends on the order of a set in a state or packet."""
+    numbers = count(1)
+
+    def repeat(values: dict[str, Any], order: SetOrder) -> bool | None:
+        try:
+            return judge(**{name: order.apply(v) if name in _MODEL_VALUES else v for name, v in values.items()})
+        except PropertyError:
+            return None
+
+    def tested(**values: Any) -> bool:
+        answer = judge(**values)
+        if all(REVERSED.apply(v) is v for name, v in values.items() if name in _MODEL_VALUES):
+            return answer
+        if any(repeat(values, order) != answer for order in orders_to_try(next(numbers))) and (
+            repeat(values, UNCHANGED) == answer or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
+        ):
+            raise PropertyError(f"property {spec} {DEPENDS_ON_ORDER}")
+        return answer
+
+    return tested
+
+
+def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset[str]]:
+    """Infer the kind of a property from its parameter names; also return the parameters to pass."""
+    inner, args, keywords = unwrap_partial(function)
+    try:
+        signature = inspect.signature(partial(inner, *args, **keywords))
+    except ValueError:
+        raise SpecificationError(f"{spec}: the partial binds arguments that its function does not take") from None
+    parameters = [p for p in signature.parameters.values() if p.name not in keywords]
+    fixed = {p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.VAR_POSITIONAL, p.VAR_KEYWORD)}
+    known = {name for names in PARAMETERS_BY_KIND.values() for name in names}
+    unknown = sorted(fixed | {p.name for p in parameters if p.default is p.empty and p.name not in known})
+    forms = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in PARAMETERS_BY_KIND.items())
+    if unknown:
+        raise SpecificationError(
+            f"{spec} asks for {unknown[0]!r}: choose all parameters from one of these lists ({forms})"
+        )
+    needs = frozenset(p.name for p in parameters if p.name in known)
+    kind = "packet" if "packet" in needs else "state"
+    if needs & {"before", "event", "after"}:
+        kind = "step"
+    if needs & {"states", "deliveries", "pasts"}:
+        kind = "global"
+    if not needs or not needs <= set(PARAMETERS_BY_KIND[kind]):
+        mixed = f"mixes {', '.join(sorted(needs))}" if needs else "asks for nothing"
+        raise SpecificationError(f"{spec} {mixed}: choose all parameters from one of these lists ({forms})")
+    return kind, needs
+
+
+def _wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable[..., bool]:
+    file = unwrap_partial(function)[0].__code__.co_filename
+
+    @calls_user_code
+    def evaluate(**values: Any) -> bool:
+        try:
+            with redirect_stdout_to_stderr():
+                result = function(**values)
+        except BaseException as error:
+            raise_if_stop(error)
+            line = error_line(error, file)
+            raise PropertyError(f"property {spec} raised {format_exception(error)} ({file}, line {line})") from error
+        if not isinstance(result, bool):
+            raise PropertyError(
+                f"property {spec} returned {type_with_article(result)}: let every path return True or False"
+            )
+        return result
+
+    return evaluate

@@ -1,0 +1,251 @@
+"""Formats a model-checking result as text. Every count says what it counts, and every verdict states its bound."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from functools import partial
+from typing import TYPE_CHECKING
+
+from rich.console import Console, ConsoleOptions, RenderableType
+from rich.segment import Segment
+from rich.text import Text
+
+from precede.checker.support.compat import moved_name
+from precede.checker.support.progress import format_bytes
+from .bounds import Bounds
+from .result import LabelCount, PropertyResult, Result
+
+CHANNEL_TEXT = {
+    "unordered": "unordered channels",
+    "fifo": "FIFO channels",
+    "fifo-delivery": "channels with FIFO delivery",
+    "fifo-arrival": "channels with FIFO arrival",
+    "rendezvous": "sends that are one step with their receipts",
+}
+SELF_TEXT = {
+    "forbidden": "no self-addressed messages",
+    "network": "self-addressed messages through the network",
+    "at-send": "self-addressed messages delivered at the send",
+}
+PLURALS = {"multicast to a group": "multicasts to groups"}
+FAULT_PLURALS = {"loss": "losses", "crash": "crashes"}
+FAULT_TEXT = ("duplicate", "loss", "crash", "restart")
+STYLES = {
+    "holds": "bold green",
+    "violated": "bold red",
+    "incomplete": "bold yellow",
+    "not applicable": "yellow",
+    "equal": "green",
+    "different": "bold red",
+    "never": "yellow",
+}
+
+Cell = str | Text
+
+
+CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
+
+
+class _SanitizingConsole(Console):
+    """A console that replaces control characters, so that text such as a model's title cannot send escape codes."""
+
+    def render(self, renderable: RenderableType, options: ConsoleOptions | None = None) -> Iterable[Segment]:
+        for segment in super().render(renderable, options):
+            yield segment if segment.control else segment._replace(text=CONTROL_CHARACTERS.sub("\ufffd", segment.text))
+
+
+def make_console() -> Console:
+    """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
+    return _SanitizingConsole(highlight=False, markup=False, emoji=False, soft_wrap=True)
+
+
+def format_table(
+    rows: Iterable[Sequence[Cell]], right: Sequence[int] = (), indent: int = 2, widths: Sequence[int] = ()
+) -> list[Text]:
+    """Format rows as lines with aligned columns and no trailing spaces. The columns in `right` are right-aligned.
+
+    `widths` gives minimum column widths, which align rows that are printed in separate calls.
+    """
+    cells = [
+        [cell if isinstance(cell, Text) else Text(cell, style=STYLES.get(cell, "")) for cell in row] for row in rows
+    ]
+    columns = list(zip(*cells, strict=True))
+    widths = [
+        max(least, *map(len, column)) for least, column in zip(widths or [0] * len(columns), columns, strict=True)
+    ]
+    lines = []
+    for row in cells:
+        line = Text(" " * indent)
+        for i, (cell, width) in enumerate(zip(row, widths, strict=True)):
+            padding = " " * (width - len(cell))
+            line.append_text(Text(padding).append_text(cell) if i in right else cell.copy().append(padding))
+            line.append("   ")
+        line.rstrip()
+        lines.append(line)
+    return lines
+
+
+def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
+    """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
+    system = f"{CHANNEL_TEXT[bounds.channel]}, {SELF_TEXT[bounds.self_addressed]}"
+    for limit, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
+        if limit:
+            system += f", at most {limit} {fault if limit == 1 else FAULT_PLURALS.get(fault, fault + 's')}"
+    if scenario is not None:
+        messages = f"{bounds.sends} message{'s' if bounds.sends != 1 else ''}"
+        return f"scenario {scenario}: {bounds.processes} processes, {messages}, {system}"
+    kind = "multicast to a group" if bounds.dests == "groups" else bounds.dests
+    sends = f"at most {bounds.sends} {kind if bounds.sends == 1 else PLURALS.get(kind, kind + 's')}"
+    if bounds.sends_per_process is not None:
+        sends += f" ({bounds.per_process} per process)"
+    return f"{bounds.processes} processes with {sends}, {system}"
+
+
+def unchecked_order_suffix(names: Iterable[str]) -> str:
+    """Return a caveat to append to a positive verdict if CausalOrder is not among `names`, else ""."""
+    return "" if "CausalOrder" in names else "; CausalOrder was not checked"
+
+
+def warning_lines(warnings: Iterable[str]) -> list[Text]:
+    """Format the warnings that are printed directly under a verdict."""
+    return [Text(f"warning: {warning}", style="yellow") for warning in warnings]
+
+
+def format_verdict(result: Result) -> str:
+    """Format the verdict as one sentence, with its bound and its assumptions."""
+    runs = describe_bounds(result.bounds, result.scenario)
+    if result.order == "semantic":
+        runs += ", ordering only messages that depend on each other"
+    if result.symmetry == "assumed":
+        runs += ", assuming process symmetry"
+    if result.verdict == "holds":
+        return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
+    if result.verdict == "violated":
+        names = [p.name for p in result.properties if p.verdict == "violated"]
+        return f"violated: {', '.join(names)}; in runs of {runs}"
+    if result.verdict == "not applicable":
+        return f"not applicable: no property of the model could be judged in runs of {runs}"
+    if result.complete and any(p.empty for p in result.properties):
+        return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
+    return f"incomplete: {explain_incomplete(result)}; no violation found so far in runs of {runs}"
+
+
+def explain_incomplete(result: Result) -> str:
+    """Say what stopped the search, or which properties it left undecided."""
+    empty = [p for p in result.properties if p.empty]
+    if empty and not result.stopped:
+        return empty[0].note
+    left = [p.name for p in result.properties if p.verdict == "incomplete"]
+    return result.stopped or f"{', '.join(left)} left open"
+
+
+def shortest_violation(result: Result) -> PropertyResult | None:
+    """Return the violated property with the shortest counterexample (the first on a tie), or None."""
+    violated = [p for p in result.properties if p.witness is not None]
+    return min(violated, key=lambda p: p.trace_length or 0, default=None)
+
+
+def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]:
+    """Format the verdict, the properties, coverage and notes; `verbose` adds the tables of counts and labels."""
+    title = f"{result.model}: {title}" if title else result.model
+    title += f", readings {format_readings(result)}" if result.readings else ""
+    lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
+    lines.append(Text(format_verdict(result), style=STYLES[result.verdict]))
+    lines += warning_lines(result.warnings)
+    if result.verdict == "violated" and not result.complete:
+        ending = "the search ended early: " if result.stopped else ""
+        lines.append(Text(f"{ending}{explain_incomplete(result)}"))
+    lines += [Text(), *property_lines(result.properties, counterexample_heading(result)), Text()]
+    lines += count_lines(result) if verbose else coverage_lines(result)
+    if verbose and result.labels is not None:
+        lines += [Text(), *label_lines(result.labels, result.complete)]
+    if result.notes:
+        lines += [Text(), *(Text(f"note: {note}") for note in result.notes)]
+    return lines
+
+
+def format_readings(result: Result) -> str:
+    """Format the selected readings (interpretations of ambiguous steps) as on the command line: "KS-2b KS-10a"."""
+    return " ".join(f"{id}{letter}" for id, letter in result.readings.items())
+
+
+def counterexample_heading(result: Result) -> str:
+    """Return "shortest counterexample" if the search guarantees minimal length, else "counterexample"."""
+    return "shortest counterexample" if result.shortest else "counterexample"
+
+
+def property_lines(properties: Sequence[PropertyResult], counterexample: str) -> list[Text]:
+    """Format a table of each property's verdict and counterexample length, followed by its counts and notes."""
+    rows = [["property", "verdict", counterexample]]
+    remarks: dict[str, list[str]] = {}
+    for p in properties:
+        steps = "" if p.trace_length is None else f"{p.trace_length} step{'s' if p.trace_length != 1 else ''}"
+        rows.append([p.name, p.verdict, steps])
+        counts = [f"{what}: {n:,}" for what, n in p.counts.items() if n]
+        for remark in (", ".join(counts), p.note):
+            if remark:
+                remarks.setdefault(remark, []).append(p.name)
+    return [*format_table(rows, right=[2]), *(Text(f"  {', '.join(names)}: {text}") for text, names in remarks.items())]
+
+
+def coverage_lines(result: Result) -> list[Text]:
+    """Summarise in one line how much was explored, and list the labelled steps that no run executed."""
+    counts = [(result.distinct_states, "distinct global state"), (result.transitions, "transition")]
+    if result.distinct_states is None and result.pairs is None:
+        counts = [(result.transitions, "step")]
+    elif result.distinct_states is None:
+        counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
+    covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
+    lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s")]
+    if never := [count.label for count in result.labels or () if not count.fired]:
+        lines.append(
+            Text(f"steps of the model never executed{'' if result.complete else ' so far'}: {', '.join(never)}")
+        )
+    return lines
+
+
+def count_lines(result: Result) -> list[Text]:
+    """Format a table of the search statistics: states, transitions, time and memory."""
+    past = "causal past" if result.pasts in (None, "full") else f"{result.pasts} causal past"
+    orbit_count = ((result.orbits, "states kept, one for all that differ only by a renaming of processes"),)
+    states = (
+        *(orbit_count if result.orbits is not None else ()),
+        (result.distinct_states, "distinct global states" + (" for which they stand" if result.orbits else "")),
+        (result.transitions, "transitions between them" if result.distinct_states is not None else "steps taken"),
+        (result.depth, "steps to the farthest state"),
+    )
+    counts = (
+        *(states if result.pairs is None or result.distinct_states is not None else ()),
+        (result.local_states, f"distinct pairs of process state and {past}"),
+        (result.packets, "distinct packets in transit"),
+        *(((result.pairs, "pairs of a process state and a packet that can meet"),) if result.pairs is not None else ()),
+    )
+    rows = [["not counted" if count is None else f"{count:,}", what] for count, what in counts]
+    rows.append([f"{result.seconds:.2f} s", f"of search ({result.search}, engine {result.engine})"])
+    rows.append([format_bytes(result.peak_memory_bytes), "peak memory of the whole process"])
+    return format_table(rows, right=[0])
+
+
+def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
+    """Format a table of how often each labelled step of the model ran, changed its variable, and waited."""
+    if not labels:
+        return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
+    rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]
+    rows += [[count.label, *map(_format_count, (count.fired, count.changed, count.waited))] for count in labels]
+    never = [count.label for count in labels if not count.fired]
+    so_far = "" if complete else " so far"
+    ending = f"never executed{so_far}: {', '.join(never)}" if never else "every labelled step was executed"
+    return [
+        Text("labelled steps of the model, over all distinct calls"),
+        *format_table(rows, right=[1, 2, 3]),
+        Text(f"  {ending}"),
+    ]
+
+
+def _format_count(count: int | None) -> str:
+    return "" if count is None else f"{count:,}" if count else "never"
+
+
+if not TYPE_CHECKING:  # the type checker should still notice a misspelt name
+    __getattr__ = partial(moved_name, __name__)

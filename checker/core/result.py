@@ -1,0 +1,329 @@
+"""Events, counterexamples and the result of a model-checking run, shared by all engines and output formats."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
+from precede.checker.support.formats import RESULT
+from precede.checker.support.notebook import render_html
+from precede.checker.support.stop_reason import StopReason, reason_of
+from .bounds import Bounds
+from .causal_past import MessageId
+
+
+class SendEvent(NamedTuple):
+    """Process `process` sends its next message to `dests`; `alternative` selects among the model's steps."""
+
+    process: int
+    dests: frozenset[int]
+    alternative: int = 0
+
+
+class ReceiveEvent(NamedTuple):
+    """Process `process` receives its copy of `message` (sender, number); None means a signal (control message).
+
+    If that is ambiguous (with duplicates, or a model that is not direct), `sender` is the transmitting process and
+    `place` the packet's index, from 0, among those in transit from there, in order of transmission.
+    """
+
+    process: int
+    message: MessageId | None
+    alternative: int = 0
+    sender: int | None = None
+    place: int = 0
+
+
+class InternalEvent(NamedTuple):
+    """Process `process` takes a spontaneous step."""
+
+    process: int
+    alternative: int = 0
+
+
+class JointEvent(NamedTuple):
+    """All processes take a step together."""
+
+    alternative: int = 0
+
+
+class FaultEvent(NamedTuple):
+    """A fault: "duplicate" or "lose" a packet, or "crash" or "restart" `process`. The packet has index `place` among
+    those in transit from `sender` to `process`; a duplicate joins the end of the channel."""
+
+    kind: str
+    process: int
+    sender: int | None = None
+    place: int = 0
+
+
+Event = SendEvent | ReceiveEvent | InternalEvent | JointEvent | FaultEvent
+Schedule = tuple[Event, ...]
+"""The events of one run from the initial state, enough to execute it again."""
+
+
+@dataclass(frozen=True)
+class Counterexample:
+    """The shortest violating run that was found, with an explanation of the violation.
+
+    `process` is where the violation occurs; `message` is the offending message (delivered too early, held needlessly,
+    or the subject of a missing or redundant fact); `before` is the message that it should have waited for, if any.
+    """
+
+    schedule: Schedule
+    explanation: str
+    process: int | None = None
+    message: MessageId | None = None
+    before: MessageId | None = None
+    loop: int | None = None
+    """For a lasso: the number of steps before the loop that repeats for ever."""
+
+
+class EventCounts(NamedTuple):
+    """Counts of the events in the explored runs, used to detect vacuous verdicts.
+
+    `sends`: distinct messages with the causal past of their senders; `deliveries`: pairs of such a message and a
+    process that delivers it; `steps`: distinct process states, each with its causal past, to which a step led.
+    """
+
+    sends: int
+    deliveries: int
+    steps: int
+
+
+class SendingReport(NamedTuple):
+    """Whether the algorithm blocks the application's sends. None means undecided, for the reason in `stopped`.
+
+    `allowed`: the most sends that the bound permits in one run; `reached`: the most sends in any run; `blocked`:
+    whether SendProgress is violated, as `explanation` describes.
+    """
+
+    allowed: int
+    reached: int | None
+    blocked: bool | None
+    explanation: str | None = None
+    stopped: str | None = None
+
+    @property
+    def warnings(self) -> list[str]:
+        """The lines to print under the verdict."""
+        found = []
+        if self.blocked:
+            found.append(f"a sender can be blocked for ever (SendProgress): {self.explanation}")
+        elif self.blocked is None:
+            found.append(
+                f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
+                "`precede check --property SendProgress` decides it"
+            )
+        sends = f"{self.allowed} send{'s' * (self.allowed != 1)}"
+        if self.reached is None:
+            found.append(f"it is not known whether any run reaches {sends}")
+        elif self.reached < self.allowed:
+            found.append(f"no run reaches {sends}: the most in any run is {self.reached}")
+        return found
+
+
+@dataclass(frozen=True)
+class PropertyResult:
+    """The verdict on one property: "holds", "violated", "incomplete" or "not applicable".
+
+    `witness` is the counterexample. `counts` holds named counters (None if the search ended before they were complete).
+    `empty` marks a verdict that is incomplete because it would be vacuous (`downgrade_vacuous`).
+    """
+
+    name: str
+    verdict: str
+    witness: Counterexample | None = None
+    counts: dict[str, int | None] = field(default_factory=dict)
+    note: str = ""
+    empty: bool = False
+
+    @property
+    def trace_length(self) -> int | None:
+        """The number of steps of the counterexample; None without one."""
+        return len(self.witness.schedule) if self.witness else None
+
+
+@dataclass(frozen=True)
+class LabelCount:
+    """Coverage counts of one labelled statement of the model, over all distinct calls.
+
+    `fired`: calls that executed it; `changed`: executions that changed the variable it updates (None if it updates
+    none), so non-zero if a pruning step ever prunes; `waited`: calls in which it returned None, the paper's "wait".
+    """
+
+    label: str
+    fired: int
+    changed: int | None = None
+    waited: int | None = None
+
+
+@dataclass(frozen=True)
+class Result:
+    """The result of one model-checking run. Counts that were not computed are None.
+
+    `distinct_states` and `transitions` count global states and the steps between them; `local_states` distinct pairs of
+    process state and causal past; `packets` distinct packets in transit; `depth` the steps to the farthest state. With
+    symmetry reduction, `orbits` counts the stored representatives, and the other counts refer to the unreduced space.
+    `omission_probability` bounds the probability that a fingerprint collision hid a state. `shortest` says that no run
+    within the bound violates a property in fewer steps than its reported counterexample.
+    """
+
+    engine: str
+    search: str
+    model: str
+    readings: dict[str, str]
+    bounds: Bounds
+    complete: bool
+    stopped: str | None
+    properties: tuple[PropertyResult, ...]
+    distinct_states: int | None
+    transitions: int | None
+    depth: int | None
+    local_states: int | None
+    packets: int | None
+    seconds: float
+    peak_memory_bytes: int
+    labels: tuple[LabelCount, ...] | None = None
+    scenario: str | None = None
+    pairs: int | None = None
+    pasts: str | None = None
+    orbits: int | None = None
+    omission_probability: float | None = None
+    shortest: bool = False
+    notes: tuple[str, ...] = ()
+    judged: EventCounts | None = None
+    order: str = "causal"
+    """The order that the model enforces: "causal", or "semantic" if only dependent messages are ordered."""
+    settings: tuple[str, ...] = ()
+    """The parameters of the model that were set, such as K=5."""
+    program: str | None = None
+    """The command of the program that was checked; None for a model."""
+    digest: str | None = None
+    """The digest of the model's source (`loading.digest`)."""
+    effort: int = 0
+    """For histories over transmitted packets: about how many global states take the same time. Not in JSON."""
+    exhaustive: bool = False
+    """Whether every run was covered, even if a property is left undecided. Not in JSON."""
+    refuses_sends: bool = False
+    """Whether the model may have refused a send in the runs covered. Not in JSON."""
+    sending: SendingReport | None = None
+    """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
+
+    def __post_init__(self) -> None:
+        if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
+            object.__setattr__(self, "shortest", False)  # no search minimises a lasso
+
+    @property
+    def warnings(self) -> list[str]:
+        """The reasons why the verdict may mean less than it seems to."""
+        return self.sending.warnings if self.sending else []
+
+    symmetry: str | None = None
+    """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
+
+    @property
+    def verdict(self) -> str:
+        """The overall verdict. A violation beats "incomplete"; "holds" requires that the whole bound was explored.
+
+        Properties that are not applicable are ignored; if there are no others, the verdict is "not applicable".
+        """
+        verdicts = {p.verdict for p in self.properties} - {"not applicable"}
+        if "violated" in verdicts:
+            return "violated"
+        if not verdicts:
+            return "not applicable"
+        return "holds" if self.complete and "incomplete" not in verdicts else "incomplete"
+
+    @property
+    def stop_reason(self) -> StopReason | None:
+        """Why the search ended early; None if it did not."""
+        return reason_of(self.stopped)
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
+        violated = {p.name: p for p in self.properties if p.verdict == "violated"}
+        if violated.keys() - {"Delivery"}:
+            return VIOLATED
+        if violated:
+            counterexample = violated["Delivery"].witness
+            return UNFAIR_CYCLE if counterexample and counterexample.loop is not None else STUCK
+        return HOLDS if self.verdict == "holds" else INCOMPLETE
+
+    def _repr_html_(self) -> str:
+        """Render the verdicts and the first counterexample in a notebook."""
+        return render_html("result_in_notebook", self)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""
+        properties = {
+            p.name: {
+                "verdict": p.verdict,
+                "trace_length": p.trace_length,
+                "counts": p.counts,
+                "explanation": p.witness.explanation if p.witness else None,
+                "note": p.note or None,
+            }
+            for p in self.properties
+        }
+        labels = None if self.labels is None else [vars(count) for count in self.labels]
+        return RESULT.document(
+            engine=self.engine,
+            search=self.search,
+            complete=self.complete,
+            stopped=self.stopped,
+            model=self.model,
+            program=self.program,
+            readings=self.readings,
+            settings=list(self.settings),
+            digest=self.digest,
+            bounds=self.bounds.as_json(),
+            channel=self.bounds.channel,
+            scenario=self.scenario,
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            shortest=self.shortest,
+            properties=properties,
+            distinct_states=self.distinct_states,
+            transitions=self.transitions,
+            depth=self.depth,
+            local_states=self.local_states,
+            packets=self.packets,
+            judged=None if self.judged is None else self.judged._asdict(),
+            order=self.order,
+            pairs=self.pairs,
+            pasts=self.pasts,
+            orbits=self.orbits,
+            symmetry=self.symmetry,
+            omission_probability=self.omission_probability,
+            seconds=round(self.seconds, 3),
+            peak_memory_bytes=self.peak_memory_bytes,
+            labels=labels,
+            notes=list(self.notes),
+            sending=self.sending and self.sending._asdict(),
+            warnings=self.warnings,
+        )
+
+
+class JobResult(ABC):
+    """The base of the results of `tlc`, `audit`, `simulate` and `query`. As a string it is the command's output."""
+
+    @abstractmethod
+    def lines(self) -> Iterable[object]:
+        """Return the text for people, as strings or rich text."""
+
+    @abstractmethod
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `--json`."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+        return HOLDS
+
+    def __repr__(self) -> str:
+        return "\n".join(map(str, self.lines()))

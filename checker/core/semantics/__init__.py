@@ -1,0 +1,197 @@
+"""The reference interpreter: executes one run step by step in plain Python, independently of the search engines.
+
+It is used to record traces, to replay them, and to follow the counterexamples of other tools.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple, TypeVar
+
+from precede.models import Message, State
+from ..causal_past import MessageId
+from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from .event_text import describe, format_message_or_signal
+from .local_steps import Copy, Effect, Transit, after_internal, after_receive, after_send
+from .system import FAULT_KINDS, ImpossibleStep, System
+
+__all__ = ["Copy", "ImpossibleStep", "Run", "StepTaken", "Transit"]
+
+Choice = TypeVar("Choice")
+
+
+class StepTaken(NamedTuple):
+    """The effects of one step. `message` was sent, or is carried by the packet `taken` (received, duplicated or lost).
+
+    `called` is the model's name for an internal or joint step. `transmitted` are the new packets, and `met` the numbers
+    of those received in the same step (a rendezvous). `deliveries` are (message, process) pairs, in order; `states` the
+    new states of the participants, None if down. After the step, `waiting` are the packets that their receiver refuses,
+    and `held` the buffered messages, both sorted. `wrong` names the violated properties: CausalOrder, Integrity.
+    """
+
+    event: Event
+    message: Message | None = None
+    taken: Transit | None = None
+    called: str = ""
+    transmitted: tuple[Transit, ...] = ()
+    met: frozenset[int] = frozenset()
+    deliveries: tuple[tuple[Message, int], ...] = ()
+    states: tuple[tuple[int, State], ...] = ()
+    waiting: tuple[Transit, ...] = ()
+    held: tuple[tuple[MessageId, int], ...] = ()
+    down: tuple[int, ...] = ()
+    wrong: frozenset[str] = frozenset()
+
+    @property
+    def delivered(self) -> tuple[Message, ...]:
+        """The messages delivered, in order."""
+        return tuple(message for message, _ in self.deliveries)
+
+
+class Run(System):
+    """A run in progress: a `System` that starts in the initial state and executes events."""
+
+    _packet_count = 0
+
+    def apply(self, event: Event) -> StepTaken:
+        """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
+        taken = self.take(event)
+        return taken._replace(waiting=self.waiting_packets(), held=self.held(), down=self.down)
+
+    def take(self, event: Event) -> StepTaken:
+        """Execute one event like `apply`, but leave `waiting`, `held` and `down` of the result empty."""
+        if not isinstance(event, JointEvent) and event.process not in self.locals:
+            raise ImpossibleStep(f"there is no process {event.process}: processes are 1 to {self.bounds.processes}")
+        if isinstance(event, SendEvent):
+            return self._send(event)
+        if isinstance(event, ReceiveEvent):
+            return self._receive(event)
+        if isinstance(event, InternalEvent):
+            return self._internal(event)
+        if isinstance(event, JointEvent):
+            return self._joint(event)
+        return self._fault(event)
+
+    def _send(self, event: SendEvent) -> StepTaken:
+        p, dests = event.process, event.dests
+        message = self._next_message(p, dests)
+        label = describe(event, message)
+        if reason := self._why_not_send(p, dests):
+            raise _impossible_step(label, reason)
+        if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
+            return self._send_rendezvous(event, message, label)
+        step = _choose_alternative(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
+        effect = after_send(self.locals[p], step, message, self.takes_own)
+        return self._apply_effect(StepTaken(event, message), p, effect)
+
+    def _send_rendezvous(self, event: SendEvent, message: Message, label: str) -> StepTaken:
+        """Execute a send together with the receipts of its packets."""
+        combinations, refusals = self._rendezvous_outcomes(event.process, event.dests)
+        if event.alternative not in combinations:
+            raise _impossible_step(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
+        send, *receipts = combinations[event.alternative]
+        taken = self._apply_effect(StepTaken(event, message), *send)
+        met = frozenset(transit.number for transit in taken.transmitted if transit.sent)
+        for number in met:
+            del self.in_transit[number]
+        for receipt in receipts:
+            taken = self._apply_effect(taken, *receipt)
+        return taken._replace(met=met)
+
+    def _receive(self, event: ReceiveEvent) -> StepTaken:
+        label, p = describe(event), event.process
+        transit = self._find_packet(event, label)
+        if transit.message != event.message:
+            raise _impossible_step(label, f"there, {format_message_or_signal(transit.message)} is in transit")
+        if reason := self._why_not_receive(transit):
+            raise _impossible_step(label, reason)
+        step = _choose_alternative(
+            self._receive_steps(transit), event.alternative, label, "its delivery condition does not hold"
+        )
+        del self.in_transit[transit.number]
+        message = transit.sent.message if transit.sent else None
+        effect = after_receive(self.locals[p], p, step, transit.sent)
+        return self._apply_effect(StepTaken(event, message, transit), p, effect)
+
+    def _internal(self, event: InternalEvent) -> StepTaken:
+        p, label = event.process, describe(event)
+        none = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
+        step = _choose_alternative(self._internal_steps(p), event.alternative, label, none)
+        return self._apply_effect(StepTaken(event, called=step.name), p, after_internal(self.locals[p], p, step))
+
+    def _joint(self, event: JointEvent) -> StepTaken:
+        none = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
+        joint = _choose_alternative(self._joint_steps(), event.alternative, describe(event), none)
+        states = tuple(zip(self.processes, joint.states, strict=True))
+        for p, state in states:
+            self.locals[p] = self.locals[p]._replace(state=state)
+        return StepTaken(event, called=joint.name, states=states)
+
+    def _fault(self, event: FaultEvent) -> StepTaken:
+        p = event.process
+        if event.kind not in FAULT_KINDS:
+            raise _impossible_step(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
+        if event.kind in ("crash", "restart"):
+            taken = StepTaken(event)
+        else:
+            transit = self._find_packet(event, f"to {event.kind} a packet to {p}")
+            taken = StepTaken(event, transit.sent.message if transit.sent else None, transit)
+        if reason := self._why_not_fault(event):
+            raise _impossible_step(describe(event, taken.message), reason)
+        self.faults[event.kind] += 1
+        if taken.taken is None:
+            local = self.locals[p]
+            self.locals[p] = local = local.after_restart(self.calls.start(p)) if local.down else local.after_crash()
+            return taken._replace(states=((p, local.state),))
+        if event.kind == "duplicate":
+            return taken._replace(transmitted=(self._transmit(taken.taken),))
+        del self.in_transit[taken.taken.number]
+        return taken
+
+    def _apply_effect(self, taken: StepTaken, process: int, effect: Effect) -> StepTaken:
+        """Apply `effect` at `process`, and return `taken` extended by it."""
+        self.locals[process] = effect.local
+        if effect.delivered:
+            old = self.deliveries
+            self.deliveries = (*old[: process - 1], old[process - 1] + effect.delivered, *old[process:])
+        states = dict(taken.states) | {process: effect.local.state}
+        return taken._replace(
+            transmitted=taken.transmitted + tuple(map(self._transmit, effect.transmitted)),
+            deliveries=taken.deliveries + tuple((message, process) for message in effect.delivered),
+            states=tuple(sorted(states.items(), key=lambda item: item[0])),
+            wrong=taken.wrong | effect.violated,
+        )
+
+    def _transmit(self, transit: Transit) -> Transit:
+        self._packet_count += 1
+        self.in_transit[self._packet_count] = transit = transit._replace(number=self._packet_count)
+        return transit
+
+    def _find_packet(self, event: ReceiveEvent | FaultEvent, label: str) -> Transit:
+        """Return the packet in transit that an event refers to."""
+        if event.sender is not None:
+            channel = self.on_channel(event.sender, event.process)
+            if not 0 <= event.place < len(channel):
+                raise _impossible_step(
+                    label, f"no such packet is in transit, {len(channel)} are, not one at {event.place}"
+                )
+            return channel[event.place]
+        if isinstance(event, FaultEvent):
+            raise _impossible_step(label, "it does not say which packet, by its sender and its place")
+        matching = [t for t in self.in_transit.values() if t.copy == (event.message, event.process)]
+        if not matching:
+            raise _impossible_step(label, "no such packet is in transit")
+        if len({t.key for t in matching}) > 1:
+            raise _impossible_step(label, "several packets are meant: give the sender and the place")
+        return matching[0]
+
+
+def _choose_alternative(steps: tuple[Choice, ...], alternative: int, label: str, reason_if_disabled: str) -> Choice:
+    if not steps:
+        raise _impossible_step(label, reason_if_disabled)
+    if not 0 <= alternative < len(steps):
+        raise ImpossibleStep(f"{label} has {len(steps)} alternatives, not one of number {alternative}")
+    return steps[alternative]
+
+
+def _impossible_step(label: str, reason: str) -> ImpossibleStep:
+    return ImpossibleStep(f"{label} is not possible: {reason}")

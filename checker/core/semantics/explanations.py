@@ -1,0 +1,234 @@
+"""Builds counterexamples from violating runs: finds the offending process and message, and explains the violation.
+
+For Minimality, a *fact* (m, d) is a piece of control information that says "process d must still get message m".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from precede.models import Message, Packet, Signal
+from ..causal_past import MessageId, Past, required_on_copy
+from ..loading.user_code import raise_if_stop
+from ..programs.protocol import excerpt
+from ..properties import PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
+from ..result import Counterexample, ReceiveEvent, Schedule
+from . import Run, StepTaken
+from .event_text import format_message_id
+from .monitor import Monitor
+from .violations import (
+    LoopMonitor,
+    find_disagreement,
+    find_inversion,
+    find_needlessly_held,
+    is_waiting_needlessly,
+    refused_sends,
+)
+
+MAX_VALUE_CHARS = 300
+"""The maximum number of characters shown of one value, or of one process's part of it."""
+
+
+def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str:
+    """Explain in one line that a user property returned False: its docstring, the process and the arguments."""
+    text = f"{item.name} does not hold"
+    text += f" at process {values['process']}" if "process" in values else ""
+    text += f' ("{_truncate(item.words)}")' if item.words else ""
+    seen = []
+    for parameter in PARAMETERS_BY_KIND[item.kind]:
+        if parameter in item.needs - {"model", "process"}:
+            value = decode_program_value(values[parameter])
+            if item.kind == "global":
+                parts = (f"{_truncate(_format_value(part))} at process {p}" for p, part in enumerate(value, 1))
+                seen.append(f"{parameter} = {', '.join(parts)}")
+            else:
+                seen.append(f"{parameter} = {_truncate(_format_value(value))}")
+    return f"{text}; it saw {'; '.join(seen)}" if seen else text
+
+
+def _format_value(value: Any) -> str:
+    if isinstance(value, Message):
+        return format_message_id(value[:2])
+    if isinstance(value, Packet | Signal):
+        what = format_message_id(value.message[:2]) if isinstance(value, Packet) else "a signal"
+        return f"{what} from {value.sender} to {value.to} with {_format_value(value.control)}"
+    if isinstance(value, Past):
+        sent = ", ".join(map(format_message_id, sorted(each.id for each in value.sent)))
+        delivered = ", ".join(f"{format_message_id(message)} at {at}" for message, at in sorted(value.delivered))
+        return f"(sent {{{sent}}}, delivered {{{delivered}}})"
+    if isinstance(value, frozenset):
+        return f"{{{', '.join(sorted(map(_format_value, value)))}}}"
+    if isinstance(value, tuple):
+        fields = [f"{field}=" for field in getattr(value, "_fields", ())] or [""] * len(value)
+        return f"({', '.join(field + _format_value(part) for field, part in zip(fields, value, strict=True))})"
+    try:
+        return repr(value)
+    except BaseException as error:
+        raise_if_stop(error)
+        return type(value).__name__
+
+
+def _truncate(text: str) -> str:
+    return excerpt(text, MAX_VALUE_CHARS)
+
+
+FactHolder = tuple[str, int, frozenset[Any], frozenset[Any]]
+"""A state or packet that holds facts: its description, its process, the facts that it holds, and those required."""
+
+
+def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -> Counterexample:
+    """Execute `schedule` on the fresh `run`, and explain how its end violates the property `item`."""
+    before, last = dict(run.locals), None
+    for event in schedule:
+        before, last = dict(run.locals), run.take(event)
+    if isinstance(item, UserProperty) and item.words is not None:
+        monitor = Monitor((item,))
+        if monitor.wrong_at_start(run) if last is None else monitor.wrong_after(run, before, last):
+            values = monitor.refused[item.name]
+            acting = getattr(last and last.event, "process", None)
+            return Counterexample(schedule, explain_user_violation(item, values), values.get("process", acting))
+    return explain_violation(run, property_name(item), schedule, last)
+
+
+def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Counterexample:
+    """Execute `schedule` on the fresh `run`, and explain how the loop after `stem` steps violates the property."""
+    loop = LoopMonitor(property)
+    for event in schedule[:stem]:
+        run.take(event)
+    loop.observe(run, None)
+    for event in schedule[stem:]:
+        loop.observe(run, run.take(event))
+    steps = len(schedule) - stem
+    text = f"the last {'step' if steps == 1 else f'{steps} steps'} can go on for ever, fairly, and"
+    if property == "SendProgress":
+        text = f"the algorithm takes steps for ever, but {_describe_refused_send(run, *loop.refused[0])}"
+        return Counterexample(schedule, text, loop.refused[0][0], loop=stem)
+    if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
+        text += f" process {disagreement.lacks} never delivers {format_message_id(disagreement.message[:2])}, which process {disagreement.has} has delivered"
+        return Counterexample(schedule, text, disagreement.lacks, disagreement.message[:2], loop=stem)
+    left = run.undelivered()
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in left)
+    return Counterexample(schedule, f"{text} these are never delivered: {listed}", left[0][1], left[0][0], loop=stem)
+
+
+def _describe_refused_send(run: Run, process: int, dests: frozenset[int]) -> str:
+    sent = run.locals[process].sent
+    after = f" after its {'first message' if sent == 1 else f'first {sent} messages'}" if sent else ""
+    return f"process {process} cannot send to {','.join(map(str, sorted(dests)))}{after}"
+
+
+def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTaken | None = None) -> Counterexample:
+    """Explain the violation at the end of `run`, which has executed `schedule`. `last` is its last step; it may be
+    omitted if that step is a receipt that delivers its own message too early."""
+    if property == "CausalOrder":
+        return _explain_early_delivery(run, schedule, last)
+    if property == "TotalOrder" and (inverted := find_inversion(run.deliveries)):
+        p, q, first, second = inverted.one, inverted.other, inverted.first[:2], inverted.second[:2]
+        if schedule and getattr(schedule[-1], "process", None) == p:
+            p, q, first, second = q, p, second, first
+        text = f"process {p} delivers {format_message_id(first)} before {format_message_id(second)}, but process {q} delivers {format_message_id(second)}"
+        return Counterexample(schedule, f"{text} before {format_message_id(first)}", q, first)
+    if property == "SendProgress" and (refused := refused_sends(run)):
+        return Counterexample(
+            schedule, f"the system is quiescent, and {_describe_refused_send(run, *refused[0])}", refused[0][0]
+        )
+    if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
+        text = f"process {disagreement.has} has delivered {format_message_id(disagreement.message[:2])}, but process {disagreement.lacks} has not"
+        return Counterexample(
+            schedule, f"nothing can happen any more; {text}", disagreement.lacks, disagreement.message[:2]
+        )
+    if property == "Integrity" and (stray := explain_stray_delivery(schedule, list(run.pasts.values()))):
+        return stray
+    if property == "Integrity" and last is not None and run.calls.program:
+        twice, p = next((m, p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
+        return Counterexample(
+            schedule, f"process {p} delivers {format_message_id(twice[:2])} a second time", p, twice[:2]
+        )
+    if property == "Integrity":
+        process = getattr(schedule[-1], "process", None)
+        text = f"process {process} delivers a message that it has delivered before"
+        return Counterexample(schedule, text, process, getattr(schedule[-1], "message", None))
+    if property == "NoNeedlessDelay":
+        p, message = next(_find_needless_delays(run))
+        shown = format_message_id(message)
+        text = f"process {p} holds {shown} back although every message to it that must precede {shown} is delivered"
+        return Counterexample(schedule, f"{text} there", p, message)
+    if property == "Delivery":
+        left = run.undelivered()
+        listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in left)
+        text = f"nothing can happen any more, and these are not delivered: {listed}"
+        return Counterexample(schedule, text, left[0][1], left[0][0])
+    if property == "Minimality":
+        return _explain_minimality(run, schedule)
+    return Counterexample(
+        schedule, f"{property} does not hold", getattr(schedule[-1], "process", None) if schedule else None
+    )
+
+
+def explain_stray_delivery(schedule: Schedule, pasts: list[Past]) -> Counterexample | None:
+    """Explain the delivery of a message outside its destinations, if the causal past of a process has one."""
+    for p, past in enumerate(pasts, 1):
+        if strays := past.delivered_at(p) - past.to(p):
+            text = f"process {p} delivers {format_message_id(min(strays))}, which it sent before its restart, and only to others"
+            return Counterexample(schedule, text, p, min(strays))
+    return None
+
+
+def _explain_early_delivery(run: Run, schedule: Schedule, last: StepTaken | None) -> Counterexample:
+    """Explain the first delivery of the last step that overtakes a message which must precede it."""
+    event = schedule[-1]
+    if last is not None:
+        delivered = [(p, (message.sender, message.number)) for message, p in last.deliveries]
+    else:
+        assert isinstance(event, ReceiveEvent) and event.message is not None
+        delivered = [(event.process, event.message)]
+    for p, message in delivered:
+        sent = next(s for s in run.pasts[p].sent if s.id == message)
+        order = [each[:2] for each in run.deliveries[p - 1]]
+        missing = (sent.must_precede() & sent.past.to(p)) - set(order[: order.index(message)])
+        if missing:
+            first = min(missing)
+            behind = "in the causal past of" if sent.depends_on is None else "on which depends"
+            text = f"process {p} delivers {format_message_id(sent.id)} although {format_message_id(first)}, sent to it {behind} {format_message_id(sent.id)}"
+            return Counterexample(schedule, f"{text}, is not delivered there", p, sent.id, first)
+    raise AssertionError("the last step delivers no message too early")
+
+
+def _find_needless_delays(run: Run) -> Iterator[tuple[int, MessageId]]:
+    """Yield (process, message) for each message that is held back although all its predecessors are delivered."""
+    for transit in run.waiting_packets():
+        if transit.sent is not None and is_waiting_needlessly(run, transit):
+            yield transit.packet.to, transit.sent.id
+    for p in run.processes:
+        yield from ((p, message) for message in find_needlessly_held(run, p))
+
+
+def _explain_minimality(run: Run, schedule: Schedule) -> Counterexample:
+    """Explain the smallest missing or redundant fact. Look first in the state of the last step's process, then in the
+    packets in transit, then in the other states."""
+    for holder, p, asserted, required in _fact_holders(run, getattr(schedule[-1], "process", 1) if schedule else 1):
+        if asserted != required:
+            is_missing = bool(required - asserted)
+            message, d = min(required - asserted if is_missing else asserted - required)
+            verb = "does not hold the required" if is_missing else "holds the redundant"
+            text = f"{holder} {verb} fact that {format_message_id(message)} must still reach {d}"
+            return Counterexample(schedule, text, p, message)
+    raise AssertionError("the run has no fact missing or redundant at its end")
+
+
+def _fact_holders(run: Run, acting: int) -> Iterator[FactHolder]:
+    processes = [p for p in run.processes if not run.locals[p].down]
+    yield from (_state_fact_holder(run, p) for p in processes if p == acting)
+    for transit in run.in_transit.values():
+        packet, sent = transit.packet, transit.sent
+        if sent is not None and isinstance(packet, Packet):
+            asserted = run.calls.facts_of_packet(packet) or frozenset()
+            holder = f"the copy of {format_message_id(sent.id)} to {packet.to}"
+            yield holder, acting, asserted, required_on_copy(sent, packet.to)
+    yield from (_state_fact_holder(run, p) for p in processes if p != acting)
+
+
+def _state_fact_holder(run: Run, process: int) -> FactHolder:
+    stored = run.calls.facts_of_state(run.locals[process].state) or frozenset()
+    return f"process {process}", process, stored, run.pasts[process].required()

@@ -1,0 +1,116 @@
+"""A runtime monitor: evaluates properties after each step of a run, on only the parts that the step changed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from precede.models import Packet
+from ..properties import GLOBAL_PROPERTIES, UserProperty, property_name
+from ..result import JointEvent
+from . import Run, StepTaken
+from .local_steps import LocalState, Transit
+from .violations import (
+    DELIVERY_STEP_PROPERTIES,
+    has_needlessly_held,
+    is_violated_in_state,
+    is_waiting_needlessly,
+    packet_violates_minimality,
+    state_violates_minimality,
+)
+
+Locals = Mapping[int, LocalState]
+
+
+class Monitor:
+    """Reports after each step of a run which of `properties` the step violates.
+
+    Delivery is checked only on request (`is_stuck`), since the caller knows sooner when a run is quiescent. Violations
+    by infinite runs are left to `LoopMonitor`.
+    """
+
+    def __init__(self, properties: tuple[str | UserProperty, ...]) -> None:
+        self.names = frozenset(map(property_name, properties))
+        self._user_properties = tuple(p for p in properties if isinstance(p, UserProperty))
+        self.refused: dict[str, Mapping[str, Any]] = {}
+        """For each violated user property, the latest arguments for which it returned False."""
+
+    def wrong_at_start(self, run: Run) -> frozenset[str]:
+        """Return the names of the properties that the initial state violates."""
+        return frozenset(self._state_violations(run, list(run.processes)))
+
+    def wrong_after(self, run: Run, before: Locals, taken: StepTaken) -> frozenset[str]:
+        """Return the names of the properties that the step `taken` violates; `before` are the previous local states."""
+        changed = [p for p, _ in taken.states]
+        wrong = {name for name in DELIVERY_STEP_PROPERTIES if name in self.names and name in taken.wrong}
+        wrong.update(self._state_violations(run, changed))
+        wrong.update(self._packet_violations(run, [t for t in taken.transmitted if t.number in run.in_transit]))
+        wrong.update(self._step_violations(run, before, taken))
+        return frozenset(wrong)
+
+    def is_stuck(self, run: Run) -> bool:
+        """Return whether Delivery is monitored, and the run is quiescent with an undelivered message."""
+        return "Delivery" in self.names and bool(run.undelivered()) and not run.moves()
+
+    def _state_violations(self, run: Run, processes: list[int]) -> Iterator[str]:
+        up = [p for p in processes if not run.locals[p].down]
+        yield from (name for name in GLOBAL_PROPERTIES if name in self.names and is_violated_in_state(run, name))
+        if "Minimality" in self.names and any(state_violates_minimality(run, p) for p in up):
+            yield "Minimality"
+        if "NoNeedlessDelay" in self.names and self._has_needless_delay(run, up):
+            yield "NoNeedlessDelay"
+        for item in self._user_properties:
+            if item.kind == "state" and not all(self._holds_in_state(item, run, p) for p in up):
+                yield item.name
+            if item.kind == "global" and not self._holds_globally(item, run):
+                yield item.name
+
+    def _has_needless_delay(self, run: Run, processes: list[int]) -> bool:
+        waiting = [t for t in run.in_transit.values() if t.packet.to in processes and not run.offers(t)]
+        return any(is_waiting_needlessly(run, t) for t in waiting) or any(
+            has_needlessly_held(run, p) for p in processes
+        )
+
+    def _packet_violations(self, run: Run, transmitted: list[Transit]) -> Iterator[str]:
+        if "Minimality" in self.names and any(packet_violates_minimality(run, t) for t in transmitted):
+            yield "Minimality"
+        if "NoNeedlessDelay" in self.names:
+            left = [t for t in transmitted if not run.locals[t.packet.to].down]
+            if any(is_waiting_needlessly(run, t) for t in left if not run.offers(t)):
+                yield "NoNeedlessDelay"
+        for item in self._user_properties:
+            if item.kind == "packet" and not all(self._holds_for_packet(item, run, t) for t in transmitted):
+                yield item.name
+
+    def _step_violations(self, run: Run, before: Locals, taken: StepTaken) -> Iterator[str]:
+        if isinstance(taken.event, JointEvent) or len(taken.states) != 1:
+            return
+        ((p, after),) = taken.states
+        if run.locals[p].down or before[p].down:
+            return
+        event = taken.taken.packet if taken.taken else taken.message
+        values = {"process": p, "before": before[p].state, "event": event, "after": after, "past": run.locals[p].past}
+        for item in self._user_properties:
+            if item.kind == "step" and not self._evaluate(item, values | {"model": run.calls.model}):
+                yield item.name
+
+    def _holds_in_state(self, item: UserProperty, run: Run, process: int) -> bool:
+        local = run.locals[process]
+        values = {"model": run.calls.model, "process": process, "state": local.state, "past": local.past}
+        return self._evaluate(item, values)
+
+    def _holds_for_packet(self, item: UserProperty, run: Run, transit: Transit) -> bool:
+        if transit.sent is None or not isinstance(transit.packet, Packet):
+            return True
+        values = {"model": run.calls.model, "packet": transit.packet, "past": transit.sent.past}
+        return self._evaluate(item, values)
+
+    def _holds_globally(self, item: UserProperty, run: Run) -> bool:
+        values = {"states": tuple(run.states.values()), "pasts": tuple(run.pasts.values())}
+        return self._evaluate(item, {"model": run.calls.model, "deliveries": run.deliveries, **values})
+
+    def _evaluate(self, item: UserProperty, values: Mapping[str, object]) -> bool:
+        holds = item.judge(**{name: value for name, value in values.items() if name in item.needs})
+        if not holds:
+            self.refused[item.name] = values
+        return holds

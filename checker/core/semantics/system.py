@@ -1,0 +1,372 @@
+"""The reference semantics of the distributed system: its global state, and which events are enabled in it.
+
+It follows checker/README.md in plain Python, independently of the search engines. A model method may return several
+steps, its *alternatives*. On a *rendezvous* channel a send and the receipts of its packets form one step.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from copy import copy
+from itertools import groupby
+from typing import Self, TypeVar
+
+from precede.checker.support.errors import ConfigurationError, ModelError
+from precede.models import Joint, Message, Packet, State, Step
+from ..bounds import Bounds
+from ..causal_past import MessageId, Past
+from ..model_calls import ModelCalls
+from ..programs.nodes import Node
+from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from ..scenario import Scenario, required_arrivals, required_deliveries, scripted_dests
+from .event_text import format_message_id, format_message_or_signal
+from .local_steps import Copy, Effect, LocalState, Transit, after_receive, after_send
+
+Outcome = TypeVar("Outcome")
+Item = TypeVar("Item")
+
+MAX_COMBINATIONS = 1024
+
+
+def combine_receipts(
+    sends: Sequence[tuple[Outcome, Sequence[Item]]], receive: Callable[[Outcome, Item], Sequence[Outcome]]
+) -> dict[int, Outcome]:
+    """Enumerate the outcomes of a rendezvous, in which every packet of a send is received at once, by ascending number.
+
+    `sends` has the outcome and the packets of each alternative of the send. `receive` gives the alternatives of one
+    receipt. Alternative s of S, followed by r1 of R1, r2 of R2, ..., has the number s + S * (r1 + R1 * (r2 + ...)).
+    Raises ModelError beyond `MAX_COMBINATIONS`.
+    """
+    found = {}
+    stack = [(number, len(sends), outcome, packets) for number, (outcome, packets) in enumerate(sends)]
+    while stack:
+        number, product, outcome, packets = stack.pop()
+        if product > MAX_COMBINATIONS:
+            raise ModelError(f"more than {MAX_COMBINATIONS} alternatives in one rendezvous")
+        if packets:
+            ways = receive(outcome, packets[0])
+            stack += [(number + product * r, product * len(ways), way, packets[1:]) for r, way in enumerate(ways)]
+        else:
+            found[number] = outcome
+    return dict(sorted(found.items()))
+
+
+FAULT_KINDS = ("duplicate", "lose", "crash", "restart")
+
+Effects = list[tuple[int, Effect]]
+"""The local steps of a rendezvous with their processes, the send first."""
+
+
+class ImpossibleStep(ConfigurationError):
+    """A schedule contains an event that is not enabled in the current state."""
+
+
+class System:
+    """A global state: the `LocalState` of each process, and the packets in transit by number, the oldest first."""
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> None:
+        """Create the initial state. A `scenario` restricts the run to its script; use `scripted_bounds` with it."""
+        self.calls = calls
+        self.bounds = bounds
+        self.scenario = scenario
+        self.locals: dict[int, LocalState] = {p: LocalState(calls.start(p)) for p in self.processes}
+        self.in_transit: dict[int, Transit] = {}
+        self.faults: dict[str, int] = dict.fromkeys(FAULT_KINDS, 0)
+        self.deliveries: tuple[tuple[Message, ...], ...] = ((),) * bounds.processes
+        """For each process, the messages that it has delivered, in order. Not part of `global_state`."""
+        self.is_short = calls.model.direct and not bounds.duplicates
+        """Whether message and receiver identify a packet, so that events can omit its sender and index."""
+
+    @property
+    def processes(self) -> range:
+        """The processes, 1..n."""
+        return range(1, self.bounds.processes + 1)
+
+    @property
+    def states(self) -> dict[int, State]:
+        """The model state of every process; None for one that is down."""
+        return {p: local.state for p, local in self.locals.items()}
+
+    @property
+    def pasts(self) -> dict[int, Past]:
+        """The causal past of every process."""
+        return {p: local.past for p, local in self.locals.items()}
+
+    @property
+    def takes_own(self) -> bool:
+        """Whether a sender receives its own copy within the send step (--self at-send)."""
+        return self.bounds.self_addressed == "at-send"
+
+    @property
+    def down(self) -> tuple[int, ...]:
+        """The processes that have crashed and not restarted."""
+        return tuple(p for p, local in self.locals.items() if local.down)
+
+    def branch(self) -> Self:
+        """Return a copy of this state that can take other steps."""
+        other = copy(self)
+        other.locals, other.in_transit, other.faults = dict(self.locals), dict(self.in_transit), dict(self.faults)
+        return other
+
+    def global_state(self) -> tuple[object, ...]:
+        """Return a hashable key of the state, without packet numbers and with unordered channels as multisets."""
+        contents = [transit.key for transit in self.in_transit.values()]
+        network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
+        if self._is_fifo():
+            channels = {(t.packet.sender, t.packet.to) for t in self.in_transit.values()}
+            network = frozenset((c, tuple(t.key for t in self.on_channel(*c))) for c in channels)
+        return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
+
+    def on_channel(self, sender: int, to: int) -> list[Transit]:
+        """Return the packets in transit from `sender` to `to`, the oldest first."""
+        return [t for t in self.in_transit.values() if (t.packet.sender, t.packet.to) == (sender, to)]
+
+    def place_of(self, transit: Transit) -> int:
+        """Return the index, from 0, of a packet among those in transit on its channel."""
+        return self.on_channel(transit.packet.sender, transit.packet.to).index(transit)
+
+    def enabled(self) -> tuple[Event, ...]:
+        """Return all enabled events: sends, receives, internal and joint steps, faults. Equal packets count once."""
+        return (
+            *self.enabled_sends(),
+            *self.enabled_receives(),
+            *self.enabled_internals(),
+            *self.enabled_joints(),
+            *self.enabled_faults(),
+        )
+
+    def enabled_sends(self) -> tuple[Event, ...]:
+        """Return the sends that the bounds, the scenario, the model and, in a rendezvous, the receivers allow now."""
+        return tuple(
+            SendEvent(p, dests, alternative)
+            for p in self.processes
+            for dests in self._candidate_dests(p)
+            if not self._why_not_send(p, dests)
+            for alternative in self.send_alternatives(p, dests)
+        )
+
+    def enabled_receives(self) -> tuple[Event, ...]:
+        """Return the receives that model, channel and scenario allow, by process and then by message or channel."""
+        ready = [t for t in self._distinct_packets() if not self._why_not_receive(t)]
+        if self.is_short:
+            ready.sort(key=lambda t: (t.packet.to, t.message or ()))
+        return tuple(
+            ReceiveEvent(t.packet.to, t.message, alternative)
+            if self.is_short
+            else ReceiveEvent(t.packet.to, t.message, alternative, t.packet.sender, self.place_of(t))
+            for t in ready
+            for alternative in range(len(self._receive_steps(t)))
+        )
+
+    def enabled_internals(self) -> tuple[InternalEvent, ...]:
+        """Return the enabled spontaneous steps of single processes."""
+        return tuple(InternalEvent(p, number) for p in self.processes for number in range(len(self._internal_steps(p))))
+
+    def enabled_joints(self) -> tuple[JointEvent, ...]:
+        """Return the enabled steps that all processes take together."""
+        return tuple(JointEvent(number) for number in range(len(self._joint_steps())))
+
+    def enabled_faults(self) -> tuple[Event, ...]:
+        """Return the faults that the bounds still allow: duplicates, losses, crashes, restarts."""
+        faults = [
+            FaultEvent(kind, t.packet.to, t.packet.sender, self.place_of(t))
+            for kind, packets in (("duplicate", self._distinct_packets()), ("lose", self._losable_packets()))
+            for t in packets
+        ]
+        faults += [FaultEvent(kind, p) for kind in FAULT_KINDS[2:] for p in self.processes]
+        return tuple(fault for fault in faults if not self._why_not_fault(fault))
+
+    def waiting_packets(self) -> tuple[Transit, ...]:
+        """Return the packets that the model at a live receiver refuses now, ignoring channel order; sorted by copy."""
+        waiting = [
+            t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self._receive_steps(t)
+        ]
+        return tuple(sorted(waiting, key=lambda t: _copy_sort_key(t.copy)))
+
+    def waiting(self) -> tuple[Copy, ...]:
+        """Return (message, destination) for each of the `waiting_packets`."""
+        return tuple(transit.copy for transit in self.waiting_packets())
+
+    def held(self) -> tuple[tuple[MessageId, int], ...]:
+        """Return (message, process) for each message that has arrived but is not delivered, sorted."""
+        return tuple(sorted((sent.id, p) for p, local in self.locals.items() for sent in local.held))
+
+    def undelivered(self) -> tuple[tuple[MessageId, int], ...]:
+        """Return (message, destination) for each sent message that a live destination has not delivered, sorted."""
+        sent = {s for p, local in self.locals.items() for s in local.past.sent if s.message.sender == p}
+        copies = {(s.id, d) for s in sent for d in s.message.dests if not self.locals[d].down}
+        return tuple(sorted(copy for copy in copies if copy not in self.locals[copy[1]].past.delivered))
+
+    def offers(self, transit: Transit) -> int:
+        """Count the model's alternatives for receiving a packet, ignoring channel and scenario; 0 if it must wait."""
+        return len(self._receive_steps(transit))
+
+    def ways_to_send(self, process: int, dests: frozenset[int]) -> int:
+        """Count the model's alternatives for sending to `dests`, ignoring bounds and scenario; 0 means it refuses."""
+        return 0 if self.locals[process].down else len(self._send_steps(process, dests))
+
+    def send_alternatives(self, process: int, dests: frozenset[int]) -> Sequence[int]:
+        """Return the numbers of the alternatives of a send, ignoring bounds and scenario."""
+        if self.bounds.channel == "rendezvous" and not self.locals[process].down:
+            return list(self._rendezvous_outcomes(process, dests)[0])
+        return range(self.ways_to_send(process, dests))
+
+    def receivable(self, transit: Transit) -> bool:
+        """Return whether the model and the channel allow receiving a packet now, ignoring the scenario."""
+        return bool(self._receive_steps(transit)) and self._blocking_packet(transit) is None
+
+    def moves(self) -> bool:
+        """Return whether the system is not quiescent: a receive, internal or joint step is possible (ignoring the
+        scenario), or a scripted send. Other sends are up to the application, so delivery must not depend on them."""
+        if any(self.receivable(transit) for transit in self.in_transit.values()):
+            return True
+        if self.scenario is not None and self.enabled_sends():
+            return True
+        return bool(self.enabled_internals() or self.enabled_joints() or self.stopped_timers())
+
+    def stopped_timers(self) -> list[int]:
+        """Return the processes of a program whose timers are set, and would fire but for the bound `--timers`."""
+        states = self.states.items()
+        return [p for p, state in states if isinstance(state, Node) and state.timer and not self._internal_steps(p)]
+
+    def _candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:
+        if self.scenario is None:
+            return self.bounds.destination_sets(process)
+        dests = scripted_dests(self.scenario, process, self.locals[process].sent + 1)
+        return () if dests is None else (dests,)
+
+    def _why_not_send(self, process: int, dests: frozenset[int]) -> str | None:
+        local = self.locals[process]
+        if local.down:
+            return f"process {process} is down"
+        if sum(other.sent for other in self.locals.values()) >= self.bounds.sends:
+            return f"the bound allows {self.bounds.sends} sends in all"
+        if local.sent >= self.bounds.per_process:
+            return f"the bound allows {self.bounds.per_process} sends of one process"
+        if not self._are_dests_allowed(process, dests):
+            return (
+                f"the bounds do not allow this destination set ({self.bounds.dests}, self {self.bounds.self_addressed})"
+            )
+        if self.scenario is None:
+            return None
+        if scripted_dests(self.scenario, process, local.sent + 1) != dests:
+            return f"scenario {self.scenario.name} does not say so"
+        here = local.past.delivered_at(process)
+        missing = [id for id in required_deliveries(self.scenario, process, local.sent + 1) if id not in here]
+        return (
+            f"scenario {self.scenario.name} wants {format_message_id(missing[0])} delivered first" if missing else None
+        )
+
+    def _are_dests_allowed(self, process: int, dests: frozenset[int]) -> bool:
+        others = set(self.processes) - ({process} if self.bounds.self_addressed == "forbidden" else set())
+        if self.bounds.dests == "groups":
+            return dests in self.bounds.destination_sets(process)
+        if self.bounds.dests == "broadcast":
+            return dests == others
+        return 1 <= len(dests) <= (1 if self.bounds.dests == "unicast" else len(others)) and dests <= others
+
+    def _next_message(self, process: int, dests: frozenset[int]) -> Message:
+        """Return the next message of `process`, in the checker's numbering, which continues across restarts."""
+        return Message(process, self.locals[process].sent + 1, dests)
+
+    def _send_steps(self, process: int, dests: frozenset[int]) -> tuple[Step, ...]:
+        local = self.locals[process]
+        message = self.calls.build_message(process, local.sent + 1 - local.earlier, dests, local.earlier)
+        return self.calls.send(local.state, message)
+
+    def _rendezvous_outcomes(self, process: int, dests: frozenset[int]) -> tuple[dict[int, Effects], list[str]]:
+        """Return the enabled combinations of a send with its receipts by number, and the refusals of receivers."""
+        refusals = []
+
+        def receive(effects: Effects, transit: Transit) -> list[Effects]:
+            to = transit.packet.to
+            local = next((effect.local for p, effect in reversed(effects) if p == to), self.locals[to])
+            steps = self._receive_steps_in(local, transit)
+            if not steps:
+                refusals.append(f"{to} cannot receive {format_message_or_signal(transit.message)} in the same step")
+            return [[*effects, (to, after_receive(local, to, step, transit.sent))] for step in steps]
+
+        sender, message = self.locals[process], self._next_message(process, dests)
+        sends = [after_send(sender, step, message, self.takes_own) for step in self._send_steps(process, dests)]
+        starts = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
+        return combine_receipts(starts, receive), refusals
+
+    def _why_not_receive(self, transit: Transit) -> str | None:
+        at = transit.packet.to
+        if self.locals[at].down:
+            return f"process {at} is down"
+        if not self._receive_steps(transit):
+            return "its delivery condition does not hold" if transit.sent else "the model does not take it now"
+        if (ahead := self._blocking_packet(transit)) is not None:
+            return f"channel {self.bounds.channel} wants {format_message_or_signal(ahead.message)} received first"
+        if self.scenario is not None and transit.sent is not None:
+            for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):
+                if not self._has_arrived(other, at):
+                    return f"scenario {self.scenario.name} wants {format_message_id(other)} to arrive at {at} first"
+        return None
+
+    def _why_not_fault(self, fault: FaultEvent) -> str | None:
+        limit = dict(zip(FAULT_KINDS, self.bounds.faults, strict=True))[fault.kind]
+        if self.faults[fault.kind] >= limit:
+            return f"the bound allows {limit} faults of this kind"
+        is_down = self.locals[fault.process].down
+        if fault.kind == "crash" and is_down:
+            return "it is down"
+        return "it is not down" if fault.kind == "restart" and not is_down else None
+
+    def _has_arrived(self, message: MessageId, at: int) -> bool:
+        if (message, at) in self.locals[at].past.delivered or (message, at) in self.held():
+            return True
+        copies = [t for t in self.in_transit.values() if t.copy == (message, at)]
+        return bool(copies) and not any(self.receivable(copy) for copy in copies)
+
+    def _blocking_packet(self, transit: Transit) -> Transit | None:
+        """Return the older packet on the same channel that must be received before `transit`, or None."""
+        if not self._is_fifo():
+            return None
+        channel = self.on_channel(transit.packet.sender, transit.packet.to)
+        older = channel[: channel.index(transit)]
+        if self.calls.channel_rule == "fifo":
+            older = [t for t in older if self._receive_steps(t)]
+        return older[0] if older else None
+
+    def _is_fifo(self) -> bool:
+        return self.calls.channel_rule in ("fifo", "fifo-delivery")
+
+    def _distinct_packets(self) -> Iterator[Transit]:
+        """Yield the packets in transit by destination and sender, the oldest first; of equal ones only the oldest."""
+        seen: set[object] = set()
+        for transit in sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number)):
+            if transit.key not in seen:
+                seen.add(transit.key)
+                yield transit
+
+    def _losable_packets(self) -> Iterator[Transit]:
+        """Like `_distinct_packets`, but on a FIFO channel equal packets count once only if they are adjacent."""
+        if not self._is_fifo():
+            return self._distinct_packets()
+        queued = sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number))
+        return (next(equal) for _, equal in groupby(queued, key=lambda t: t.key))
+
+    def _receive_steps(self, transit: Transit) -> tuple[Step, ...]:
+        return self._receive_steps_in(self.locals[transit.packet.to], transit)
+
+    def _receive_steps_in(self, local: LocalState, transit: Transit) -> tuple[Step, ...]:
+        if local.down:
+            return ()
+        if isinstance(transit.packet, Packet):
+            return self.calls.receive(local.state, transit.packet)
+        return self.calls.signal(local.state, transit.packet)
+
+    def _internal_steps(self, process: int) -> tuple[Step, ...]:
+        local = self.locals[process]
+        return () if local.down else self.calls.internal(process, local.state)
+
+    def _joint_steps(self) -> tuple[Joint, ...]:
+        return () if self.down else self.calls.joint(tuple(self.states.values()))
+
+
+def _copy_sort_key(copy: Copy) -> tuple[object, ...]:
+    message, at = copy
+    return message is None, message or (0, 0), at

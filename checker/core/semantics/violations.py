@@ -1,0 +1,191 @@
+"""Evaluates the built-in properties on a single run: in its current state, and on the loop of a lasso.
+
+A *lasso* is a run whose last steps repeat for ever. A *fact* (m, d) says "process d must still get message m".
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import combinations
+from typing import NamedTuple
+
+from precede.models import Message, Packet
+from ..causal_past import MessageId, required_on_copy
+from ..incarnations import can_refer_to
+from ..result import InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from . import Run, StepTaken
+from .local_steps import Transit, is_deliverable
+
+Deliveries = Sequence[Sequence[Message]]
+"""For each process, process 1 first, the messages that it has delivered, in order."""
+
+
+class Inversion(NamedTuple):
+    """A violation of TotalOrder: process `one` delivers `first` before `second`, and process `other` the reverse."""
+
+    one: int
+    other: int
+    first: Message
+    second: Message
+
+
+class Disagreement(NamedTuple):
+    """Process `has` has delivered `message`, but its destination `lacks` has not."""
+
+    has: int
+    lacks: int
+    message: Message
+
+
+def common_messages(deliveries: Deliveries) -> Iterator[tuple[int, int, list[Message], list[Message]]]:
+    """Yield each pair of processes with the messages that both deliver, in the delivery order of each.
+
+    If a message is delivered twice, the first delivery counts.
+    """
+    for (p, here), (q, there) in combinations(enumerate(map(dict.fromkeys, deliveries), 1), 2):
+        yield p, q, [m for m in here if m in there], [m for m in there if m in here]
+
+
+def find_inversion(deliveries: Deliveries) -> Inversion | None:
+    """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds."""
+    for p, q, here, there in common_messages(deliveries):
+        for first, second in zip(here, there, strict=True):
+            if first != second:
+                return Inversion(p, q, first, second)
+    return None
+
+
+def find_disagreement(deliveries: Deliveries, down: Sequence[int]) -> Disagreement | None:
+    """Find a message that one process has delivered, but a destination that is not `down` has not; else None.
+
+    This violates Agreement if the state is quiescent.
+    """
+    for p, delivered in enumerate(deliveries, 1):
+        for message in delivered:
+            for d in sorted(message.dests):
+                if d not in down and message not in deliveries[d - 1]:
+                    return Disagreement(p, d, message)
+    return None
+
+
+DELIVERY_STEP_PROPERTIES = ("CausalOrder", "Integrity")
+"""The properties that a single delivery can violate; see `StepTaken.wrong`."""
+
+
+def is_violated_in_state(run: Run, property: str) -> bool | None:
+    """Return whether the current state violates a built-in property; None if it is not a state property."""
+    if property == "TotalOrder":
+        return find_inversion(run.deliveries) is not None
+    if property == "Agreement":
+        return find_disagreement(run.deliveries, run.down) is not None and not run.moves()
+    if property == "SendProgress":
+        return not run.moves() and bool(refused_sends(run))
+    if property == "Delivery":
+        return bool(run.undelivered()) and not run.moves()
+    if property == "NoNeedlessDelay":
+        return any(has_needlessly_held(run, p) for p in run.processes) or any(
+            is_waiting_needlessly(run, transit) for transit in run.waiting_packets()
+        )
+    if property == "Minimality":
+        return any(state_violates_minimality(run, p) for p in run.processes) or any(
+            packet_violates_minimality(run, transit) for transit in run.in_transit.values()
+        )
+    return None
+
+
+def refused_sends(run: Run) -> list[tuple[int, frozenset[int]]]:
+    """Return (process, destinations) for each send that bounds and scenario allow, but that is not enabled."""
+    enabled = {event[:2] for event in run.enabled_sends()}
+    sends = ((p, dests) for p in run.processes for dests in run._candidate_dests(p))
+    return [send for send in sends if send not in enabled and not run._why_not_send(*send)]
+
+
+FairAction = tuple[object, ...] | int | SendEvent | None
+"""An action under weak fairness, which must not stay enabled for ever without happening: the receipt of a packet, the
+internal steps of a process, a scripted send, or the joint steps (None)."""
+
+
+class LoopMonitor:
+    """Monitors the loop of a lasso while it is executed, for one liveness property."""
+
+    def __init__(self, property: str = "Delivery") -> None:
+        self._property = property
+        self._start_state: tuple[object, ...] | None = None
+        self._always_enabled: set[FairAction] = set()
+        self._executed: set[FairAction] = set()
+        self.refused: list[tuple[int, frozenset[int]]] = []
+        """The sends that every state of the loop refuses."""
+
+    def observe(self, run: Run, taken: StepTaken | None) -> None:
+        """Record the next state of the loop and the step `taken` to it; pass None for the loop's first state."""
+        enabled = set(_enabled_fair_actions(run))
+        if taken is None:
+            self._start_state, self._always_enabled = run.global_state(), enabled
+            self.refused = refused_sends(run) if self._property == "SendProgress" else []
+            return
+        if self.refused:
+            self.refused = [send for send in refused_sends(run) if send in self.refused]
+        self._always_enabled &= enabled
+        if isinstance(taken.event, ReceiveEvent) and taken.taken is not None:
+            self._executed.add(taken.taken.key)
+        elif isinstance(taken.event, InternalEvent):
+            self._executed.add(taken.event.process)
+        elif isinstance(taken.event, JointEvent):
+            self._executed.add(None)
+
+    def is_fair_violation(self, run: Run) -> bool:
+        """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
+        waiting = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
+        is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
+        return (
+            run.global_state() == self._start_state and bool(waiting.get(self._property, run.undelivered())) and is_fair
+        )
+
+
+def _enabled_fair_actions(run: Run) -> Iterator[FairAction]:
+    yield from (transit.key for transit in run.in_transit.values() if run.receivable(transit))
+    yield from (event.process for event in run.enabled_internals())
+    if run.scenario is not None:
+        yield from (event for event in run.enabled_sends() if isinstance(event, SendEvent))
+    if run.enabled_joints():
+        yield None
+
+
+def has_needlessly_held(run: Run, process: int) -> bool:
+    """Return whether `process` holds a deliverable message that no internal step delivers now."""
+    return bool(find_needlessly_held(run, process))
+
+
+def find_needlessly_held(run: Run, process: int) -> list[MessageId]:
+    """Return the deliverable messages that `process` holds and that no internal step delivers now, sorted."""
+    local = run.locals[process]
+    if not local.held:
+        return []
+    ready = [message for step in run.calls.internal(process, local.state) for message in step.delivered]
+    deliverable = [sent for sent in local.held if is_deliverable(sent, local.past, process)]
+    return sorted(sent.id for sent in deliverable if not any(can_refer_to(message, sent, process) for message in ready))
+
+
+def is_waiting_needlessly(run: Run, transit: Transit) -> bool:
+    """Return whether the message of a packet that its receiver refuses is deliverable in causal order."""
+    at, sent = transit.packet.to, transit.sent
+    past = run.locals[at].past
+    if sent is None or at not in sent.message.dests or (sent.id, at) in past.delivered:
+        return False
+    return is_deliverable(sent, past, at)
+
+
+def state_violates_minimality(run: Run, process: int) -> bool:
+    """Return whether a state's facts differ from the required ones; False if the model defines no facts."""
+    local = run.locals[process]
+    facts = None if local.down else run.calls.facts_of_state(local.state)
+    return facts is not None and facts != local.past.required()
+
+
+def packet_violates_minimality(run: Run, transit: Transit) -> bool:
+    """Return whether a packet's facts differ from the required ones; False if the model defines no facts."""
+    packet, sent = transit.packet, transit.sent
+    if not isinstance(packet, Packet) or sent is None:
+        return False
+    facts = run.calls.facts_of_packet(packet)
+    return facts is not None and facts != required_on_copy(sent, packet.to)

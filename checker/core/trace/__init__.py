@@ -1,0 +1,24 @@
+"""Traces: one run, recorded so that it can be read, drawn, replayed and checked again years later.
+
+- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `values`, `settings`.
+- The JSON file: `file`, `parser`, `version1`, `fields`, `consistency`.
+- Printing and replay: `text`, `replay`, `step_diff`.
+
+The same run always gives the same bytes.
+"""
+
+from .data import MAX_STEPS, Trace, TracePacket, TraceStep, Violation
+from .file import read_trace, write_trace
+from .recorder import record_step, record_trace
+
+__all__ = [
+    "MAX_STEPS",
+    "Trace",
+    "TracePacket",
+    "TraceStep",
+    "Violation",
+    "read_trace",
+    "record_step",
+    "record_trace",
+    "write_trace",
+]

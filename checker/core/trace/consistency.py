@@ -1,0 +1,123 @@
+"""Checks that the steps of an untrusted trace fit together, for example that a received packet was sent."""
+
+from __future__ import annotations
+
+from ..causal_past import MessageId
+from ..result import FaultEvent, ReceiveEvent
+from .data import Trace, TracePacket, TraceStep
+from .fields import TraceFormatError
+from .lifetimes import index_in_channel, update_in_transit
+from .values import printable
+
+
+def check_consistency(trace: Trace) -> None:
+    """Raise `TraceFormatError` at the first step that contradicts the steps before it."""
+    checker = _ConsistencyChecker(trace.bounds.processes)
+    for number, step in enumerate(trace.steps, 1):
+        try:
+            checker.check_step(step)
+        except TraceFormatError as error:
+            raise TraceFormatError(f"step {number} ({printable(step.label)[:200]}): {error}") from None
+    if trace.loop is not None and not trace.loop < len(trace.steps):
+        raise TraceFormatError("violation.loop: must be less than the number of steps")
+    if not trace.violated_after <= len(trace.steps) or (
+        trace.loop is not None and trace.violated_after < len(trace.steps)
+    ):
+        raise TraceFormatError(
+            "violation.step: must be a step of the run, and the last one of a run that goes on for ever"
+        )
+
+
+class _ConsistencyChecker:
+    """Tracks the sent messages, the packets in transit and the crashed processes along a trace."""
+
+    def __init__(self, processes: int) -> None:
+        self.processes = range(1, processes + 1)
+        self.sent: dict[MessageId, frozenset[int]] = {}
+        self.sent_before_restart: set[tuple[MessageId, int]] = set()
+        self.send_counts = dict.fromkeys(self.processes, 0)
+        self.in_transit: dict[int, TracePacket] = {}
+        self.last_packet = 0
+        self.down: set[int] = set()
+
+    def check_step(self, step: TraceStep) -> None:
+        """Check the next step and apply it."""
+        self._check_actors(step)
+        if step.kind == "send":
+            self._check_send(step)
+        elif step.kind in ("receive", "duplicate", "lose"):
+            self._check_taken_packet(step)
+        self._check_new_packets(step)
+        update_in_transit(self.in_transit, step)
+        in_transit = self.in_transit.values()
+        if step.kind == "restart":  # a delivery of these by their sender violates Integrity, but can happen
+            self.sent_before_restart |= {(message, message[0]) for message in self.sent if message[0] == step.process}
+        for message, at in (*(copy for copy in step.delivered if copy not in self.sent_before_restart), *step.held):
+            if at not in self.sent.get(message, ()):
+                raise TraceFormatError(f"{message[0]}.{message[1]} is not a message addressed to {at}")
+        if not {tuple(waiting) for waiting in step.waiting} <= {(p.number, p.message, p.to) for p in in_transit}:
+            raise TraceFormatError("a waiting packet is not in transit")
+
+    def _check_actors(self, step: TraceStep) -> None:
+        """Check that the right processes take part, and that each is up or down as the step requires."""
+        here = [state.process for state in step.states]
+        if len(set(here)) < len(here) or here != sorted(here):
+            raise TraceFormatError("states must hold each process once, in order")
+        wanted = {
+            "joint": set(self.processes),
+            "duplicate": set(),
+            "lose": set(),
+            "send": {step.process} | {packet.to for packet in step.packets if packet.met},
+        }.get(step.kind, {step.process})
+        if set(here) != wanted:
+            raise TraceFormatError("states must hold the processes that take part")
+        is_restart, is_crash = step.kind == "restart", step.kind == "crash"
+        for state in step.states:
+            if (state.process in self.down) != is_restart or state.down != is_crash:
+                raise TraceFormatError(f"process {state.process} is {'down' if state.process in self.down else 'up'}")
+        self.down = (self.down | set(here)) if is_crash else self.down - set(here)
+        if step.delivered and not {at for _, at in step.delivered} <= set(here):
+            raise TraceFormatError("only a process that takes part can deliver")
+
+    def _check_send(self, step: TraceStep) -> None:
+        assert step.message is not None and step.process is not None
+        sender = step.process
+        self.send_counts[sender] += 1
+        if step.id != (sender, self.send_counts[sender]) or not step.message.dests:
+            raise TraceFormatError(
+                f"process {sender} must send its message {self.send_counts[sender]} next, to someone"
+            )
+        self.sent[sender, self.send_counts[sender]] = step.message.dests
+
+    def _check_taken_packet(self, step: TraceStep) -> None:
+        """Check that the packet which a step receives, duplicates or loses is the one that its event refers to."""
+        event = step.event
+        assert isinstance(event, ReceiveEvent | FaultEvent)
+        packet = None if step.taken is None else self.in_transit.get(step.taken)
+        if packet is None or (packet.to, packet.message) != (event.process, step.id):
+            raise TraceFormatError("no such packet is in transit")
+        if step.message is not None and self.sent[step.message[:2]] != step.message.dests:
+            raise TraceFormatError("no such packet is in transit, the message has other destinations")
+        if event.sender is not None:
+            index = index_in_channel(packet.number, list(self.in_transit.values()))
+            if (event.sender, event.place) != (packet.sender, index):
+                raise TraceFormatError(f"the packet is at place {index} of those from {packet.sender}")
+
+    def _check_new_packets(self, step: TraceStep) -> None:
+        for packet in step.packets:
+            self.last_packet += 1
+            if packet.number != self.last_packet:
+                raise TraceFormatError(f"the next packet must have the number {self.last_packet}")
+            if packet.message is not None and packet.message not in self.sent:
+                raise TraceFormatError("a packet carries a message that was not sent")
+            if packet.met and (step.kind != "send" or packet.message is None):
+                raise TraceFormatError("only the packets of a send can be received in the same step")
+            if step.kind != "duplicate" and packet.sender not in {state.process for state in step.states}:
+                raise TraceFormatError("a packet must come from a process that takes part")
+        if step.kind in ("joint", "lose", "crash", "restart") and step.packets:
+            raise TraceFormatError("such a step transmits nothing")
+        if step.kind == "duplicate":
+            assert step.taken is not None
+            old = self.in_transit[step.taken]
+            if [(p.sender, p.to, p.message) for p in step.packets] != [(old.sender, old.to, old.message)]:
+                raise TraceFormatError("a duplicate is one packet like the other")

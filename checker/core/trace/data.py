@@ -1,0 +1,210 @@
+"""The data classes of a trace: the run's parameters, every step, every state, and the violation."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from precede.checker.support.notebook import render_html
+from precede.models import Message
+from ..bounds import Bounds
+from ..causal_past import MessageId
+from ..programs import Recording
+from ..result import Event, FaultEvent, JointEvent, Schedule
+from ..semantics.event_text import NO_NAMES, DisplayNames, describe, event_kind, format_message_id
+from .values import Value, stored_classes
+
+__all__ = [
+    "MAX_STEPS",
+    "Delivery",
+    "Trace",
+    "TracePacket",
+    "TraceState",
+    "TraceStep",
+    "Violation",
+    "Waiting",
+    "format_message_id",
+]
+
+MAX_STEPS = 5000
+"""The maximum length of a trace. The causal pasts of a run grow with the square of its length."""
+
+LOG_SOURCE = "precede audit"
+"""The `source` of a trace that is an excerpt of an audited log."""
+
+Delivery = tuple[MessageId, int]
+"""(message, process)."""
+
+
+@dataclass(frozen=True)
+class TracePacket:
+    """A packet that a step transmitted, or a signal (control message) if `message` is None.
+
+    `number` counts the packets of the run from 1, in order of transmission. `units` and `bytes` are its sizes, if the
+    model defines them. `met` says that the same step also received it, as in a rendezvous.
+    """
+
+    number: int
+    sender: int
+    to: int
+    message: MessageId | None
+    control: Value
+    units: int | None = None
+    bytes: int | None = None
+    met: bool = False
+
+
+class Waiting(NamedTuple):
+    """A packet that its receiver refuses for now: its number, its message (None for a signal), and the receiver."""
+
+    packet: int
+    message: MessageId | None
+    at: int
+
+
+@dataclass(frozen=True)
+class TraceState:
+    """The complete new state of a process that took part in a step; None if the process is down."""
+
+    process: int
+    state: Value
+    down: bool = False
+
+
+@dataclass(frozen=True)
+class TraceStep:
+    """One step. `message` was sent, or is carried by the packet number `taken` (received, duplicated or lost).
+
+    `called` is the model's name for an internal or joint step. After the step, `waiting` are the packets that their
+    receivers refuse, and `held` the messages that have arrived at a process but are not delivered there.
+    """
+
+    event: Event
+    message: Message | None = None
+    taken: int | None = None
+    called: str = ""
+    packets: tuple[TracePacket, ...] = ()
+    delivered: tuple[Delivery, ...] = ()
+    waiting: tuple[Waiting, ...] = ()
+    held: tuple[Delivery, ...] = ()
+    states: tuple[TraceState, ...] = ()
+
+    @property
+    def kind(self) -> str:
+        """send | receive | internal | joint | duplicate | lose | crash | restart."""
+        return event_kind(self.event)
+
+    @property
+    def process(self) -> int | None:
+        """The acting process, or the destination of a lost or duplicated packet; None for a joint step."""
+        return None if isinstance(self.event, JointEvent) else self.event.process
+
+    @property
+    def processes(self) -> tuple[int, ...]:
+        """The processes that the step involves."""
+        here = {state.process for state in self.states}
+        return tuple(sorted(here if self.process is None else here | {self.process}))
+
+    @property
+    def id(self) -> MessageId | None:
+        """The id of the message sent, received, duplicated or lost."""
+        return None if self.message is None else (self.message.sender, self.message.number)
+
+    @property
+    def is_send(self) -> bool:
+        """Whether the step is a send."""
+        return self.kind == "send"
+
+    @property
+    def alternative(self) -> int:
+        """The index, from 0, of this step among the alternatives that the model returned; 0 for a fault."""
+        return 0 if isinstance(self.event, FaultEvent) else self.event.alternative
+
+    @property
+    def label(self) -> str:
+        """A description such as "send 1.1 to 2,3" or "receive 1.1 at 3"."""
+        return describe(self.event, self.message, self.called)
+
+
+@dataclass(frozen=True)
+class Violation:
+    """The violated property with an explanation. The other fields are as in `Counterexample`.
+
+    `step` is the number of the violating step if the run continues after it; None if it is the last step.
+    """
+
+    property: str
+    explanation: str
+    process: int | None = None
+    message: MessageId | None = None
+    before: MessageId | None = None
+    loop: int | None = None
+    step: int | None = None
+
+
+@dataclass(frozen=True)
+class Trace:
+    """A complete record of one run, enough to replay it, check it again and print any of its states.
+
+    `settings` are the model's encoded parameters; `scenario` is the name and text of the script, if any. `initial`
+    holds the initial state of every process, process 1 first. `digest` is the hash of the model's source at the time of
+    recording, or None. `names` are the display names from the log or the scenario.
+    """
+
+    tool: str
+    source: str
+    model: str
+    title: str
+    readings: dict[str, str]
+    bounds: Bounds
+    scenario: tuple[str, str] | None
+    violation: Violation | None
+    initial: tuple[Value, ...]
+    steps: tuple[TraceStep, ...]
+    settings: Mapping[str, Value] = field(default_factory=dict)
+    digest: str | None = None
+    names: DisplayNames = NO_NAMES
+    program: Recording | None = None
+    """The command and the replies, if this is a run of an external program."""
+
+    @property
+    def is_of_log(self) -> bool:
+        """Whether the run is an excerpt of a log: it has no model, no states and no bounds of its own."""
+        return self.source == LOG_SOURCE
+
+    def stored_classes(self) -> frozenset[str]:
+        """Return the class names that the values of the trace carry. A replay encodes its values with these."""
+        states = [state.state for step in self.steps for state in step.states]
+        return stored_classes([*self.initial, *states, *(p.control for step in self.steps for p in step.packets)])
+
+    def label(self, step: TraceStep) -> str:
+        """Describe a step using the trace's display names: "send order 17 to billing,mail"."""
+        return describe(step.event, step.message, step.called, self.names)
+
+    @property
+    def schedule(self) -> Schedule:
+        """The events of the run, enough to execute it again."""
+        return tuple(step.event for step in self.steps)
+
+    @property
+    def loop(self) -> int | None:
+        """For a lasso, the number of steps before the loop that repeats for ever; None for a finite run."""
+        return self.violation.loop if self.violation else None
+
+    @property
+    def violated_after(self) -> int:
+        """The number of steps up to the violation: all of them, unless the run continued after it."""
+        return len(self.steps) if self.violation is None or self.violation.step is None else self.violation.step
+
+    def _repr_html_(self) -> str:
+        """Render the run in a notebook, as an interactive viewer."""
+        return render_html("trace_in_notebook", self)
+
+    def state_before(self, number: int, process: int) -> Value:
+        """Return the state of a process just before step `number` (counted from 0)."""
+        for earlier in range(number - 1, -1, -1):
+            for new in self.steps[earlier].states:
+                if new.process == process:
+                    return new.state
+        return self.initial[process - 1]

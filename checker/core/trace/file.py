@@ -1,0 +1,158 @@
+"""Serialises traces to JSON and writes them atomically; reads trace files as untrusted input."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import detect_encoding, read_bytes, write_text
+from precede.checker.support.formats.traces import TRACE
+from ..causal_past import MessageId
+from ..programs.recording import Recording
+from ..result import FaultEvent, ReceiveEvent
+from ..semantics.event_text import DisplayNames, format_message_id
+from .data import Trace, TraceStep, Violation
+from .fields import TraceFormatError
+from .parser import parse_trace
+
+
+def trace_to_json(trace: Trace) -> dict[str, Any]:
+    """Return the trace as a JSON object in the format `TRACE`."""
+    return TRACE.document(
+        tool=trace.tool,
+        source=trace.source,
+        digest=trace.digest,
+        model=trace.model,
+        title=trace.title,
+        readings=trace.readings,
+        settings=dict(trace.settings),
+        bounds=trace.bounds.as_json(),
+        scenario=None if trace.scenario is None else {"name": trace.scenario[0], "text": trace.scenario[1]},
+        **({"program": _program_to_json(trace.program)} if trace.program else {}),
+        **({"names": _names_to_json(trace.names)} if trace.names else {}),
+        violation=None if trace.violation is None else _violation_to_json(trace.violation),
+        initial=[{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)],
+        steps=[_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)],
+    )
+
+
+def _program_to_json(recording: Recording) -> dict[str, Any]:
+    return recording._asdict() | {"exchanges": [exchange._asdict() for exchange in recording.exchanges]}
+
+
+def _names_to_json(names: DisplayNames) -> dict[str, Any]:
+    messages = [{"message": format_message_id(message), "name": own} for message, own in sorted(names.messages.items())]
+    return {
+        "processes": [{"process": p, "name": own} for p, own in enumerate(names.processes, 1)],
+        "messages": messages,
+    }
+
+
+def _violation_to_json(violation: Violation) -> dict[str, Any]:
+    return {
+        "property": violation.property,
+        "explanation": violation.explanation,
+        "process": violation.process,
+        "message": _format_optional_id(violation.message),
+        "before": _format_optional_id(violation.before),
+        "loop": violation.loop,
+        "step": violation.step,
+    }
+
+
+def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
+    event = step.event
+    position = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
+    return {
+        "number": number,
+        "label": step.label,
+        "kind": step.kind,
+        "process": step.process,
+        "message": _format_optional_id(step.id),
+        "dests": sorted(step.message.dests) if step.message else [],
+        "packet": step.taken,
+        "sender": position[0],
+        "place": position[1],
+        "alternative": step.alternative,
+        "name": step.called,
+        "packets": [
+            {
+                "number": p.number,
+                "sender": p.sender,
+                "to": p.to,
+                "message": _format_optional_id(p.message),
+                "control": p.control,
+                "units": p.units,
+                "bytes": p.bytes,
+                "met": p.met,
+            }
+            for p in step.packets
+        ],
+        "delivered": [{"message": format_message_id(message), "at": at} for message, at in step.delivered],
+        "waiting": [
+            {"packet": packet, "message": _format_optional_id(message), "at": at}
+            for packet, message, at in step.waiting
+        ],
+        "held": [{"message": format_message_id(message), "at": at} for message, at in step.held],
+        "states": [{"process": s.process, "state": s.state, "down": s.down} for s in step.states],
+    }
+
+
+def _format_optional_id(message: MessageId | None) -> str | None:
+    return None if message is None else format_message_id(message)
+
+
+MAX_FILE_BYTES = 64 * 2**20
+LINE_WIDTH = 120
+
+
+def write_trace(trace: Trace, path: Path | str) -> None:
+    """Write a trace. Raises EnvironmentProblem (full disk, no permission), with nothing half-written left behind."""
+    write_text(Path(path), serialize_trace(trace))
+
+
+def serialize_trace(trace: Trace) -> str:
+    """Return the content of a trace file."""
+    return _format_json(trace_to_json(trace), 0) + "\n"
+
+
+def read_trace(path: Path | str) -> Trace:
+    """Read a trace file of this format version or an older one. Raises EnvironmentProblem for anything else."""
+    data = read_bytes(Path(path), "trace", MAX_FILE_BYTES)
+    try:
+        return parse_trace(_parse_json(data))
+    except TraceFormatError as error:
+        raise EnvironmentProblem(f"{path}: {error}") from None
+
+
+def _parse_json(data: bytes) -> object:
+    try:
+        return json.loads(data.decode(detect_encoding(data)), parse_constant=_reject_nan_or_infinity)
+    except UnicodeDecodeError:
+        raise TraceFormatError("not a trace: the file is binary, not JSON text") from None
+    except json.JSONDecodeError as error:
+        raise TraceFormatError(
+            f"not a trace: JSON ends or breaks in line {error.lineno} ({error.msg}); is it truncated?"
+        ) from None
+    except RecursionError:
+        raise TraceFormatError("not a trace: JSON nested too deeply") from None
+    except ValueError:
+        raise TraceFormatError("not a trace: it holds a number that is too long, infinite or NaN") from None
+
+
+def _reject_nan_or_infinity(constant: str) -> None:
+    raise ValueError(constant)
+
+
+def _format_json(value: Any, indent: int) -> str:
+    """Format JSON with short values on one line, so that a matrix stays readable."""
+    line = json.dumps(value)
+    if not isinstance(value, dict | list) or not value or (indent and len(line) + indent <= LINE_WIDTH):
+        return line
+    inner = " " * (indent + 1)
+    if isinstance(value, dict):
+        parts = [f"{inner}{json.dumps(key)}: {_format_json(item, indent + 1)}" for key, item in value.items()]
+        return "{\n" + ",\n".join(parts) + "\n" + " " * indent + "}"
+    return "[\n" + ",\n".join(inner + _format_json(item, indent + 1) for item in value) + "\n" + " " * indent + "]"

@@ -1,0 +1,101 @@
+"""Computes from a trace when each packet is sent, waits and is received, and how long arrived messages are held."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from ..causal_past import MessageId
+from .data import Delivery, Trace, TracePacket, TraceStep
+
+
+@dataclass(frozen=True)
+class PacketLifetime:
+    """The steps in which one packet is sent, first waits, and ends. Steps count from 0; None means never.
+
+    `waits_after` is the step after which it first had to wait, and `ended` the step that received or lost it. For a
+    duplicate, `copied_from` is the number of the original packet.
+    """
+
+    packet: TracePacket
+    sent: int
+    waits_after: int | None
+    ended: int | None
+    is_lost: bool
+    copied_from: int | None
+
+
+@dataclass(frozen=True)
+class HoldInterval:
+    """The steps during which a process holds an arrived message undelivered. `until` is None if that never ends."""
+
+    message: MessageId
+    process: int
+    since: int
+    until: int | None
+
+
+def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
+    """Return the lifetime of every packet, in the order of transmission.
+
+    On a FIFO channel a packet does not arrive, and so does not begin to wait, before the older ones have arrived.
+    """
+    ended: dict[int, tuple[int, bool]] = {}
+    waits: dict[int, int] = {}
+    under_way: list[TracePacket] = []
+    for i, step in enumerate(trace.steps):
+        if step.taken is not None and step.kind != "duplicate":
+            ended[step.taken] = (i, step.kind == "lose")
+        ended.update({packet.number: (i, False) for packet in step.packets if packet.met})
+        under_way = [p for p in (*under_way, *step.packets) if p.number not in ended and p.number not in waits]
+        refused = {waiting.packet for waiting in step.waiting}
+        occupied = set()
+        for packet in under_way:
+            if packet.number in refused and (packet.sender, packet.to) not in occupied:
+                waits[packet.number] = i
+            elif trace.bounds.channel.startswith("fifo"):
+                occupied.add((packet.sender, packet.to))
+    return tuple(
+        PacketLifetime(
+            packet,
+            sent=i,
+            waits_after=waits.get(packet.number),
+            ended=ended[packet.number][0] if packet.number in ended else None,
+            is_lost=packet.number in ended and ended[packet.number][1],
+            copied_from=step.taken if step.kind == "duplicate" else None,
+        )
+        for i, step in enumerate(trace.steps)
+        for packet in step.packets
+    )
+
+
+def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
+    """Return all intervals in which a message is held, by process and time."""
+    found: list[HoldInterval] = []
+    since: dict[Delivery, int] = {}
+    for i, step in enumerate(trace.steps):
+        for message, process in [held for held in since if held not in step.held]:
+            found.append(HoldInterval(message, process, since.pop((message, process)), i))
+        for held in step.held:
+            since.setdefault(held, i)
+    found += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
+    return tuple(sorted(found, key=lambda hold: (hold.process, hold.since, hold.message)))
+
+
+def in_transit_at_end(trace: Trace) -> list[TracePacket]:
+    """Return the packets that are still in transit at the end, in the order of transmission."""
+    return [lifetime.packet for lifetime in packet_lifetimes(trace) if lifetime.ended is None]
+
+
+def index_in_channel(number: int, in_transit: Sequence[TracePacket]) -> int:
+    """Return the index, from 0, of packet `number` among those of its channel in `in_transit`, the oldest first."""
+    packet = next(packet for packet in in_transit if packet.number == number)
+    channel = [p.number for p in in_transit if (p.sender, p.to) == (packet.sender, packet.to)]
+    return channel.index(number)
+
+
+def update_in_transit(in_transit: dict[int, TracePacket], step: TraceStep) -> None:
+    """Apply `step` to `in_transit`, which maps numbers to packets."""
+    if step.taken is not None and step.kind != "duplicate":
+        del in_transit[step.taken]
+    in_transit.update({packet.number: packet for packet in step.packets if not packet.met})

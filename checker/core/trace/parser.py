@@ -1,0 +1,238 @@
+"""Parses an untrusted trace, checking every value before it is used.
+
+Version 1 of the format is still read. Its missing fields get defaults or are derived from the others.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.formats import TRACE
+from precede.models import Message
+from ..bounds import MAX_FAULTS, Bounds
+from ..programs import Exchange, Recording
+from ..programs.model import MAX_TIMERS
+from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from ..semantics.event_text import NO_NAMES, DisplayNames
+from ..semantics.system import FAULT_KINDS
+from .consistency import check_consistency
+from .data import MAX_STEPS, Delivery, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
+from .fields import JsonFields, TraceFormatError
+from .settings import is_setting
+from .values import printable
+from .version1 import read_steps as read_steps_of_version_1
+
+MAX_SENDS = 1_000_000
+MAX_COPIES = 100_000
+MAX_PACKETS = 10_000_000
+MAX_GROUPS = 10_000
+MAX_NAME_LENGTH = 200
+STEP_KINDS = ("send", "receive", "internal", "joint", *FAULT_KINDS)
+
+
+def parse_trace(document: object) -> Trace:
+    """Validate decoded JSON and return the trace that it describes. Raises `TraceFormatError` with the location."""
+    if not isinstance(document, dict) or document.get("format") != TRACE.name:
+        raise TraceFormatError(f"not a precede trace: a trace is a JSON object with format {TRACE.name!r}")
+    top = JsonFields(document, "")
+    version = top.integer("version", 1, 2**31)
+    if version > TRACE.version:
+        raise TraceFormatError(
+            f"trace version {version} is newer than this precede reads ({TRACE.version}); install a newer one"
+        )
+    is_version_1 = version == 1
+    bounds = _parse_bounds(top.object("bounds"), is_version_1)
+    steps = top.objects("steps", MAX_STEPS)
+    trace = Trace(
+        tool=top.string("tool"),
+        source=top.string("source"),
+        model=top.string("model"),
+        title=top.string("title"),
+        readings={k: top.object("readings").string(k) for k in top.object("readings").names()},
+        bounds=bounds,
+        scenario=_parse_scenario_field(top),
+        violation=_parse_violation(top, bounds, is_version_1),
+        initial=_parse_initial_states(top, bounds),
+        steps=read_steps_of_version_1(steps, bounds)
+        if is_version_1
+        else tuple(_parse_step(step, bounds) for step in steps),
+        settings={} if is_version_1 else _parse_settings(top.object("settings")),
+        digest=top.string("digest") if document.get("digest") is not None else None,
+        program=_parse_program(top.object("program"), bounds, len(steps))
+        if document.get("program") is not None
+        else None,
+        names=_parse_display_names(top.object("names"), bounds.processes)
+        if document.get("names") is not None
+        else NO_NAMES,
+    )
+    check_consistency(trace)
+    return trace
+
+
+def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
+    processes = fields.integer("processes", 2, 62)
+    counts = [0] * 4
+    groups: tuple[frozenset[int], ...] = ()
+    if not is_version_1:
+        counts = [fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")]
+        groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
+    try:
+        return Bounds(
+            processes=processes,
+            sends=fields.integer("sends", 1, MAX_SENDS),
+            sends_per_process=fields.optional_integer("sends_per_process", 1, MAX_SENDS),
+            dests=fields.string("dests"),
+            channel=fields.string("channel"),
+            self_addressed=fields.string("self_addressed"),
+            groups=groups,
+            duplicates=counts[0],
+            losses=counts[1],
+            crashes=counts[2],
+            restarts=counts[3],
+        )
+    except PrecedeError as error:
+        raise TraceFormatError(f"bounds: {error}") from None
+
+
+def _parse_settings(fields: JsonFields) -> dict[str, Any]:
+    """Return the model's parameters, still encoded: integers, or sets of processes."""
+    settings = {name: fields.value(name) for name in fields.names()}
+    for name, value in settings.items():
+        if not is_setting(value):
+            raise TraceFormatError(f"settings.{printable(name[:60])}: must be a whole number, or sets of processes")
+    return settings
+
+
+def _parse_program(fields: JsonFields, bounds: Bounds, steps: int) -> Recording:
+    exchanges = tuple(
+        Exchange(
+            e.integer("step", 0, steps),
+            e.integer("process", 1, bounds.processes),
+            e.string("input"),
+            e.string("answer"),
+        )
+        for e in fields.objects("exchanges", MAX_COPIES)
+    )
+    timers = fields.integer("timers", 0, MAX_TIMERS)
+    return Recording(fields.string("command"), fields.boolean("merge_states"), timers, exchanges)
+
+
+def _parse_display_names(fields: JsonFields, processes: int) -> DisplayNames:
+    named = fields.objects("processes", processes)
+    if named and [one.integer("process", 1, processes) for one in named] != list(range(1, processes + 1)):
+        raise TraceFormatError(f"names.processes: must be empty, or hold the processes 1 to {processes}, in order")
+    messages = {
+        one.message("message", processes): _parse_display_name(one) for one in fields.objects("messages", MAX_COPIES)
+    }
+    return DisplayNames(tuple(map(_parse_display_name, named)), messages)
+
+
+def _parse_display_name(fields: JsonFields) -> str:
+    if not 0 < len(fields.string("name")) <= MAX_NAME_LENGTH:
+        raise TraceFormatError(f"{fields.where}.name: must have 1 to {MAX_NAME_LENGTH} characters")
+    return printable(fields.string("name"))
+
+
+def _parse_scenario_field(top: JsonFields) -> tuple[str, str] | None:
+    fields = top.optional_object("scenario")
+    return None if fields is None else (fields.string("name"), fields.string("text"))
+
+
+def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Violation | None:
+    fields = top.optional_object("violation")
+    if fields is None:
+        return None
+    return Violation(
+        property=fields.string("property"),
+        explanation=fields.string("explanation"),
+        process=fields.optional_integer("process", 1, bounds.processes),
+        message=fields.optional_message("message", bounds.processes),
+        before=fields.optional_message("before", bounds.processes),
+        loop=None if is_version_1 else fields.optional_integer("loop", 0, MAX_STEPS),
+        step=fields.optional_integer("step", 1, MAX_STEPS) if "step" in fields.names() else None,
+    )
+
+
+def _parse_initial_states(top: JsonFields, bounds: Bounds) -> tuple[Any, ...]:
+    found = top.objects("initial", bounds.processes)
+    if [f.integer("process", 1, bounds.processes) for f in found] != list(range(1, bounds.processes + 1)):
+        raise TraceFormatError(f"initial: must hold the processes 1 to {bounds.processes}, in order")
+    return tuple(f.value("state") for f in found)
+
+
+def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
+    event, message = _parse_event(fields, bounds)
+    taken = fields.optional_integer("packet", 1, MAX_PACKETS)
+    if (taken is None) != (not isinstance(event, ReceiveEvent) and not _is_packet_fault(event)):
+        raise TraceFormatError(
+            f"{fields.where}.packet: must name the packet of a step that takes one, and else be null"
+        )
+    return TraceStep(
+        event=event,
+        message=message,
+        taken=taken,
+        called=fields.string("name"),
+        packets=tuple(_parse_packet(p, bounds) for p in fields.objects("packets", MAX_COPIES)),
+        delivered=_parse_deliveries(fields, "delivered", bounds),
+        waiting=tuple(_parse_waiting(w, bounds) for w in fields.objects("waiting", MAX_COPIES)),
+        held=_parse_deliveries(fields, "held", bounds),
+        states=tuple(
+            TraceState(s.integer("process", 1, bounds.processes), s.value("state"), s.boolean("down"))
+            for s in fields.objects("states", bounds.processes)
+        ),
+    )
+
+
+def _parse_event(fields: JsonFields, bounds: Bounds) -> tuple[Event, Message | None]:
+    kind = fields.string("kind")
+    if kind not in STEP_KINDS:
+        raise TraceFormatError(f"{fields.where}.kind: must be one of {', '.join(STEP_KINDS)}")
+    n = bounds.processes
+    alternative = fields.integer("alternative", 0, 10**6)
+    id = fields.optional_message("message", n)
+    message = None if id is None else Message(*id, frozenset(fields.integers("dests", 1, n)))
+    if message is not None and kind not in ("send", "receive", "duplicate", "lose"):
+        raise TraceFormatError(f"{fields.where}.message: must be null in such a step")
+    if kind == "joint":
+        return JointEvent(alternative), None
+    process = fields.integer("process", 1, n)
+    if kind == "internal":
+        return InternalEvent(process, alternative), None
+    if kind == "send":
+        if message is None:
+            raise TraceFormatError(f"{fields.where}.message: missing in a send")
+        return SendEvent(process, message.dests, alternative), message
+    packet: tuple[int | None, int] = fields.optional_integer("sender", 1, n), fields.integer("place", 0, MAX_COPIES)
+    if kind == "receive":
+        return ReceiveEvent(process, id, alternative, *packet), message
+    return FaultEvent(kind, process, *packet), message
+
+
+def _is_packet_fault(event: Event) -> bool:
+    return isinstance(event, FaultEvent) and event.kind in FAULT_KINDS[:2]
+
+
+def _parse_packet(fields: JsonFields, bounds: Bounds) -> TracePacket:
+    return TracePacket(
+        number=fields.integer("number", 1, MAX_PACKETS),
+        sender=fields.integer("sender", 1, bounds.processes),
+        to=fields.integer("to", 1, bounds.processes),
+        message=fields.optional_message("message", bounds.processes),
+        control=fields.value("control"),
+        units=fields.optional_integer("units", 0, 2**53),
+        bytes=fields.optional_integer("bytes", 0, 2**53),
+        met=fields.boolean("met"),
+    )
+
+
+def _parse_waiting(fields: JsonFields, bounds: Bounds) -> Waiting:
+    n = bounds.processes
+    return Waiting(
+        fields.integer("packet", 1, MAX_PACKETS), fields.optional_message("message", n), fields.integer("at", 1, n)
+    )
+
+
+def _parse_deliveries(fields: JsonFields, name: str, bounds: Bounds) -> tuple[Delivery, ...]:
+    n = bounds.processes
+    return tuple((c.message("message", n), c.integer("at", 1, n)) for c in fields.objects(name, MAX_COPIES))

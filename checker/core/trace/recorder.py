@@ -1,0 +1,118 @@
+"""Records a trace by executing a schedule on the reference interpreter."""
+
+from __future__ import annotations
+
+from itertools import chain
+
+from precede.checker.support.errors import ConfigurationError, ModelError
+from precede.checker.support.version import TOOL
+from precede.models import Model
+from ..bounds import Bounds
+from ..loading.digest import model_digest
+from ..model_calls import ModelCalls
+from ..model_calls.contract import packet_size
+from ..programs.recording import record_program
+from ..result import Counterexample, Schedule
+from ..scenario import Scenario
+from ..semantics import Run, StepTaken, Transit
+from ..semantics.event_text import DisplayNames
+from .data import MAX_STEPS, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
+from .values import encode, find_ambiguous_classes
+
+
+def record_trace(
+    calls: ModelCalls,
+    bounds: Bounds,
+    schedule: Schedule,
+    *,
+    property: str | None = None,
+    witness: Counterexample | None = None,
+    scenario: Scenario | None = None,
+    source: str = "precede check",
+    classes: frozenset[str] | None = None,
+) -> Trace:
+    """Execute `schedule` and record it.
+
+    `property` and `witness` say what the run violates; without `property` the trace has no violation. Raises
+    ImpossibleStep where the schedule is not a run, ModelError where the model fails, ConfigurationError for a run of
+    more than `MAX_STEPS` steps. `classes` are the class names to store; by default those that would be ambiguous.
+    """
+    if len(schedule) > MAX_STEPS:
+        raise ConfigurationError(
+            f"a run of {len(schedule)} steps is too long for a trace; at most {MAX_STEPS} are kept"
+        )
+    run = Run(calls, bounds, scenario)
+    initial = [run.locals[p].state for p in run.processes]
+    steps = list(map(run.apply, schedule))
+    states = [initial, *([state for _, state in taken.states] for taken in steps)]
+    if classes is None:
+        controls = (transit.packet.control for taken in steps for transit in taken.transmitted)
+        classes = find_ambiguous_classes(() if calls.loaded.built_in or calls.program else chain(*states, controls))
+    names = DisplayNames(messages={m.id: m.name for m in scenario.messages} if scenario else {})
+    return Trace(
+        tool=TOOL,
+        source=source,
+        model=calls.loaded.name,
+        title=calls.model.title,
+        readings=dict(sorted(calls.loaded.readings.items())),
+        bounds=bounds,
+        scenario=None if scenario is None else (scenario.name, scenario.text),
+        violation=_record_violation(property, witness, names),
+        names=names,
+        initial=tuple(encode(state, classes=classes) for state in initial),
+        steps=tuple(record_step(calls.model, taken, classes) for taken in steps),
+        program=record_program(calls.program, states) if calls.program else None,
+        digest=model_digest(calls.model),
+        settings={name: encode(getattr(calls.model, name)) for name in sorted(type(calls.model).parameters())},
+    )
+
+
+def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozenset()) -> TraceStep:
+    """One executed step as a step of a trace that stores the names of `classes`."""
+    if not isinstance(taken.called, str):
+        raise ModelError(f"{type(model).__name__} calls a step {taken.called!r}: give a text as its name")
+    return TraceStep(
+        event=taken.event,
+        message=taken.message,
+        taken=taken.taken.number if taken.taken else None,
+        called=taken.called,
+        packets=tuple(
+            _record_packet(model, transit, transit.number in taken.met, classes) for transit in taken.transmitted
+        ),
+        delivered=tuple(((m.sender, m.number), process) for m, process in taken.deliveries),
+        waiting=tuple(Waiting(t.number, *t.copy) for t in taken.waiting),
+        held=taken.held,
+        states=tuple(TraceState(p, encode(state, classes=classes), p in taken.down) for p, state in taken.states),
+    )
+
+
+def _record_packet(model: Model, transit: Transit, met: bool, classes: frozenset[str]) -> TracePacket:
+    packet = transit.packet
+    return TracePacket(
+        number=transit.number,
+        sender=packet.sender,
+        to=packet.to,
+        message=transit.message,
+        control=encode(packet.control, classes=classes),
+        units=packet_size(model, "units", packet),
+        bytes=packet_size(model, "bytes", packet),
+        met=met,
+    )
+
+
+def _record_violation(
+    property: str | None, counterexample: Counterexample | None, names: DisplayNames
+) -> Violation | None:
+    if property is None:
+        return None
+    if counterexample is None:
+        return Violation(property, "")
+    explanation = names.reworded(counterexample.explanation)
+    return Violation(
+        property,
+        explanation,
+        counterexample.process,
+        counterexample.message,
+        counterexample.before,
+        counterexample.loop,
+    )

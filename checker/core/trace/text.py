@@ -1,0 +1,205 @@
+"""Formats a trace as plain text: numbered steps, with the states in the variable names of the paper."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from precede.checker.support.errors import UsageError
+from ..bounds import Bounds
+from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
+from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
+from .lifetimes import in_transit_at_end
+from .values import Value, diff_values, format_fields, format_record, printable
+from .values import format_value as shown
+
+
+def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
+    """Format a trace with complete states or, with `differences`, with only the changes of each step.
+
+    `process` selects the steps of one process, numbered as in the whole run. Raises UsageError for a process that the
+    trace does not have.
+    """
+    return "\n".join([*heading_lines(trace), "", format_run(trace, differences, process)])
+
+
+def format_run(trace: Trace, differences: bool = False, process: int | None = None) -> str:
+    """Like `format_trace`, without the heading: initial states, steps, and the violation."""
+    processes = range(1, trace.bounds.processes + 1)
+    if process is not None and process not in processes:
+        raise UsageError(f"--process {process}: the processes of this trace are 1 to {trace.bounds.processes}")
+    lines = []
+    if not trace.is_of_log:
+        lines.append("Initial states")
+        for p in processes if process is None else [process]:
+            lines += _state_lines(f"  {trace.names.process(p)}", trace.initial[p - 1])
+        lines.append("")
+    for number, step in enumerate(trace.steps, 1):
+        if number - 1 == trace.loop:
+            lines += [f"{describe_loop(trace)}, for ever:", ""]
+        if process is None or process in step.processes:
+            lines += _step_lines(trace, number, step, differences)
+        if process is None and trace.violation and number == trace.violated_after < len(trace.steps):
+            lines += [_format_violation(trace.violation), ""]
+    if process is None and trace.violation:
+        lines += _final_lines(trace)
+    return "\n".join(lines).rstrip()
+
+
+def heading_lines(trace: Trace) -> list[str]:
+    """Format the heading of a trace: model, readings, bounds, and the violated property."""
+    readings = " ".join(f"{id}{letter}" for id, letter in trace.readings.items())
+    lines = [f"{printable(trace.title) or 'model'} ({printable(trace.model)})"]
+    if readings:
+        lines.append(f"readings {printable(readings)}")
+    if trace.settings:
+        settings = ", ".join(f"{name} = {shown(value)}" for name, value in trace.settings.items())
+        lines.append(f"settings {printable(settings)}")
+    if not trace.is_of_log:
+        lines.append(format_trace_bounds(trace))
+    if trace.scenario is not None:
+        lines.append(f"scenario {printable(trace.scenario[0])}")
+    if trace.violation:
+        lines.append(f"violates {printable(trace.violation.property)}: {_explanation(trace.violation)}")
+    lines.append(f"{pluralize(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
+    return lines
+
+
+def format_trace_bounds(trace: Trace) -> str:
+    """Format the bounds of a trace in one line."""
+    bounds = trace.bounds
+    own = f" ({bounds.sends_per_process} a process)" if bounds.sends_per_process else ""
+    return (
+        f"{bounds.processes} processes, at most {pluralize(bounds.sends, 'send')}{own}, {_format_dests(bounds)}, "
+        f"channels {bounds.channel}, self-addressed messages {bounds.self_addressed}{_format_faults(bounds)}"
+    )
+
+
+def _format_dests(bounds: Bounds) -> str:
+    if bounds.dests != "groups":
+        return bounds.dests
+    return "groups " + " ".join(shown({"set": sorted(group)}) for group in bounds.groups)
+
+
+def _format_faults(bounds: Bounds) -> str:
+    nouns = ("duplicate", "loss", "crash", "restart")
+    counts = [
+        f"1 {noun}" if count == 1 else f"{count} {noun}{'s' if noun[-1] in 'et' else 'es'}"
+        for noun, count in zip(nouns, bounds.faults, strict=True)
+        if count
+    ]
+    return ", at most " + ", ".join(counts) if counts else ""
+
+
+def pluralize(count: int, noun: str) -> str:
+    """Format a count with its noun: "1 step", "2 steps"."""
+    return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
+    """Describe a packet: "packet to 3" or "signal to 1"."""
+    return f"{'signal' if packet.message is None else 'packet'} to {names.place(packet.to)}"
+
+
+def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -> str:
+    """Format waiting packets: "2.1 at 3, signal at 1"."""
+    return ", ".join(f"{names.message(message)} at {names.place(at)}" for _, message, at in waiting) or "none"
+
+
+def _step_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) -> list[str]:
+    names = trace.names
+    lines = [f"{number:>3}  {printable(trace.label(step))}{_format_alternative(step)}"]
+    if trace.is_of_log:
+        return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state), ""]
+    if step.is_send and step.id is not None and step.id in names.messages:
+        lines[0] += f"  (message {format_message_id(step.id)})"
+    new = step.packets if step.kind != "duplicate" else ()
+    lines += [
+        f"       {_describe_step_packet(step, p, names)}: {format_record(p.control)}{_format_size(p.units, p.bytes)}"
+        for p in new
+    ]
+    if delivers := _format_deliveries(step, names):
+        lines.append(f"       {delivers}")
+    if step.held:
+        lines.append(f"       arrived and not delivered: {_format_copies(step.held, names)}")
+    if step.waiting:
+        lines.append(f"       waiting: {format_waiting(step.waiting, names)}")
+    for state in step.states:
+        title = f"       {names.process(state.process)}" if len(step.states) > 1 else ""
+        if state.down:
+            lines.append("       its state is lost")
+        elif only_changes and step.kind != "restart":
+            changes = diff_values(trace.state_before(number - 1, state.process), state.state)
+            lines += [title] if title and changes else []
+            lines += [f"       {printable(field)}: {change}" for field, change in changes]
+        else:
+            lines += _state_lines(title, state.state)
+    return [*lines, ""]
+
+
+def _describe_step_packet(step: TraceStep, packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
+    """Describe a packet, with its sender and message if they differ from the step's."""
+    words = describe_packet(packet, names)
+    if packet.sender != step.process:
+        words += f" from {names.place(packet.sender)}"
+    if packet.message not in (None, step.id):
+        words += f" with {names.message(packet.message)}"
+    return f"{words}, received at once" if packet.met else words
+
+
+def _format_deliveries(step: TraceStep, names: DisplayNames) -> str:
+    """Describe the deliveries of a step; return "" if it delivers exactly the message that it receives."""
+    if step.kind == "receive" and step.delivered == ((step.id, step.process),):
+        return ""
+    if step.is_send and step.delivered == ((step.id, step.process),):
+        return f"delivers its own copy of {names.message(step.id)} at once"
+    if not step.delivered:
+        return "delivers nothing" if step.kind == "receive" and step.message is not None else ""
+    alone = len(step.states) == 1
+    return "delivers " + ", ".join(
+        names.message(message) + ("" if alone else f" at {names.place(at)}") for message, at in step.delivered
+    )
+
+
+def _state_lines(title: str, state: Value) -> list[str]:
+    lines = [title] if title else []
+    fields = format_fields(state)
+    width = max(len(printable(field)) for field, _ in fields)
+    return lines + [f"       {printable(field):<{width}} = {value}" for field, value in fields]
+
+
+def _final_lines(trace: Trace) -> list[str]:
+    violation = trace.violation
+    assert violation is not None
+    lines = [_format_violation(violation)] if trace.violated_after == len(trace.steps) else []
+    if trace.loop is not None:
+        lines.append(f"{describe_loop(trace)}, for ever")
+    left = [f"{trace.names.message(p.message)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]
+    return [*lines, f"Still in transit: {', '.join(sorted(left))}"] if left else lines
+
+
+def _format_violation(violation: Violation) -> str:
+    return f"Here {printable(violation.property)} is violated: {_explanation(violation)}"
+
+
+def _explanation(violation: Violation) -> str:
+    return printable(clarify_quiescence(violation.explanation))
+
+
+def describe_loop(trace: Trace) -> str:
+    """Say which steps a lasso repeats: "Steps 5 to 9 repeat"."""
+    first, last = (trace.loop or 0) + 1, len(trace.steps)
+    return f"Steps {first} to {last} repeat" if first < last else f"Step {first} repeats"
+
+
+def _format_alternative(step: TraceStep) -> str:
+    return f"  (alternative {step.alternative} of the model's steps)" if step.alternative else ""
+
+
+def _format_size(units: int | None, size: int | None) -> str:
+    parts = [pluralize(units, "unit")] if units is not None else []
+    parts += [pluralize(size, "byte")] if size is not None else []
+    return f"  ({', '.join(parts)})" if parts else ""
+
+
+def _format_copies(copies: Iterable[Delivery], names: DisplayNames) -> str:
+    return ", ".join(f"{names.message(message)} at {names.place(at)}" for message, at in copies)

@@ -1,0 +1,274 @@
+"""A model's states and control information as plain JSON values, as text, and compared field by field.
+
+Encoding: integers, texts, truth values and None are themselves; a named tuple or dataclass is an object with its
+field names; a tuple is a list; a set is {"set": [...]}, sorted; a mapping is {"map": [[key, value], ...]}, sorted; an
+enumeration member is its name; an integer beyond 2^53 is {"int": "0x..."}, so that any reader of JSON keeps it exact.
+Where the classes of one trace would look alike, their values are {"class": name, ...fields} or {"class": name,
+"value": ...}.
+"""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Set
+from dataclasses import fields, is_dataclass
+from enum import Enum
+from math import copysign, isfinite
+from types import NoneType
+from typing import Any
+
+from precede.checker.support.errors import ModelError
+from ..loading.user_code import raise_if_stop
+from ..model_calls.values import MAX_DEPTH
+from ..programs import Body, Node
+
+Value = Any
+"""An encoded value: None, bool, int, float, str, list of values, or dict from str to values."""
+
+MAX_EXACT_INT = 2**53
+CLASS = "class"
+"""The key of a class name. It is a keyword of Python, so no field has this name."""
+_PLAIN = (NoneType, bool, int, tuple, frozenset, str, float)
+
+
+def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Value:
+    """Encode a value of a model, with the class names in `classes`.
+
+    Raises ModelError for a value that is nested deeper than `MAX_DEPTH`.
+    """
+    if depth > MAX_DEPTH:
+        raise ModelError(f"a state or packet is nested deeper than {MAX_DEPTH} levels and cannot be written to a trace")
+    encoded = _encode_content(value, depth, classes)
+    if not classes or (name := _class_name(type(value))) not in classes:
+        return encoded
+    return {CLASS: name, **({"value": encoded} if _fields(value) is None else encoded or {})}
+
+
+def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
+    if isinstance(value, Enum):
+        return value.name
+    if value is None or isinstance(value, bool | float):
+        return value if value is None or isfinite(value) else {"text": str(value)}
+    if isinstance(value, int):
+        return int(value) if abs(value) <= MAX_EXACT_INT else {"int": hex(value)}
+    if isinstance(value, str):
+        return str(value)
+    if isinstance(value, Node | Body):
+        return _encode_program_json(value.shown())
+    if isinstance(value, Set):
+        return {"set": _encode_sorted(value, depth + 1, classes)}
+    if isinstance(value, Mapping):
+        return {"map": _encode_sorted(value.items(), depth, classes)}
+    if (named := _fields(value)) is not None and (named or not isinstance(value, tuple)):
+        return {name: encode(v, depth + 1, classes) for name, v in named.items()}
+    if isinstance(value, tuple | list):
+        return [encode(v, depth + 1, classes) for v in value]
+    return {"text": _stable_repr(value)}
+
+
+def _encode_sorted(items: Iterable[object], depth: int, classes: Set[str]) -> list[Value]:
+    """Encode the items of a set. Class names only break ties, so that they do not move an item."""
+    if not classes:
+        return sorted((encode(item, depth) for item in items), key=_sort_key)
+    pairs = ([encode(item, depth), encode(item, depth, classes)] for item in items)
+    return [named for _, named in sorted(pairs, key=_sort_key)]
+
+
+def _fields(value: Any) -> dict[str, Any] | None:
+    """Return the fields of a named tuple or dataclass by name; None for any other value."""
+    if isinstance(value, Enum):
+        return None
+    if isinstance(value, tuple) and hasattr(value, "_fields"):
+        return dict(zip(value._fields, value, strict=True))
+    if is_dataclass(value) and not isinstance(value, type | Set | Mapping):
+        return {f.name: getattr(value, f.name) for f in fields(value)}
+    return None
+
+
+def _class_name(kind: type) -> str:
+    return kind.__qualname__.rpartition("<locals>.")[2]
+
+
+def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
+    """Return the names that `encode` needs to tell apart the classes in these states and control information.
+
+    Classes are ambiguous if they have the same field names, or if two of their values are shown by the same text.
+    Precede's own classes are never named, nor is the first of `_PLAIN` among those that look alike.
+    """
+    alike: defaultdict[object, set[type]] = defaultdict(set)
+    level, depth = list(values), 0
+    while level:
+        inner: list[object] = []
+        for value in {id(value): value for value in level}.values():
+            encoded, named = encode(value, depth), _fields(value)
+            if named:
+                alike[tuple(named)].add(type(value))
+            if depth or not named:  # an outermost record is shown with its field names
+                is_whole = isinstance(encoded, float) and encoded.is_integer()  # most readers of JSON take 1.0 for 1
+                alike[format_value(int(encoded) if is_whole else encoded)].add(type(value))
+            if named:
+                inner += named.values()
+            elif isinstance(value, tuple | list | Set | Mapping):
+                inner += value.items() if isinstance(value, Mapping) else value
+        level, depth = inner, depth + 1
+    found = set()
+    for kinds in alike.values():
+        if len(kinds) > 1:
+            found |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
+    return frozenset(_class_name(kind) for kind in found if not kind.__module__.startswith("precede."))
+
+
+def stored_classes(value: Value) -> frozenset[str]:
+    """Return the class names in an encoded value."""
+    parts = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return frozenset([value[CLASS]] if _has_class(value) else ()).union(*map(stored_classes, parts))
+
+
+def _has_class(value: Value) -> bool:
+    return isinstance(value, dict) and next(iter(value), None) == CLASS and isinstance(value[CLASS], str)
+
+
+def _encode_program_json(value: Any, depth: int = 0) -> Value:
+    """Encode a program's JSON. The outermost object is a record; inner ones are mappings, which show their keys."""
+    if depth == MAX_DEPTH // 2:
+        return json.dumps(value)
+    if isinstance(value, list):
+        return [_encode_program_json(part, depth + 1) for part in value]
+    if not isinstance(value, dict):
+        return encode(value)
+    record = {name: _encode_program_json(part, depth + 1) for name, part in value.items()}
+    if depth == 0 and record and _format_tagged(record) is None:
+        return record
+    return {"map": [[name, record[name]] for name in sorted(record)]}
+
+
+def format_value(value: Value) -> str:
+    """Format an encoded value on one line, in the papers' notation: (1,2,{3,4}). The result is safe to print."""
+    if isinstance(value, list):
+        return f"({_join_values(value)})"
+    if _has_class(value):
+        name, *parts = value.values()
+        return f"{printable(name)}({_join_values(parts)})"
+    if isinstance(value, dict):
+        if (special := _format_tagged(value)) is not None:
+            return special
+        return f"({_join_values(list(value.values()))})"
+    if value is None:
+        return "-"
+    return printable(value) if isinstance(value, str) else str(value)
+
+
+def format_record(value: Value) -> str:
+    """Format an encoded value on one line, with field names if it is a record: CI = {(1,1,{2})}, DC = {}."""
+    if isinstance(value, dict) and _format_tagged(value) is None:
+        return ", ".join(f"{printable(name)} = {text}" for name, text in format_fields(value))
+    return format_value(value)
+
+
+def format_fields(value: Value) -> list[tuple[str, str]]:
+    """Return (name, formatted value) for each field of a state. A state without fields is one field, "state"."""
+    return [(name, format_value(v)) for name, v in _as_record(value).items()]
+
+
+def diff_values(before: Value, after: Value) -> list[tuple[str, str]]:
+    """Return the changes from one encoded value to another, as (field or element, description) pairs.
+
+    Vectors and matrices are compared element by element, counted from 1 as the papers do; sets by their elements.
+    """
+    old, new = _as_record(before), _as_record(after)
+    found: list[tuple[str, str]] = []
+    for name in [*old, *(n for n in new if n not in old)]:
+        if name not in old or name not in new:
+            found.append(
+                (name, f"{format_value(old[name])} -> gone" if name in old else f"new: {format_value(new[name])}")
+            )
+        else:
+            found += _diff_field(name, old[name], new[name])
+    return found
+
+
+def printable(text: str) -> str:
+    """Replace line breaks and other control characters, which could drive a terminal or break an XML file."""
+    return "".join(c if c.isprintable() else "�" for c in text)
+
+
+def _diff_field(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
+    if is_same_value(old, new):
+        return []
+    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        return [
+            change
+            for i, (a, b) in enumerate(zip(old, new, strict=True), 1)
+            for change in _diff_field(f"{name}[{i}]", a, b)
+        ]
+    if _is_set(old) and _is_set(new):
+        removed = [f"- {format_value(v)}" for v in old["set"] if not _contains(new["set"], v)]
+        added = [f"+ {format_value(v)}" for v in new["set"] if not _contains(old["set"], v)]
+        return [(name, "  ".join(removed + added))]
+    return [(name, f"{format_value(old)} -> {format_value(new)}")]
+
+
+def is_same_value(a: Value, b: Value) -> bool:
+    """Return whether two encoded values are equal, treating 1, 1.0 and true as different."""
+    return _sort_key(a) == _sort_key(b)
+
+
+def _contains(values: Iterable[Value], value: Value) -> bool:
+    return any(is_same_value(v, value) for v in values)
+
+
+def _is_set(value: Value) -> bool:
+    return isinstance(value, dict) and set(value) == {"set"} and isinstance(value["set"], list)
+
+
+def _as_record(value: Value) -> dict[str, Value]:
+    if isinstance(value, dict) and value and _format_tagged(value) is None:
+        return value
+    return {"state": value}
+
+
+def _format_tagged(value: dict[str, Value]) -> str | None:
+    """Format a tagged object (a set, a mapping, a large integer or an opaque value); return None for a record."""
+    if len(value) != 1:
+        return None
+    kind, content = next(iter(value.items()))
+    if kind == "set" and isinstance(content, list):
+        return f"{{{_join_values(content)}}}"
+    if kind == "map" and isinstance(content, list) and all(isinstance(p, list) and len(p) == 2 for p in content):
+        return f"{{{', '.join(f'{format_value(k)}: {format_value(v)}' for k, v in content)}}}"
+    if kind in ("int", "text") and isinstance(content, str):
+        return printable(content)
+    return None
+
+
+def _join_values(values: list[Value]) -> str:
+    """Join values with ", " if all are lists or all are objects, such as the rows of a matrix; else with ","."""
+    apart = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
+    return (", " if apart else ",").join(map(format_value, values))
+
+
+def _sort_key(value: Value) -> tuple[Any, ...]:
+    """Return a key that orders all encoded values: by type, then by value."""
+    if value is None:
+        return (0,)
+    if isinstance(value, bool):
+        return (1, value)
+    if isinstance(value, int):
+        return (2, value)
+    if isinstance(value, float):
+        return (3, value, copysign(1, value))
+    if isinstance(value, str):
+        return (4, value)
+    if isinstance(value, list):
+        return (5, tuple(map(_sort_key, value)))
+    return (6, tuple((name, _sort_key(v)) for name, v in value.items()))
+
+
+def _stable_repr(value: object) -> str:
+    try:
+        text = repr(value)
+    except BaseException as error:
+        raise_if_stop(error)
+        return type(value).__qualname__
+    return type(value).__qualname__ if " at 0x" in text else text[:1000]

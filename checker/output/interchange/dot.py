@@ -1,0 +1,68 @@
+"""Export a trace as a Graphviz graph: one row of events per process, and one edge per packet."""
+
+from __future__ import annotations
+
+from precede.checker.core.diagram.style import role_of
+from precede.checker.core.trace.data import Trace, TraceStep
+from precede.checker.core.trace.lifetimes import packet_lifetimes
+from precede.checker.core.trace.values import printable
+
+_COLOURS = {"plain": "#556371", "offender": "#c2410c", "earlier": "#0369a1", "signal": "#6d4fa3"}
+
+
+def to_dot(trace: Trace) -> str:
+    """Return the trace as the contents of a DOT file."""
+    lines = [
+        "digraph run {",
+        "  rankdir=LR;",
+        '  node [shape=box, fontname="Helvetica", fontsize=10];',
+        f"  label={quote(trace.title or trace.model)};",
+    ]
+    for p in range(1, trace.bounds.processes + 1):
+        lines += _process_row(trace, p)
+    for journey in packet_lifetimes(trace):
+        packet = journey.packet
+        role = role_of(trace, packet.message, packet.to)
+        style = [
+            f'color="{_COLOURS[role.id]}"',
+            f"label={quote(trace.names.message(packet.message))}",
+            "constraint=true",
+        ]
+        start = f"s{journey.sent + 1}p{packet.sender}"
+        if journey.copied_from is not None:
+            continue
+        if journey.ended is None or journey.is_lost:
+            end = f"left{packet.number}"
+            lines.append(f'  {end} [shape=plaintext, label="{"lost" if journey.is_lost else "in transit"}"];')
+            style.append("style=dashed")
+        else:
+            end = f"s{journey.ended + 1}p{packet.to}"
+        lines.append(f"  {start} -> {end} [{', '.join(style)}];")
+    return "\n".join([*lines, "}", ""])
+
+
+def quote(text: str) -> str:
+    """Return the text as a quoted DOT string."""
+    return '"' + printable(text).replace("\\", "\\\\").replace('"', '\\"') + '"'
+
+
+def _process_row(trace: Trace, process: int) -> list[str]:
+    """Return the DOT lines for one process's row of events."""
+    nodes = [f"start{process}"]
+    lines = [
+        f"  subgraph cluster_{process} {{",
+        f"    label={quote(trace.names.process(process))};",
+        f"    start{process} [shape=point];",
+    ]
+    for i, step in enumerate(trace.steps, 1):
+        if process in step.processes and step.kind not in ("duplicate", "lose"):
+            nodes.append(f"s{i}p{process}")
+            lines.append(f"    s{i}p{process} [label={quote(_event_label(trace, i, step, process))}];")
+    lines.append("  }")
+    lines.append(f"  {' -> '.join(nodes)} [color=gray, weight=10];" if len(nodes) > 1 else "")
+    return [line for line in lines if line]
+
+
+def _event_label(trace: Trace, number: int, step: TraceStep, process: int) -> str:
+    delivered = [trace.names.message(message) for message, at in step.delivered if at == process]
+    return f"{number}: {trace.label(step)}" + (f", delivers {', '.join(delivered)}" if delivered else "")

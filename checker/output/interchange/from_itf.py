@@ -1,0 +1,209 @@
+"""Import a file in the Informal Trace Format (ITF), written by precede or by Apalache or Quint for our specifications.
+
+The Python model always replays the run. The file's states are compared with the model's, and its violation is checked
+again instead of being trusted.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import (
+    Counterexample,
+    Event,
+    FaultEvent,
+    InternalEvent,
+    JointEvent,
+    ReceiveEvent,
+    SendEvent,
+)
+from precede.checker.core.scenario import parse_scenario
+from precede.checker.core.semantics.system import FAULT_KINDS
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.data import MAX_STEPS
+from precede.checker.core.trace.fields import JsonFields, TraceFormatError
+from precede.checker.core.trace.parser import parse_trace
+from precede.checker.core.trace.replay import load_trace_model, replay
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import read_bytes
+from precede.checker.support.formats import TRACE
+from precede.checker.tlc.mapping import TlaState
+from precede.checker.tlc.values import Function, Value, function
+from precede.checker.tlc.values import record as tla_record
+from .itf import PARAMETERS, infer_type, to_itf_value
+
+MAX_FILE_BYTES = 64 * 2**20
+MAX_DEPTH = 200
+
+
+def read_json(path: Path) -> object:
+    """Return the parsed contents of a JSON file. Raises EnvironmentProblem."""
+    data = read_bytes(path, "trace", MAX_FILE_BYTES)
+    try:
+        return json.loads(data)
+    except (ValueError, RecursionError) as error:
+        raise EnvironmentProblem(f"{path}: no ITF trace, since it is no JSON: {type(error).__name__}") from None
+
+
+def read_itf(path: Path) -> dict[str, Any]:
+    """Return the JSON object of an ITF file. Raises EnvironmentProblem."""
+    found = read_json(path)
+    if not isinstance(found, dict):
+        raise EnvironmentProblem(f"{path}: no ITF trace: it has no list of states")
+    states = found.get("states")
+    if not isinstance(states, list) or not states or not all(isinstance(state, dict) for state in states):
+        raise EnvironmentProblem(f"{path}: no ITF trace: it has no list of states")
+    if len(states) > MAX_STEPS + 1:
+        raise EnvironmentProblem(f"{path}: {len(states)} states are too many for a trace; at most {MAX_STEPS} steps")
+    return dict(found)
+
+
+def is_precede_itf(itf: dict[str, Any]) -> bool:
+    """Return whether precede wrote this ITF file."""
+    meta = itf.get("#meta")
+    return isinstance(meta, dict) and isinstance(meta.get("precede"), dict)
+
+
+def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Trace:
+    """Replay an ITF file that precede wrote and return its trace. `model` names the user's own model.
+
+    Raises EnvironmentProblem if a field is missing or invalid, the states differ from the model's, or a built-in
+    property is not violated as stated; UsageError if a user's model is not named; and any error of the replay.
+    """
+    try:
+        head = _parse_metadata(itf)
+        schedule = tuple(
+            _parse_event(_event_fields(state, f"states[{i}].event"), head.bounds.processes)
+            for i, state in enumerate(itf["states"][1:], 1)
+        )
+    except TraceFormatError as error:
+        raise EnvironmentProblem(f"not an ITF trace of precede: {error}") from None
+    loaded = load_trace_model(head, model)
+    scenario = None if head.scenario is None else parse_scenario(head.scenario[1], printable(head.scenario[0]))
+    v = head.violation
+    witness = None if v is None else Counterexample(schedule, v.explanation, v.process, v.message, v.before, v.loop)
+    trace = record_trace(
+        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=v.property if v else None, witness=witness,
+        scenario=scenario, source=head.source,
+        classes=None if '"class": ' in json.dumps(itf["states"]) else frozenset(),  # older files name no classes
+    )  # fmt: skip
+    if v is not None and v.step is not None and trace.violation is not None:
+        trace = replace(trace, violation=replace(trace.violation, step=v.step))
+    _check_states(trace, itf)
+    if v is not None and replay(trace, model).violation == "gone":
+        raise EnvironmentProblem(f"the run of the ITF trace does not violate {printable(v.property)}")
+    return trace
+
+
+def _parse_metadata(itf: dict[str, Any]) -> Trace:
+    """Return the run's parameters from `#meta`, as a trace without steps."""
+    parameters = itf["#meta"]["precede"]
+    given = {field: parameters[field] for field in PARAMETERS if field in parameters}
+    violation = given.get("violation")
+    loop = step = None
+    if isinstance(violation, dict):
+        loop, step = violation.get("loop"), violation.get("step")
+        given["violation"] = {**violation, "loop": None, "step": None}  # a run without steps has none
+    processes = given.get("bounds", {}).get("processes") if isinstance(given.get("bounds"), dict) else None
+    if not isinstance(processes, int) or not 2 <= processes <= 62:
+        raise TraceFormatError("bounds.processes: must be an integer from 2 to 62")
+    initial = [{"process": p, "state": None} for p in range(1, processes + 1)]
+    trace = parse_trace(TRACE.document(**given, initial=initial, steps=[]))
+    if loop is not None and trace.violation is not None:
+        if type(loop) is not int or not 0 <= loop < len(itf["states"]) - 1:
+            raise TraceFormatError("violation.loop: must be less than the number of steps")
+        trace = replace(trace, violation=replace(trace.violation, loop=loop))
+    if step is not None and trace.violation is not None:
+        if type(step) is not int or not 0 < step < len(itf["states"]):
+            raise TraceFormatError("violation.step: must be a step of the run")
+        trace = replace(trace, violation=replace(trace.violation, step=step))
+    return trace
+
+
+def _event_fields(state: dict[str, Any], where: str) -> JsonFields:
+    """Return the fields of a state's `event` record. Other tools may encode its integers differently."""
+    found = _parse_value(state.get("event"), 0)
+    if not isinstance(found, Function):
+        raise TraceFormatError(f"{where}: must be a record")
+    fields = {str(name): sorted(part) if isinstance(part, frozenset) else part for name, part in found.pairs}
+    return JsonFields(fields, where)
+
+
+def _parse_event(fields: JsonFields, processes: int) -> Event:
+    kind = fields.string("kind")
+    alternative = fields.integer("alternative", 0, 10**6)
+    if kind == "joint":
+        return JointEvent(alternative)
+    process = fields.integer("process", 1, processes)
+    if kind == "internal":
+        return InternalEvent(process, alternative)
+    if kind == "send":
+        return SendEvent(process, frozenset(fields.integers("dests", 1, processes)), alternative)
+    sender, place = fields.integer("sender", 0, processes) or None, fields.integer("place", 0, 100_000)
+    if kind == "receive":
+        message = None if fields.string("message") == "none" else fields.message("message", processes)
+        return ReceiveEvent(process, message, alternative, sender, place)
+    if kind in FAULT_KINDS:
+        return FaultEvent(kind, process, sender, place)
+    raise TraceFormatError(f"{fields.where}.kind: must be send, receive, internal, joint or a fault")
+
+
+def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
+    """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
+    from .states import global_states
+
+    states = [
+        {"#map": [[p, to_itf_value(own)] for p, own in enumerate(state.states, 1)]} for state in global_states(trace)
+    ]
+    if "varTypes" in itf["#meta"]:  # older versions wrote values without types
+        states = infer_type(states)[1]
+    for number, (ours, theirs) in enumerate(zip(states, itf["states"], strict=True)):
+        if _parse_value(theirs.get("states"), 0) != _parse_value(ours, 0):
+            raise EnvironmentProblem(
+                f"state {number} of the ITF trace is not that of the model of today after the same steps"
+            )
+
+
+def parse_spec_states(itf: dict[str, Any]) -> tuple[list[TlaState], int | None]:
+    """Return the file's states as specification variables, and the zero-based target of its loop, if any.
+
+    Raises EnvironmentProblem for an invalid ITF value.
+    """
+    loop = itf.get("loop")
+    if loop is not None and (type(loop) is not int or not 0 <= loop < len(itf["states"])):
+        raise EnvironmentProblem("the loop of the ITF trace is no state of it")
+    return [
+        {name: _parse_value(part, 0) for name, part in state.items() if not name.startswith("#")}
+        for state in itf["states"]
+    ], loop
+
+
+def _parse_value(raw: Any, depth: int) -> Value:
+    """Convert an ITF value to a TLA+ value. An unserialisable value becomes its string."""
+    if depth > MAX_DEPTH:
+        raise EnvironmentProblem("a value of the ITF trace is nested too deeply")
+    if isinstance(raw, bool | int | str):
+        return raw
+    if isinstance(raw, list):
+        return tuple(_parse_value(part, depth + 1) for part in raw)
+    if not isinstance(raw, dict):
+        raise EnvironmentProblem(f"{raw!r} is no value of an ITF trace"[:200])
+    try:
+        if "#bigint" in raw:
+            return int(raw["#bigint"])
+        if "#unserializable" in raw:
+            return str(raw["#unserializable"])
+        if "#tup" in raw:
+            return tuple(_parse_value(part, depth + 1) for part in raw["#tup"])
+        if "#set" in raw:
+            return frozenset(_parse_value(part, depth + 1) for part in raw["#set"])
+        if "#map" in raw:
+            return function((_parse_value(key, depth + 1), _parse_value(item, depth + 1)) for key, item in raw["#map"])
+    except (TypeError, ValueError):
+        raise EnvironmentProblem(f"{json.dumps(raw)[:100]} is no value of an ITF trace") from None
+    return tla_record(**{name: _parse_value(part, depth + 1) for name, part in raw.items()})

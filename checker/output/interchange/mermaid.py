@@ -1,0 +1,55 @@
+"""Export a trace as a Mermaid sequence diagram: an arrow for each receipt, and a note for each send or internal step.
+
+Mermaid's arrows are instantaneous, so a packet's time in transit is the gap between its note and its arrow.
+"""
+
+from __future__ import annotations
+
+from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
+from precede.checker.core.trace.lifetimes import in_transit_at_end
+from precede.checker.core.trace.values import printable
+
+_PLAIN = frozenset("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789 .,()-+/='")
+
+
+def to_mermaid(trace: Trace) -> str:
+    """Return the trace as the source of a Mermaid diagram."""
+    processes, names = range(1, trace.bounds.processes + 1), trace.names
+    lines = ["sequenceDiagram", *(f"    participant p{p} as {escape(trace.names.process(p))}" for p in processes)]
+    packets = {packet.number: packet for step in trace.steps for packet in step.packets}
+    for step in trace.steps:
+        lines += [f"    {line}" for line in _step_lines(trace, step, packets)]
+    if trace.violation is not None:
+        where = trace.violation.process or 1
+        lines.append(f"    Note over p{where}: {escape(f'{trace.violation.property}: {trace.violation.explanation}')}")
+    left = [f"{names.message(packet.message)} to {names.place(packet.to)}" for packet in in_transit_at_end(trace)]
+    if left:
+        said = escape(f"still in transit: {', '.join(left)}")
+        lines.append(f"    Note over p1,p{trace.bounds.processes}: {said}")
+    return "\n".join(lines) + "\n"
+
+
+def escape(text: str) -> str:
+    """Escape a label, replacing each character that Mermaid might interpret by its numeric code."""
+    return "".join(c if c in _PLAIN else f"#{ord(c)};" for c in printable(text))
+
+
+def _step_lines(trace: Trace, step: TraceStep, packets: dict[int, TracePacket]) -> list[str]:
+    label, names = escape(trace.label(step)), trace.names
+    if step.kind == "receive" and step.taken is not None:
+        packet = packets[step.taken]
+        shaft = "-)" if packet.message is not None else "--)"
+        delivers = ", ".join(names.message(message) for message, _ in step.delivered)
+        text = f"{names.message(packet.message)}{f', delivers {delivers}' if delivers else ', not delivered yet'}"
+        if packet.message is None and not delivers:
+            text = "signal"
+        return [f"p{packet.sender}{shaft}p{packet.to}: {escape(text)}"]
+    if step.kind == "lose" and step.taken is not None:
+        packet = packets[step.taken]
+        return [f"p{packet.sender}-xp{packet.to}: {label}"]
+    if step.kind == "joint":
+        return [f"Note over p{min(step.processes)},p{max(step.processes)}: {label}"]
+    met = [
+        f"p{p.sender}->>p{p.to}: {escape(names.message(p.message))}, received at once" for p in step.packets if p.met
+    ]
+    return [f"Note over p{step.process or 1}: {label}", *met]

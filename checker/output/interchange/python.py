@@ -1,0 +1,164 @@
+"""Export a trace as a short Python script that replays the run and asserts that the violation still occurs."""
+
+from __future__ import annotations
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.paper_properties import CLAIMS
+from precede.checker.core.properties import GLOBAL_PROPERTIES
+from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import UsageError
+from precede.models.catalog import CATALOG
+from precede.models.wrapped import WRAPPERS
+
+_TEMPLATE = '''"""{title}
+
+{steps}{violation}
+"""
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.semantics.event_text import describe
+from precede.checker.core.loading import load_model
+from precede.checker.core.properties import select_properties
+from precede.checker.core.result import {events}
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.monitor import Judge
+{more}
+bounds = {bounds}
+model = load_model({model!r}, {readings!r}, {settings!r})
+run = Run(ModelCalls(model, bounds), bounds{scenario})
+schedule = [
+{schedule}
+]
+
+judge = Judge(select_properties({judged!r}, model.model, {model!r}))
+wrong = set(judge.wrong_at_start(run))
+for number, event in enumerate(schedule, 1):
+    before = dict(run.locals)
+    taken = run.apply(event)
+    wrong |= judge.wrong_after(run, before, taken)
+    print(number, describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
+{stuck}for process, state in run.states.items():
+    print("process", process, state)
+'''
+
+
+def to_python(trace: Trace, model: str | None = None) -> str:
+    """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
+    if trace.program:
+        raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` takes its run again")
+    base, _, wrapper = trace.model.partition("@")
+    if model is None and (base not in CATALOG or (wrapper and wrapper not in WRAPPERS)):
+        raise UsageError(
+            f"the trace is of {printable(trace.model)[:200]!r}, which is none of precede's own models; a program runs "
+            "what it names: give --model path/to/file.py:Class"
+        )
+    text = _TEMPLATE.format(
+        title=_docstring_safe(trace.title or trace.model),
+        steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
+        violation=f". {_docstring_safe(trace.violation.property)}: {_docstring_safe(trace.violation.explanation)}"
+        if trace.violation
+        else "",
+        events=", ".join(sorted({type(event).__name__ for event in trace.schedule} or {"SendEvent"})),
+        more=_scenario_source(trace),
+        bounds=_bounds_source(trace.bounds),
+        model=model or trace.model,
+        readings=[f"{id}{letter}" for id, letter in trace.readings.items()],
+        settings=[f"{name}={_format_setting(value)}" for name, value in trace.settings.items() if value != []],
+        scenario=", scenario" if trace.scenario else "",
+        schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
+        stuck=_deadlock_assertion(trace),
+        judged=list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)])),
+    )
+    return text + _final_assertions(trace)
+
+
+def _monitored_properties(trace: Trace) -> list[str]:
+    """Return the violated property if the script monitors it after each step. This excludes infinite runs, and a user's
+    property, since a trace must not cause a file to be executed."""
+    property = trace.violation.property if trace.violation else None
+    if trace.loop is not None:
+        return []
+    return (
+        [property]
+        if property in {*DELIVERY_STEP_PROPERTIES, "NoNeedlessDelay", "Minimality", *GLOBAL_PROPERTIES, *CLAIMS}
+        else []
+    )
+
+
+def _deadlock_assertion(trace: Trace) -> str:
+    """Return the loop's assertion for a deadlock that occurs before the end of the run, if any."""
+    if trace.violation is None or trace.violation.property != "Delivery" or trace.violation.step is None:
+        return ""
+    return f"    assert number != {trace.violation.step} or (run.undelivered() and not run.moves())\n"
+
+
+def _final_assertions(trace: Trace) -> str:
+    """Return the script's last lines, which assert that the violation occurred."""
+    if trace.violation is not None and trace.violation.property == "Delivery" and trace.loop is None:
+        return "assert run.undelivered() and not run.moves()\n" if trace.violation.step is None else ""
+    return "".join(f"assert {property!r} in wrong\n" for property in _monitored_properties(trace))
+
+
+def _scenario_source(trace: Trace) -> str:
+    if trace.scenario is None:
+        return ""
+    name, text = trace.scenario
+    parsed = f"parse_scenario({text!r}, {printable(name)!r})"
+    return f"from precede.checker.core.scenario import parse_scenario\n\nscenario = {parsed}"
+
+
+def _bounds_source(bounds: Bounds) -> str:
+    usual = Bounds()
+    fields = {
+        name: value
+        for name, value in vars(bounds).items()
+        if value != getattr(usual, name) or name in ("processes", "sends")
+    }
+    return f"Bounds({', '.join(f'{name}={_value_source(value)}' for name, value in fields.items())})"
+
+
+def _event_source(event: Event) -> str:
+    """Return the Python expression that constructs the event."""
+    if isinstance(event, SendEvent):
+        more = f", {event.alternative}" if event.alternative else ""
+        return f"SendEvent({event.process}, {_value_source(event.dests)}{more})"
+    if isinstance(event, ReceiveEvent):
+        return f"ReceiveEvent({', '.join(_arguments(event, 2))})"
+    if isinstance(event, FaultEvent):
+        return f"FaultEvent({', '.join(_arguments(event, 2))})"
+    if isinstance(event, InternalEvent | JointEvent):
+        return f"{type(event).__name__}({', '.join(map(repr, event))})"
+    raise AssertionError(event)
+
+
+def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:
+    """Return the event's arguments as source code, omitting trailing defaults."""
+    values, defaults = list(event), list(event._field_defaults.values())
+    while len(values) > needed and values[-1] == defaults[len(values) - 1 - needed]:
+        values.pop()
+    return [repr(value) for value in values]
+
+
+def _value_source(value: object) -> str:
+    """Return a value as a Python expression, with sets sorted."""
+    if isinstance(value, frozenset):
+        return f"frozenset({{{', '.join(map(repr, sorted(value)))}}})" if value else "frozenset()"
+    if isinstance(value, tuple):
+        return f"({''.join(f'{_value_source(part)}, ' for part in value)})"
+    return repr(value)
+
+
+def _format_setting(value: object) -> str:
+    """Format a parameter as the `--set` option expects it."""
+    if isinstance(value, list):
+        return ";".join(",".join(map(str, part["set"])) for part in value)
+    return str(value)
+
+
+def _docstring_safe(text: str) -> str:
+    """Return the text shortened and made safe for a docstring."""
+    return printable(text).replace("\\", "/").replace('"', "'")[:500]

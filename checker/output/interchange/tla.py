@@ -1,0 +1,138 @@
+"""Export a trace as a TLA+ module.
+
+If the model has a specification, the module extends it with `TraceSpec`, whose only behaviour is the recorded run as
+far as the specification allows it, like the trace modules that TLC writes. For other models the module just defines the
+constant `Trace`, the sequence of states.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.semantics import Run
+from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
+from precede.checker.core.trace.data import Trace, TracePacket
+from precede.checker.core.trace.replay import load_trace_model
+from precede.checker.core.trace.values import Value as Encoded
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import PrecedeError, UsageError
+from precede.checker.tlc.configuration import require_specification
+from precede.checker.tlc.trace_encoding import FlatRun, ValueWriter
+from precede.checker.tlc.trace_validation import format_trace_configuration, generate_trace_module
+from precede.checker.tlc.values import Function, Value, function, record
+from .states import GlobalState, global_states
+
+PREFIX = "Trace"
+"""The prefix of the names that the module defines."""
+MODULE_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_]{0,60}")
+
+
+def to_tla(trace: Trace, module: str) -> tuple[str, str | None]:
+    """Return the source of the named module and its TLC configuration, which is None without a specification. Raises
+    UsageError if TLA+ does not allow the name."""
+    if not MODULE_NAME.fullmatch(module):
+        raise UsageError(f"{module!r} is no name of a TLA+ module: letters, digits and _, a letter first")
+    try:
+        return _trace_spec_module(trace, module)
+    except PrecedeError:
+        return _constant_module(trace, module), None
+
+
+def _trace_spec_module(trace: Trace, module: str) -> tuple[str, str]:
+    """Return the module and configuration. Raises PrecedeError if no specification fits the trace."""
+    require_specification(trace.model, (), trace.scenario)
+    loaded = load_trace_model(trace)
+    require_expressible(trace.model, loaded.readings, trace.bounds, loaded.settings)
+    calls = ModelCalls(loaded, trace.bounds)
+    run = Run(calls, trace.bounds)
+    flat = FlatRun(run)
+    images = [flat.map_current_state()]
+    for event in trace.schedule:
+        run.take(event)
+        images.append(flat.map_current_state())
+    text = generate_trace_module(SPEC_MODULES[trace.model], images, flat.map_sends(), module, PREFIX)
+    return _add_header(trace, text), format_trace_configuration(calls, trace.bounds, PREFIX)
+
+
+def _constant_module(trace: Trace, module: str) -> str:
+    written, values = ValueWriter(PREFIX), _ValueCache()
+    states = ",\n".join(f"    {written.format(_state_record(state, values))}" for state in global_states(trace))
+    head = f"---- MODULE {module} ----\nEXTENDS Integers, Sequences, TLC"
+    return _add_header(trace, "\n".join([head, *written.lines, f"Trace == <<\n{states}>>", "====", ""]))
+
+
+def _add_header(trace: Trace, text: str) -> str:
+    """Prepend a description of the trace. TLA+ ignores text before a module."""
+    said = f"{trace.title} ({trace.model}), {len(trace.steps)} steps, found by {trace.source}"
+    return f"{_header_safe(said)}\n{text}"
+
+
+def _header_safe(text: str) -> str:
+    """Return the text as ASCII, which TLA+ requires, without dashes that could start a module."""
+    return re.sub(r"-{2,}", "-", _to_ascii(text))
+
+
+def _to_ascii(text: str) -> str:
+    return printable(text).encode("ascii", "replace").decode()
+
+
+class _ValueCache:
+    """Converts the states and packets of one trace to TLA+ values, each only once."""
+
+    def __init__(self) -> None:
+        self._known: dict[int, Value] = {}
+        self._packets: dict[int, Value] = {}
+
+    def state(self, encoded: Encoded) -> Value:
+        """Return a process state as a TLA+ value. It is cached by identity, as the trace keeps it alive."""
+        if id(encoded) not in self._known:
+            self._known[id(encoded)] = _to_tla_value(encoded)
+        return self._known[id(encoded)]
+
+    def packet(self, packet: TracePacket) -> Value:
+        """Return a packet as the tuple (sender, destination, message, control information)."""
+        if packet.number not in self._packets:
+            message = packet.message or "signal"
+            self._packets[packet.number] = packet.sender, packet.to, message, _to_tla_value(packet.control)
+        return self._packets[packet.number]
+
+
+def _state_record(state: GlobalState, values: _ValueCache) -> Function:
+    return record(
+        step=state.number,
+        action="initial state" if state.step is None else _header_safe(state.step.label),
+        states=tuple(map(values.state, state.states)),
+        delivered=frozenset(state.delivered),
+        transit=frozenset(map(values.packet, state.in_transit)),
+    )
+
+
+def _to_tla_value(encoded: Encoded) -> Value:
+    """Convert an encoded model value to a TLA+ value."""
+    if encoded is None:
+        return "none"
+    if isinstance(encoded, list):
+        return tuple(map(_to_tla_value, encoded))
+    if isinstance(encoded, str):
+        return _to_ascii(encoded)
+    if isinstance(encoded, float):
+        return repr(encoded)
+    return _dict_to_tla(encoded) if isinstance(encoded, dict) else encoded
+
+
+def _dict_to_tla(encoded: dict[str, Any]) -> Value:
+    if len(encoded) == 1:
+        kind, content = next(iter(encoded.items()))
+        if kind == "set" and isinstance(content, list):
+            return frozenset(map(_to_tla_value, content))
+        if kind == "map" and isinstance(content, list):
+            return function((_to_tla_value(key), _to_tla_value(item)) for key, item in content)
+        if kind == "int" and isinstance(content, str):
+            return int(content, 16)
+        if kind == "text" and isinstance(content, str):
+            return _to_ascii(content)
+    if all(re.fullmatch(r"[A-Za-z][A-Za-z0-9_]*", name) for name in encoded):
+        return record(**{name: _to_tla_value(part) for name, part in encoded.items()})
+    return tuple((_to_ascii(name), _to_tla_value(part)) for name, part in encoded.items())

@@ -1,0 +1,136 @@
+"""Request handlers of the interactive stepper: replay the user's choices, and return the run as JSON or as a file.
+
+Each request carries a path, the list of all choices so far. A choice is the zero-based index of an enabled step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Counterexample, Event, Schedule
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.explanations import explain_violation
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.file import serialize_trace
+from precede.checker.core.trace.recorder import record_trace
+from precede.checker.search.directed.scenario_export import format_scenario
+from precede.checker.support.errors import UsageError
+from ..viewer.document import build_document
+from ..viewer.enabled import enabled_steps
+from ..viewer.html_builder import render_page
+
+MAX_PATH_LENGTH = 300
+"""The maximum number of steps that a user can take."""
+MONITORED = (
+    "CausalOrder",
+    "Integrity",
+    "TotalOrder",
+    "NoNeedlessDelay",
+    "Minimality",
+    "Agreement",
+    "Delivery",
+    "SendProgress",
+)
+"""The monitored properties, in order of priority. A run keeps the first violation that occurs."""
+
+
+@dataclass(frozen=True)
+class ReplayedPath:
+    """A trace, with the descriptions of the steps enabled in the initial state and after each step."""
+
+    trace: Trace
+    choices: tuple[tuple[str, ...], ...]
+
+
+def replay_path(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, path: Sequence[int]) -> ReplayedPath:
+    """Return the run that `path` selects. Raises UsageError if a choice is not enabled, and ModelError if the model
+    fails."""
+    if len(path) > MAX_PATH_LENGTH:
+        raise UsageError(f"at most {MAX_PATH_LENGTH} steps are taken by hand")
+    run = Run(calls, bounds, scenario)
+    schedule: list[Event] = []
+    choices: list[tuple[str, ...]] = []
+    found: tuple[str, Counterexample] | None = None
+    for choice in path:
+        enabled = enabled_steps(run)
+        if not 0 <= choice < len(enabled):
+            raise UsageError(f"step {len(schedule) + 1}: there is no choice {choice}, {len(enabled)} steps are enabled")
+        choices.append(tuple(other.label for other in enabled))
+        schedule.append(enabled[choice].event)
+        taken = run.apply(enabled[choice].event)
+        found = found or _find_violation(run, tuple(schedule), taken)
+    choices.append(tuple(other.label for other in enabled_steps(run)))
+    property, witness = found or (None, None)
+    trace = record_trace(
+        calls, bounds, tuple(schedule), property=property, witness=witness, scenario=scenario, source="precede step"
+    )
+    if trace.violation is not None and witness is not None and len(witness.schedule) < len(schedule):
+        trace = replace(trace, violation=replace(trace.violation, step=len(witness.schedule)))
+    return ReplayedPath(trace, tuple(choices))
+
+
+def _find_violation(run: Run, schedule: Schedule, last: StepTaken) -> tuple[str, Counterexample] | None:
+    """Return the first monitored property of the model that fails after the step `last`, or None."""
+    from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, is_violated_in_state
+
+    claims = {*run.calls.model.claims, *DELIVERY_STEP_PROPERTIES}
+    for property in MONITORED:
+        if property not in claims:
+            continue
+        is_broken = (
+            property in last.wrong if property in DELIVERY_STEP_PROPERTIES else is_violated_in_state(run, property)
+        )
+        if is_broken:
+            return property, explain_violation(run, property, schedule, last)
+    return None
+
+
+MAIN = "stepping.js"
+
+
+class Stepper:
+    """The request handlers for one model and its bounds. Stateless: each request carries its whole path."""
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> None:
+        """If `scenario` is given, all runs follow it."""
+        self.calls = calls
+        self.bounds = bounds
+        self.scenario = scenario
+
+    def page(self) -> str:
+        """Return the HTML page that shows the initial state."""
+        return render_page([self.state([])], f"step: {self.calls.loaded.name}", MAIN, "'self'")
+
+    def state(self, path: list[int]) -> dict[str, Any]:
+        """Return the run of a path as a JSON object, with the steps enabled in each state."""
+        followed = self._replay(path)
+        return {
+            "path": path,
+            "choices": followed.choices,
+            "run": build_document(followed.trace, f"{self.calls.loaded.name}, by hand", self.calls.loaded, ahead=0)
+            | {"byHand": True},
+        }
+
+    def trace(self, path: list[int]) -> str:
+        """Return the run of a path as the contents of a trace file."""
+        return serialize_trace(self._replay(path).trace)
+
+    def scenario_text(self, path: list[int]) -> str:
+        """Return the run of a path as a scenario. Raises ConfigurationError if that is impossible."""
+        return format_scenario(self._replay(path).trace)
+
+    def _replay(self, path: list[int]) -> ReplayedPath:
+        return replay_path(self.calls, self.bounds, self.scenario, path)
+
+
+def parse_path(body: object) -> list[int]:
+    """Return the path in a request's JSON body. Raises UsageError if it has no valid path."""
+    path = body.get("path") if isinstance(body, dict) else None
+    if not isinstance(path, list) or len(path) > MAX_PATH_LENGTH or not all(type(place) is int for place in path):
+        raise UsageError(f"a request brings a path: a list of at most {MAX_PATH_LENGTH} whole numbers")
+    return path

@@ -1,0 +1,109 @@
+"""The HTML report of a log audit: verdict, violations with playable runs, costs and inputs. Text from logs is
+escaped."""
+
+from __future__ import annotations
+
+import html
+import json
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
+
+from precede.checker.audit import report
+from precede.checker.audit.execution_audit import AuditOutcome
+from precede.checker.audit.tables import shorten
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.parser import parse_trace
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import INCOMPLETE, VIOLATED
+from precede.checker.support.progress import counted
+from precede.models.catalog import CATALOG
+from .document import build_document
+from .html_builder import STYLES, bundle_script, csp_hash, embed_json, read_asset, render_html
+
+MAX_LISTED = 100
+"""The maximum number of executions, logs and problems listed on a page."""
+
+
+def render_audit_page(audited: AuditOutcome) -> str:
+    """Return the report as one self-contained HTML file."""
+    runs: list[Trace] = []
+    executions = report.sort_worst_first(audited)[:MAX_LISTED]
+    details = []
+    for execution in executions:
+        traces = [parse_trace(json.loads(text)) for text in audited.traces.get(execution["execution"], ())]
+        details += list(_render_execution(execution, traces, runs))
+    documents = [build_document(run, run.violation.explanation if run.violation else "", ahead=0) for run in runs]
+    mood = {VIOLATED: "violated", INCOMPLETE: "incomplete"}.get(audited.exit_code, "holds")
+    script, style = bundle_script("audit.js") if runs else "", "".join(map(read_asset, (*STYLES, "audit.css")))
+    policy = (
+        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data: blob:; "
+        "base-uri 'none'; form-action 'none'"
+    )
+    return render_html(f"precede audit: {mood}", policy, style, [
+        f'<div class="audit"><section class="card audit-{mood}"><h1>{_escape(report.format_headline(audited))}</h1>',
+        _render_paragraphs(f"incomplete: {doubt}" for doubt in report.further_doubts(audited)[:MAX_LISTED]),
+        _render_table(report.COLUMNS, [list(map(_escape, report.format_summary_row(execution))) for execution in executions]),
+        _render_paragraphs([f"The first {MAX_LISTED} of {audited.executions:,} executions."] * (audited.executions > MAX_LISTED)),
+        '</section><section class="card"><h2>What was read</h2>',
+        _render_paragraphs(report.format_read_stats(audited, MAX_LISTED)),
+        "</section>",
+        *details,
+        '</div><div id="run" tabindex="-1"></div>',
+        "<noscript>Stepping through a violation needs JavaScript.</noscript>" if runs else "",
+        f'<script type="application/json" id="data">{embed_json(documents)}</script><script>{script}</script>',
+    ])  # fmt: skip
+
+
+def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace]) -> Iterator[str]:
+    """Yield the HTML card of one execution, and append the traces that it links to to `runs`."""
+    yield f'<section class="card"><h2>Execution {_escape(execution["execution"])}</h2>'
+    yield _render_paragraphs([*report.format_findings(execution), *report.format_remarks(execution, MAX_LISTED)])
+    by_delivery = {
+        (trace.names.message(found.message), trace.names.place(found.process)): trace
+        for trace in traces
+        if (found := trace.violation) and found.process
+    }
+    rows = []
+    for one in execution["violations"]:
+        link = ""
+        if trace := by_delivery.get((shorten(one["early"]), shorten(one["process"]))):
+            runs.append(trace)
+            link = f'<a href="#trace={len(runs)}&amp;step={trace.violated_after}">step through</a>'
+        delay = "for ever" if one["held_events"] is None else counted(one["held_events"], "event")
+        delay += "" if one["held_time"] is None else f", {one['held_time']:g} in the log's time"
+        late, where = one["late"] or "a message that is never delivered", f"{one['early_file']}:{one['early_line']}"
+        rows.append([*map(_escape, (one["early"], one["process"], late, where, delay)), link])
+    if rows:
+        total = execution["early_deliveries"]
+        yield f"<h3>Violations{f': the first {len(rows)} of {total:,}; --out keeps more' * (total > len(rows))}</h3>"
+        yield _render_table(("message", "delivered at", "before", "in the log", "should have waited", "run"), rows)
+    costs = [
+        [
+            _escape(f"{name}: {CATALOG[name].title}"),
+            f"{cost['bytes_mean']:.1f}",
+            *(f"{cost[n]:,}" for n in ("bytes_most", "bytes_total", "held")),
+        ]
+        for name, cost in execution["control_information"].items()
+        if cost
+    ]
+    if costs:
+        yield "<h3>What each algorithm would have cost on this traffic</h3>"
+        yield _render_table(
+            ("algorithm", "bytes a copy", "largest copy", "bytes in all", "deliveries held back"), costs
+        )
+    yield "</section>"
+
+
+def _render_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
+    """Return an HTML table. The cells must already be escaped markup."""
+    names = "".join(f'<th scope="col">{name}</th>' for name in head)
+    body = "".join(f"<tr>{''.join(f'<td>{cell}</td>' for cell in row)}</tr>" for row in rows)
+    return f'<div class="audit-table" tabindex="0"><table><thead><tr>{names}</tr></thead>{body}</table></div>'
+
+
+def _render_paragraphs(lines: Iterable[str]) -> str:
+    return "".join(f"<p{' class=audit-detail' * line.startswith(' ')}>{_escape(line)}</p>" for line in lines)
+
+
+def _escape(text: str) -> str:
+    return html.escape(printable(text))

@@ -1,0 +1,187 @@
+"""Find which part of a waiting packet, and which part of its receiver's state, cause the wait.
+
+This works for any model without its cooperation. The model is offered the packet again, with instrumented integers that
+log comparisons between carried and stored numbers. Experiments then confirm the suspects: the model accepts the packet
+if all reported parts are changed, and refuses it if any one is left unchanged.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import fields, is_dataclass, replace
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from precede.checker.core.loading.user_code import user_code_lock
+from precede.checker.core.model_calls.variables import isolate_caches
+from precede.checker.core.trace.values import encode
+from precede.models import Model, Packet, Signal, State, Step
+
+Path = tuple[str | int, ...]
+"""A path into an encoded value: field names, and zero-based positions in tuples and sorted sets."""
+NUMBER_PATH: Path = ("#number",)
+"""The pseudo-path of the message number, which a packet carries outside its control information."""
+MAX_BLOCKERS = 12
+
+
+class Blocker(NamedTuple):
+    """A cause of a wait: a part of the packet, and the stored number that it was compared with, if any."""
+
+    carried: Path
+    stored: Path | None
+
+
+def find_blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+    """Return the causes of the packet's wait in `state`, or [] if no experiment makes the model accept it."""
+    with user_code_lock, isolate_caches(model):
+        for experiment in (_find_blocking_numbers, _find_blocking_entries):
+            with suppress(Exception):  # a model may fail on values that no run produces
+                if found := experiment(model, state, packet):
+                    return sorted(found, key=str)
+    return []
+
+
+def _accepts(model: Any, state: State, packet: Packet | Signal) -> bool:
+    steps = model.receive(state, packet) if isinstance(packet, Packet) else model.signal(state, packet)
+    return isinstance(steps, Step) or any(True for _ in steps or ())
+
+
+def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+    """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
+    log: list[tuple[Blocker, int]] = []
+    watched = packet._replace(control=_map_ints(packet.control, lambda n, path: _TracedInt.of(n, log, path, None, 0)))
+    if isinstance(watched, Packet):
+        number = _TracedInt.of(watched.message.number, log, NUMBER_PATH, None, 0)
+        watched = watched._replace(message=watched.message._replace(number=number))
+
+    watched_state = _map_ints(state, lambda n, path: _TracedInt.of(n, log, None, path, 1))
+
+    def accepts(gaps: Mapping[Blocker, int]) -> bool:
+        def adjust(number: int, path: Path) -> Any:
+            return _TracedInt.of(number + sum(gap for b, gap in gaps.items() if b.stored == path), log, None, path, 1)
+
+        changed = _map_ints(state, adjust) if gaps and not hasattr(state, "_fields") else watched_state
+        if hasattr(state, "_fields"):  # copy only the fields that change: most states have a large one that does not
+            names = {str(blocker.stored[0]) for blocker in gaps if blocker.stored}
+            changed = changed._replace(
+                **{name: _map_ints(getattr(state, name), adjust, path=(name,)) for name in names}
+            )
+        log.clear()
+        return _accepts(model, changed, watched)
+
+    gaps: dict[Blocker, int] = {}
+    for _ in range(MAX_BLOCKERS):
+        if accepts(gaps):
+            break
+        if not log:
+            return []
+        blocker, gap = next((entry for entry in reversed(log) if entry[1]), log[-1])
+        gaps[blocker] = gaps.get(blocker, 0) + (gap or 1)  # equal numbers fail a strict comparison
+    else:
+        return []
+    for blocker in list(gaps):
+        rest = {other: gap for other, gap in gaps.items() if other != blocker}
+        if rest and accepts(rest):
+            gaps = rest
+    return list(gaps)
+
+
+def _find_blocking_entries(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
+    """Empty the packet's sets, then restore each entry with which the model still accepts the packet."""
+
+    def accepts(dropped: Collection[Path]) -> bool:
+        return _accepts(model, state, packet._replace(control=_map_ints(packet.control, lambda n, _: n, dropped)))
+
+    entries = list(_set_entries(packet.control))
+    dropped = set(entries)
+    if len(entries) > 4 * MAX_BLOCKERS or not accepts(dropped):
+        return []
+    for entry in entries:
+        if accepts(dropped - {entry}):
+            dropped.remove(entry)
+    return [Blocker(entry, None) for entry in dropped]
+
+
+def _logging_comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
+    def method(self: _TracedInt, other: Any) -> Any:
+        if not isinstance(other, int):
+            return NotImplemented
+        difference = self.plus(other, -1)
+        if difference.carried is not None and difference.stored is not None:
+            gap = -int(difference) * difference.sign
+            if gap != 0 if compare in (operator.eq, operator.ne) else gap >= 0:
+                self.log.append((Blocker(difference.carried, difference.stored), gap))
+        return compare(int(self), int(other))
+
+    return method
+
+
+class _TracedInt(int):
+    """An int that remembers the carried and stored numbers it came from. `sign` is the stored one's coefficient.
+
+    A comparison that involves both logs how much the stored number must grow to make the two sides equal.
+    """
+
+    log: list[tuple[Blocker, int]]
+    carried: Path | None
+    stored: Path | None
+    sign: int
+
+    @classmethod
+    def of(cls, n: int, log: list[tuple[Blocker, int]], carried: Path | None, stored: Path | None, sign: int) -> Any:
+        number = cls(n)
+        number.log, number.carried, number.stored, number.sign = log, carried, stored, sign
+        return number
+
+    def plus(self, other: Any, factor: int = 1) -> Any:
+        if not isinstance(other, int):
+            return NotImplemented
+        carried, stored, sign = self.carried, self.stored, self.sign
+        if isinstance(other, _TracedInt):
+            carried = other.carried if carried is None else carried
+            if stored is None:
+                stored, sign = other.stored, factor * other.sign
+        return self.of(int(self) + factor * int(other), self.log, carried, stored, sign)
+
+    def __sub__(self, other: Any) -> Any:
+        return self.plus(other, -1)
+
+    __add__ = __radd__ = plus
+    __hash__ = int.__hash__
+    __eq__, __ne__ = _logging_comparison(operator.eq), _logging_comparison(operator.ne)
+    __lt__, __le__ = _logging_comparison(operator.lt), _logging_comparison(operator.le)
+    __gt__, __ge__ = _logging_comparison(operator.gt), _logging_comparison(operator.ge)
+
+
+def _children(value: Any) -> list[tuple[Any, Any]]:
+    """Return the parts of a value, each with its field name or its position in the encoded value."""
+    if isinstance(value, tuple):
+        return list(zip(getattr(value, "_fields", range(len(value))), value, strict=True))
+    if isinstance(value, frozenset):
+        return list(enumerate(_in_encoded_order(value, id(value))))
+    return [(field.name, getattr(value, field.name)) for field in fields(value)] if is_dataclass(value) else []
+
+
+@lru_cache(maxsize=4096)
+def _in_encoded_order(entries: frozenset[Any], _identity: int) -> list[Any]:
+    """Sort a set as `encode` does. Cached per object, since equal sets may hold different types."""
+    encoded = encode(entries)["set"]
+    return sorted(entries, key=lambda entry: (encoded.index(encode(entry)), type(entry).__qualname__))
+
+
+def _set_entries(value: Any, path: Path = ()) -> Iterator[Path]:
+    """Yield the paths of the entries of the outermost sets in a value."""
+    for key, part in _children(value):
+        yield from [(*path, key)] if isinstance(value, frozenset) else _set_entries(part, (*path, key))
+
+
+def _map_ints(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:
+    """Return a copy of `value` with `number` applied to every integer and the `dropped` set entries removed."""
+    if type(value) is int:
+        return number(value, path)
+    parts = {k: _map_ints(v, number, dropped, (*path, k)) for k, v in _children(value) if (*path, k) not in dropped}
+    if isinstance(value, tuple | frozenset):
+        return getattr(value, "_make", type(value))(parts.values())
+    return replace(value, **parts) if parts else value

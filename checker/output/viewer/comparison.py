@@ -1,0 +1,217 @@
+"""Show two runs side by side in the viewer: one schedule under two algorithms, and the steps where they first
+differ."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Schedule
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.core.trace import record_trace
+from precede.checker.core.trace.data import Trace, TraceState, TraceStep, Waiting
+from precede.checker.core.trace.replay import load_trace_model
+from precede.checker.core.trace.values import Value, diff_values, is_same_value
+from precede.checker.support.errors import PrecedeError
+from precede.models.catalog import CATALOG
+from .descriptions import non_default_readings
+from .document import MAX_BRANCH_STATES, MAX_DATA_BYTES, Document, build_document
+from .html_builder import embed_json
+from .replay import ModelSource
+
+COMPARE_SOURCE = "precede compare"
+Difference = tuple[int, str]
+"""A step number, from 1, and a sentence that describes the difference there."""
+
+
+class Side(NamedTuple):
+    """One of two compared runs: its display name, trace and model. `stop` says why it ends early."""
+
+    name: str
+    trace: Trace
+    model: ModelSource = None
+    stop: str = ""
+
+
+def build_view(
+    trace: Trace,
+    called: str = "",
+    model: ModelSource = None,
+    ahead: int = MAX_BRANCH_STATES,
+    size: int = MAX_DATA_BYTES,
+) -> Document:
+    """Return the document of a trace, with a second run beside it if there is an obvious one.
+
+    A trace of `precede compare` shows both algorithms. A run with a non-default reading or a removed step offers the
+    same schedule under the unchanged algorithm.
+    """
+    if sides := _split_joint_trace(trace):
+        last = len(trace.steps), "Here precede compare found that their control information differs."
+        document = side_by_side(*sides, found=None if sides[1].stop or not trace.steps else last)
+        return document | {"called": called or document["called"]}
+    is_ablated = trace.source.startswith("precede ablate")
+    if model is None and trace.model.partition("@")[0] in CATALOG and (is_ablated or non_default_readings(trace)):
+        with suppress(PrecedeError):  # the usual algorithm may not allow these bounds
+            usual = load_trace_model(trace if is_ablated else replace(trace, readings={}))
+            name = "the whole algorithm" if is_ablated else "the usual reading"
+            document = side_by_side(
+                Side("the changed algorithm" if is_ablated else "this reading", trace),
+                rerun(trace, usual, name),
+                ahead,
+                size,
+            )
+            document["beside"]["shown"] = False
+            return document | {"called": called or document["called"]}
+    return build_document(trace, called, model, ahead, size)
+
+
+def build_comparison(joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> Document:
+    """Return the document of a `precede compare` run under both models. `explanation` is for its last step."""
+    if any(step.alternative for step in joint.steps):
+        return build_view(joint)  # the number of a joint alternative does not say which one each model took
+    a, b = (rerun(joint, model) for model in models)
+    found = None if a.stop or b.stop else (len(joint.steps), f"{explanation}.")
+    title = f"{a.name} and {b.name}, side by side"
+    return side_by_side(a, b, found=found) | {"title": title, "called": title}
+
+
+def display_name(trace: Trace) -> str:
+    """Return the model's name with its non-default readings and integer parameters, as in "rst RST-1b"."""
+    settings = [f"{name}={value}" for name, value in trace.settings.items() if isinstance(value, int)]
+    return " ".join([trace.model, *(one.id for one in non_default_readings(trace)), *settings])
+
+
+def rerun(trace: Trace, model: LoadedModel, name: str = "") -> Side:
+    """Run the trace's schedule under `model` as far as possible. Raises PrecedeError if the model fails."""
+    calls = ModelCalls(model, trace.bounds)
+    run, stop = Run(calls, trace.bounds), ""
+    schedule: Schedule = ()
+    try:
+        for event in trace.schedule:
+            run.take(event)
+            schedule += (event,)
+    except ImpossibleStep as error:
+        stop = trace.names.reworded(str(error).rpartition(" is not possible: ")[2])
+    again = replace(record_trace(calls, trace.bounds, schedule, source=trace.source), names=trace.names)
+    return Side(name or display_name(again), again, model, stop)
+
+
+def side_by_side(
+    a: Side, b: Side, ahead: int = MAX_BRANCH_STATES, size: int = MAX_DATA_BYTES, found: Difference | None = None
+) -> Document:
+    """Return the longer run's document, with the other under `beside`. `found` is a known difference."""
+    if a.name == b.name:
+        a, b = a._replace(name=f"{a.name} (A)"), b._replace(name=f"{b.name} (B)")
+    if len(a.trace.steps) < len(b.trace.steps):
+        a, b = b, a
+    comparable = _shape(a.trace.initial[0]) == _shape(b.trace.initial[0])
+    firsts = [
+        next(_value_differences(a, b), None) if comparable else None,
+        next(_behaviour_differences(a, b), None),
+        found,
+    ]
+    if b.stop:
+        number = len(b.trace.steps) + 1
+        label = a.trace.label(a.trace.steps[number - 1])
+        firsts.append((number, f'Under {b.name}, the step "{label}" is not possible: {b.stop}.'))
+    if not any(firsts):
+        firsts.append(next(_size_differences(a, b), None))
+    beside = {
+        "names": [a.name, b.name],
+        "run": build_document(b.trace, model=b.model, ahead=0),
+        "comparable": comparable,
+        "differences": sorted(filter(None, firsts), key=lambda difference: difference[0]),
+        "shown": True,
+    }
+    return build_document(a.trace, "", a.model, ahead, size - len(embed_json(beside))) | {"beside": beside}
+
+
+def _shape(state: Value) -> object:
+    return list(state) if isinstance(state, dict) else state
+
+
+def _paired_steps(a: Side, b: Side) -> Iterator[tuple[int, tuple[TraceStep, TraceStep]]]:
+    return enumerate(zip(a.trace.steps, b.trace.steps, strict=False), 1)
+
+
+def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
+    names = a.trace.names
+    if not is_same_value(list(a.trace.initial), list(b.trace.initial)):
+        yield 0, "The initial states differ."
+    for number, (x, y) in _paired_steps(a, b):
+        for p, q in zip(x.packets, y.packets, strict=False):
+            if (p.message, p.to) == (q.message, q.to) and not is_same_value(p.control, q.control):
+                yield (
+                    number,
+                    f"They attach different information to {names.message(p.message)} for {names.process(p.to)}.",
+                )
+        for s, t in zip(x.states, y.states, strict=False):
+            if parts := [part for part, _ in diff_values(s.state, t.state)]:
+                yield number, f"The two states of {names.process(s.process)} differ in {', '.join(parts)}."
+
+
+def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
+    def facts(step: TraceStep) -> set[tuple[Any, str, int]]:
+        return {
+            *((waiting.message, "has to wait before it is received", waiting.at) for waiting in step.waiting),
+            *((message, "is kept undelivered", at) for message, at in step.held),
+            *((message, "is delivered", at) for message, at in step.delivered),
+        }
+
+    names = a.trace.names
+    for number, (x, y) in _paired_steps(a, b):
+        for one, other, only in ((a, b, facts(x) - facts(y)), (b, a, facts(y) - facts(x))):
+            for message, verb, at in sorted(only, key=str):
+                fact = f"{names.message(message)} {verb} at {names.process(at)}"
+                yield number, f"{fact} under {one.name}, but not under {other.name}."
+
+
+def _size_differences(a: Side, b: Side) -> Iterator[Difference]:
+    for number, steps in _paired_steps(a, b):
+        x, y = (sum(packet.bytes or 0 for packet in step.packets) for step in steps)
+        if x != y and all(packet.bytes is not None for step in steps for packet in step.packets):
+            sizes = f"{x} bytes under {a.name}, and {y} under {b.name}"
+            yield number, f"The packets of this step carry {sizes}. Deliveries and waits are the same in the whole run."
+
+
+def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
+    """Return the two runs in a trace of `precede compare`, the longer first, or None for any other trace.
+
+    If only one algorithm takes the last step, the trace lacks its state after that step.
+    """
+    if trace.source != COMPARE_SOURCE or trace.violation is not None:
+        return None
+    first, _, second = trace.model.partition(" and ")
+    try:
+        a, b = _extract_side(trace, "a", f"{first} (A)"), _extract_side(trace, "b", f"{second} (B)")
+    except (KeyError, TypeError, IndexError):
+        return None
+    return None if a.stop and b.stop else (b, a) if a.stop else (a, b)
+
+
+def _extract_side(trace: Trace, side: str, name: str) -> Side:
+    steps: list[TraceStep] = []
+    stop = ""
+    for step in trace.steps:
+        here = step.states[0]
+        if "taken_by" not in here.state:
+            packets = tuple(replace(p, control=p.control[side], units=None, bytes=None) for p in step.packets)
+            states = tuple(replace(new, state=new.state[side]) for new in step.states)
+            steps.append(replace(step, packets=packets, states=states))
+        elif here.state["taken_by"] == side:
+            waiting = tuple(w for w in step.waiting if w.at != here.process)
+            steps.append(replace(step, states=(TraceState(here.process, None),), waiting=waiting))
+        else:
+            if step.taken is not None:
+                steps[-1] = replace(steps[-1], waiting=(*steps[-1].waiting, Waiting(step.taken, step.id, here.process)))
+            stop = "its delivery condition does not hold"
+            break
+    initial = tuple(state[side] for state in trace.initial)
+    return Side(
+        name, replace(trace, title=f"{trace.model}, side by side", initial=initial, steps=tuple(steps)), None, stop
+    )

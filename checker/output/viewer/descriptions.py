@@ -1,0 +1,77 @@
+"""Plain-language descriptions for the viewer: what a property means, and which readings of the paper a trace uses.
+
+A reading is an interpretation of an ambiguous step. The viewer itself describes the steps (app/sentences.js).
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+from precede.checker.core.trace.data import Trace
+from precede.models.catalog import CATALOG
+
+PROPERTY_DESCRIPTIONS = {
+    "CausalOrder": "When a message is delivered at a process, every message to that process in its causal past has "
+    "been delivered there.",
+    "Delivery": "No run gets stuck while a message is undelivered, and none goes on for ever without delivering it.",
+    "TotalOrder": "Two processes that deliver the same two messages deliver them in the same order.",
+    "Agreement": "If one process delivers a message, every destination that stays up delivers it too.",
+    "SendProgress": "No process that may still send is refused for ever.",
+    "Integrity": "A message is delivered at most once at a process.",
+    "NoNeedlessDelay": "A message whose causal predecessors have all been delivered at a process can be "
+    "delivered there.",
+    "Minimality": "Control information asserts exactly what is required: sent, not known to be delivered, and with no "
+    "later message that stands for it.",
+}
+"""A one-sentence description of each built-in property."""
+SEMANTIC_DESCRIPTION = (
+    "When a message is delivered at a process, every message to that process whose send it depends on has been "
+    "delivered there."
+)
+"""The description of CausalOrder for models that order only messages that depend on each other."""
+
+
+def describe_property(property: str, model: str) -> str:
+    """Describe a built-in property or a paper's claim for a model. Return "" for a user's property."""
+    from precede.checker.core.paper_properties import CLAIMS
+
+    known = CATALOG.get(model.partition("@")[0])
+    if property == "CausalOrder" and known is not None and known.semantic:
+        return SEMANTIC_DESCRIPTION
+    if property in CLAIMS:
+        return CLAIMS[property].statement
+    return PROPERTY_DESCRIPTIONS.get(property, "")
+
+
+@dataclass(frozen=True)
+class ChosenReading:
+    """A non-default reading: its id with letter, the question that the paper leaves open, and the answer."""
+
+    id: str
+    problem: str
+    answer: str
+
+
+def non_default_readings(trace: Trace) -> list[ChosenReading]:
+    """Return the trace's readings that differ from its model's defaults, or [] for a user's model."""
+    model = CATALOG.get(trace.model.partition("@")[0])
+    if model is None:
+        return []
+    return [
+        ChosenReading(f"{id}{trace.readings[id]}", reading.question, reading.variants[trace.readings[id]])
+        for id, (field, reading) in model.readings().items()
+        if trace.readings.get(id, field.default) != field.default and trace.readings[id] in reading.variants
+    ]
+
+
+def apply_names(trace: Trace, text: str) -> str:
+    """Replace process and message numbers in a sentence by the trace's names for them."""
+    named = {str(p): own for p, own in enumerate(trace.names.processes, 1)}
+
+    def rename(found: re.Match[str]) -> str:
+        return named.get(found[1] or found[2], found[0])
+
+    return re.sub(
+        r"process (\d+)\b|(?:(?<= to )|(?<= at )|(?<= reach ))(\d+)\b(?![.,]\d)", rename, trace.names.reworded(text)
+    )

@@ -1,0 +1,180 @@
+"""Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
+
+States, packets and step records (see `records`) are stored once in `values` and referenced by index. Steps and packets
+are numbered from 1, as in a trace.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import Any
+
+from precede.checker.core.diagram.style import violation_position
+from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.text import heading_lines
+from .descriptions import apply_names, describe_property, non_default_readings
+from .html_builder import embed_json
+from .neighbourhood import build_neighbourhood
+from .records import Pool, violation_record
+from .replay import ModelSource, Replay, ReplayFailure, replay_trace
+from .required_facts import ExplainedFact, causal_order_by_step
+from .statements import find_pseudo_code
+
+Document = dict[str, Any]
+MAX_BRANCH_STATES = 40_000
+MAX_DATA_BYTES = 830_000
+"""The data size that keeps a page, with its script and style, below one megabyte."""
+
+
+def build_document(
+    trace: Trace,
+    called: str = "",
+    model: ModelSource = None,
+    ahead: int = MAX_BRANCH_STATES,
+    size: int = MAX_DATA_BYTES,
+) -> Document:
+    """Return the document for a trace. `called` is its display name; `model` is needed unless it is built in.
+
+    Up to `ahead` nearby states are added for the viewer to branch into, while the document stays within about `size`
+    bytes. If no model can replay the trace, the document holds only the recorded data.
+    """
+    pool = Pool()
+    replayed = replay_trace(trace, model, pool)
+    if isinstance(replayed, ReplayFailure):
+        pool = Pool()
+        return _common_fields(trace, called, pool) | _recorded_fields(trace, pool) | {"notExecuted": replayed.reason}
+    trace = _locate_violation(trace, replayed)
+    document = _common_fields(trace, called, pool) | _replayed_fields(trace, replayed, pool)
+    if trace.violation is not None:
+        document["violation"]["reasons"] = [
+            apply_names(trace, reason) for reason in _minimality_reasons(trace, replayed)
+        ]
+    if ahead and (trace.program is None or model is not None):  # a recorded program cannot take other steps
+        document["graph"] = build_neighbourhood(trace, replayed, ahead, size - len(embed_json(document)))
+    return document
+
+
+def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
+    """Return the fields that do not depend on replaying the trace."""
+    violation = None
+    if trace.violation is not None:
+        ring = _violation_marker(trace)
+        where = {"ring": ring, "step": ring[0] if ring else trace.violated_after, "reasons": []}
+        violation = violation_record(trace.violation.property, trace.violation) | where
+    states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
+    return {
+        "called": called or trace.title or trace.model,
+        "title": trace.title,
+        "about": heading_lines(replace(trace, violation=None)),
+        "isOfProgram": trace.program is not None,
+        "isOfLog": trace.is_of_log,
+        "chosen": [[one.id, one.problem, one.answer] for one in non_default_readings(trace)],
+        "processes": trace.bounds.processes,
+        "names": {
+            "processes": trace.names.processes,
+            "messages": {format_message_id(message): own for message, own in trace.names.messages.items()},
+        },
+        "isFifo": trace.bounds.channel.startswith("fifo"),
+        "loop": trace.loop,
+        "violation": violation,
+        "hasStates": any(state is not None for state in states),
+        "initial": [pool.intern(state) for state in trace.initial],
+        "values": pool.values,
+    }
+
+
+def _recorded_fields(trace: Trace, pool: Pool) -> Document:
+    """Return the steps from the trace alone. Only causal order can be evaluated without a model."""
+    violated = [trace.violation.property] if trace.violation else []
+    ordered = causal_order_by_step(trace) if violated == ["CausalOrder"] else []
+    packets = {packet.number: pool.add_packet(packet) for step in trace.steps for packet in step.packets}
+    states = [
+        {"truths": [ordered[i] if ordered else None], "others": [], "items": {}} for i in range(len(trace.steps) + 1)
+    ]
+    steps = [
+        {
+            "move": pool.add_move(step, packets.get(step.taken or 0)),
+            "pending": pool.add_pending(
+                [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting], step.held
+            ),
+            "taken": step.taken,
+            **state,
+        }
+        for step, state in zip(trace.steps, states[1:], strict=True)
+    ]
+    properties = [{"name": p, "meaning": describe_property(p, trace.model)} for p in violated]
+    return {"atStart": states[0], "steps": steps, "properties": properties, "packetItems": {}, "pseudoCode": {}}
+
+
+def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
+    """Return the steps with the details that replaying the model adds."""
+
+    def indices(items: tuple[ExplainedFact, ...]) -> list[int]:
+        return [pool.intern([format_message_id(i.message), i.at, i.status, trace.names.reworded(i.why)]) for i in items]
+
+    states: list[Document] = [
+        {"truths": list(truths.values()), "others": [pool.intern(apply_names(trace, o)) for o in others], "items": {}}
+        for truths, others in zip(replayed.truths, replayed.others, strict=True)
+    ]
+    for (number, process), items in replayed.state_items.items():
+        states[number]["items"][process] = indices(items)
+    model = replayed.recorder.calls.loaded.name.partition("@")[0]
+    whose, statements = find_pseudo_code(model)
+    return {
+        "notExecuted": None,
+        "atStart": states[0],
+        "steps": [
+            {"move": move, "pending": pending, "taken": step.taken, **state}
+            for step, move, pending, state in zip(
+                trace.steps, replayed.moves, replayed.pending, states[1:], strict=True
+            )
+        ],
+        "properties": [{"name": p, "meaning": describe_property(p, trace.model)} for p in replayed.properties],
+        "packetItems": {number: indices(items) for number, items in replayed.packet_items.items()},
+        "pseudoCode": statements,
+        "variantOf": None if whose == model else whose,
+    }
+
+
+def _locate_violation(trace: Trace, replayed: Replay) -> Trace:
+    """Add the violation's process and messages to the trace. TLC and Z3 report only the property."""
+    if replayed.witness is None or trace.violation is None:
+        return trace
+    found, old = replayed.witness, trace.violation
+    said = f"{old.explanation}: {found.explanation}" if old.explanation else found.explanation
+    violation = replace(old, explanation=said, process=found.process, message=found.message, before=found.before)
+    return replace(trace, violation=violation)
+
+
+def _minimality_reasons(trace: Trace, replayed: Replay) -> Iterator[str]:
+    """Yield a sentence for each redundant or missing fact at the trace's Minimality violation."""
+    last = trace.violated_after
+    if trace.violation is None or trace.violation.property != "Minimality" or not last:
+        return
+    places = [
+        (f"in the state of process {p}", replayed.state_items.get((last, p), ()))
+        for p in trace.steps[last - 1].processes
+    ]
+    places += [
+        (f"on the copy of {format_message_or_signal(p.message)} to {p.to}", replayed.packet_items.get(p.number, ()))
+        for p in trace.steps[last - 1].packets
+    ]
+    for where, items in places:
+        for item in items:
+            if item.status in ("redundant", "missing"):
+                about = f"That {format_message_id(item.message)} must still reach {item.at} is {item.status} {where}"
+                yield f"{about}: {item.why}."
+
+
+def _violation_marker(trace: Trace) -> list[int] | None:
+    """Return the [step, process] to highlight: the premature delivery for CausalOrder, and otherwise the point that the
+    diagram marks."""
+    violation = trace.violation
+    if violation is not None and violation.property == "CausalOrder" and violation.message and violation.process:
+        for i, step in enumerate(trace.steps, 1):
+            if (violation.message, violation.process) in step.delivered:
+                return [i, violation.process]
+    found = violation_position(trace)
+    return None if found is None else [found[0] + 1, found[1]]

@@ -1,0 +1,198 @@
+"""The index page of a gallery of runs: featured runs first, then chapters by paper and by kind of failure.
+
+Each run has a card with an SVG thumbnail. The index is plain HTML that works without scripts. app/gallery.js adds a
+search box and grouping by failure.
+"""
+
+from __future__ import annotations
+
+import html
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from urllib.parse import quote
+
+from precede.checker.core.diagram.layout import Arrow, find_arrows
+from precede.checker.core.diagram.style import role_of, violation_position
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.lifetimes import hold_intervals
+from precede.checker.core.trace.text import pluralize
+from precede.checker.core.trace.values import printable
+from precede.models.catalog import CATALOG
+from .descriptions import non_default_readings
+from .html_builder import render_index_page
+
+WIDTH, HEIGHT, LEFT, TOP = 320, 140, 24, 24
+MAX_STEPS_SHOWN, MAX_LABELLED = 40, 8
+COLOUR_CLASSES = {"plain": "plain", "signal": "signal", "earlier": "0", "offender": "1"}
+
+
+def render_thumbnail(trace: Trace) -> str:
+    """Return a small SVG diagram of a run's last steps, styled by app/gallery.css."""
+    picture = _Thumbnail(trace)
+    parts = [
+        f'<text x="4" y="{y + 4}" class="process">{p}</text><path d="M{LEFT - 6} {y}H{WIDTH}" class="line"/>'
+        for p in range(1, trace.bounds.processes + 1)
+        for y in [picture.y(p)]
+    ]
+    for hold in hold_intervals(trace):
+        way = f"M{picture.x(hold.since)} {picture.y(hold.process)}H{picture.x(hold.until or len(trace.steps))}"
+        parts.append(
+            f'<g class="{picture.colour_class(hold.message, hold.process)}"><path d="{way}" class="waits"/></g>'
+        )
+    parts += [
+        f'<text x="{picture.x(i)}" y="{picture.y(step.process) + 5}" text-anchor="middle" class="process">crash</text>'
+        for i, step in enumerate(trace.steps)
+        if step.kind == "crash" and step.process
+    ]
+    parts += map(picture.render_arrow, picture.flights)
+    parts += [
+        f'<rect x="{picture.x(i) - 4}" y="{picture.y(at) - 4}" width="8" height="8" class="{picture.colour_class(m, at)}"/>'
+        for i, step in enumerate(trace.steps[picture.first :], picture.first)
+        for m, at in step.delivered
+    ]
+    if ring := violation_position(trace):
+        parts.append(f'<circle cx="{picture.x(ring[0])}" cy="{picture.y(ring[1])}" r="11" class="ring"/>')
+    label = f"Diagram of {len(trace.steps)} steps"
+    return f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{label}">{"".join(parts)}</svg>'
+
+
+class _Thumbnail:
+    def __init__(self, trace: Trace) -> None:
+        self.trace = trace
+        self.first = max(0, len(trace.steps) - MAX_STEPS_SHOWN)
+        self.flights = [flight for flight in find_arrows(trace) if flight.sent >= self.first]
+
+    def x(self, step: float) -> int:
+        return round(LEFT + (step - self.first + 0.4) * (WIDTH - LEFT - 6) / (len(self.trace.steps) - self.first + 0.4))
+
+    def y(self, process: int) -> int:
+        return round(TOP + (process - 1) * (HEIGHT - 2 * TOP) / max(1, self.trace.bounds.processes - 1))
+
+    def colour_class(self, message: tuple[int, int] | None, to: int) -> str:
+        return f"ink-{COLOUR_CLASSES[role_of(self.trace, message, to).id]}"
+
+    def render_arrow(self, flight: Arrow) -> str:
+        end = next(step for step in (flight.received, flight.lost, len(self.trace.steps)) if step is not None)
+        x1, y1, y2 = self.x(flight.sent), self.y(flight.sender), self.y(flight.to)
+        x2 = self.x(end if flight.waits_after is None else flight.waits_after + 0.5)
+        way = f"Q{(x1 + x2) // 2} {y1 - 36} " if y1 == y2 else "L"
+        kind = "left" if flight.is_in_transit or flight.lost is not None else "way"
+        parts = f'<path d="M{x1} {y1}{way}{x2} {y2}" class="{kind}"/><circle cx="{x1}" cy="{y1}" r="4"/>'
+        if flight.waits:
+            parts += f'<path d="M{x2} {y2}H{self.x(end)}" class="waits"/>'
+        ink, step = self.colour_class(flight.message, flight.to), self.trace.steps[flight.sent]
+        if step.is_send and step.id == flight.message and (len(self.flights) <= MAX_LABELLED or ink != "ink-plain"):
+            name = html.escape(printable(self.trace.names.message(flight.message))[:12])
+            y = y1 + 19 if flight.sender == self.trace.bounds.processes else y1 - 9
+            parts += f'<text x="{x1}" y="{y}" text-anchor="middle">{name}</text>'
+        return f'<g class="{ink}">{parts}</g>'
+
+
+FAILURES = {
+    "CausalOrder": "A message is delivered too early",
+    "Delivery": "A message is never delivered",
+    "TotalOrder": "Two processes deliver in different orders",
+    "SendProgress": "A sender is blocked for ever",
+    "Agreement": "Only some destinations deliver a message",
+    "Integrity": "A message is delivered twice",
+    "NoNeedlessDelay": "A message waits without need",
+    "Minimality": "Control information is redundant or missing",
+}
+MAX_UNFOLDED = 12
+LEGEND = (
+    "Each line is a process, and time runs to the right. A dot is a send, a square a delivery, a broad bar a wait; a "
+    "dashed message has not arrived. The ring marks the violation, orange the message that it is about, and blue the "
+    "one that should have come first. Click a run to play it. A run may change a step or an assumption on "
+    "purpose, and then shows no mistake of the paper."
+)
+
+
+@dataclass(frozen=True)
+class Exhibit:
+    """A run in the gallery: its name, the statement that it refutes (`shows`), the reason, and its page's file.
+
+    Only featured runs have a `headline`. `about` names the model whose chapter it belongs to, if that differs from the
+    trace's model.
+    """
+
+    name: str
+    trace: Trace
+    shows: str
+    why: str
+    page: str
+    headline: str = ""
+    about: str = ""
+
+    @property
+    def paper(self) -> str:
+        """The authors of the algorithm, or its title if it has no paper."""
+        model = CATALOG.get((self.about or self.trace.model).partition("@")[0])
+        authors = [part.split()[-1] for part in model.source.split(", ") if part[1:2] == "."] if model else []
+        if len(authors) > 1:
+            return f"{', '.join(authors[:-1])} and {authors[-1]}"
+        return self.trace.title or self.trace.model
+
+    @property
+    def failure(self) -> str:
+        """The kind of failure, as a chapter title."""
+        if self.trace.violation is None:
+            return "Two algorithms differ" if self.trace.source == "precede compare" else "No violation is recorded"
+        return FAILURES.get(self.trace.violation.property, "Another statement about the algorithm fails")
+
+
+def render_gallery(exhibits: Iterable[Exhibit], title: str) -> str:
+    """Return the HTML of the gallery's index page."""
+    runs = list(exhibits)
+    chosen = "".join(_render_card(run, run.headline) for run in runs if run.headline)
+    body = [
+        f'<header><h1>{_escape(title)}</h1><p class="muted">{LEGEND}</p>',
+        '<p class="tools" hidden><input type="search" aria-label="Search" placeholder="Search: author, step, word">',
+        '<button data-by="paper" aria-pressed="true">by paper</button>',
+        '<button data-by="failure" aria-pressed="false">by what goes wrong</button>',
+        '<span role="status"></span></p></header><main>',
+        f'<section class="chosen"><h2>Start with these</h2><div class="cards">{chosen}</div></section>'
+        if chosen
+        else "",
+        '<h2 id="all">Chapters</h2><div class="chapters">',
+        *_render_chapters(runs),
+        "</div></main>",
+    ]
+    return render_index_page(printable(title), body, "gallery.js")
+
+
+def _group_by(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tuple[str, list[Exhibit]]]:
+    """Group the runs by `key`, the largest group first."""
+    groups = defaultdict(list)
+    for run in runs:
+        groups[key(run)].append(run)
+    return sorted(groups.items(), key=lambda group: -len(group[1]))
+
+
+def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
+    for paper, chapter in _group_by(sorted(runs, key=lambda run: len(run.trace.steps)), lambda run: run.paper):
+        yield f"<details{' open' if len(runs) <= MAX_UNFOLDED else ''}>"
+        yield f"<summary>{_escape(paper)} <span>{pluralize(len(chapter), 'run')}</span></summary>"
+        for failure, section in _group_by(chapter, lambda run: run.failure):
+            yield f'<h3>{failure}</h3><div class="cards">{"".join(map(_render_card, section))}</div>'
+        yield "</details>"
+
+
+def _render_card(run: Exhibit, headline: str = "") -> str:
+    trace, violation = run.trace, run.trace.violation
+    readings = " ".join(f"{one.problem} Here: {one.answer}." for one in non_default_readings(trace))
+    title = headline or run.shows or readings or run.name
+    more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
+    more.append(f"{trace.title} ({trace.model}). Run {run.name}.")
+    anchor = "" if headline else f' id="{_escape(run.name)}"'
+    return (
+        f'<article{anchor} data-paper="{_escape(run.paper)}" data-failure="{run.failure}">'
+        f'<a href="{quote(run.page, errors="surrogateescape")}">{render_thumbnail(trace)}<b>{_escape(title)}</b></a>'
+        f'<p class="muted">Algorithm: {_escape(run.paper)}. {run.failure}; {pluralize(len(trace.steps), "step")}.</p>'
+        f"<details><summary>Why</summary>{''.join(f'<p>{_escape(text)}</p>' for text in more if text)}</details>"
+        "</article>\n"
+    )
+
+
+def _escape(text: str) -> str:
+    return html.escape(printable(text))

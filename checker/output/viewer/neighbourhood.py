@@ -1,0 +1,184 @@
+"""Precompute the graph of global states near a recorded run, so that the viewer can branch without a server.
+
+States nearest to the run are explored first. A send that is not in the run counts as six steps, so that other orders of
+the same messages can be followed to their end before the size limit is reached.
+"""
+
+from __future__ import annotations
+
+import heapq
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from precede.checker.core.result import Counterexample, Event, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.explanations import explain_violation
+from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.core.semantics.violations import (
+    is_violated_in_state,
+    packet_violates_minimality,
+    state_violates_minimality,
+)
+from precede.checker.core.trace.data import Trace
+from precede.checker.prover.refutations import holds_at_end
+from precede.checker.support.errors import PrecedeError
+from precede.models import Packet
+from .descriptions import apply_names
+from .enabled import enabled_except_sends, offers_all_sends
+from .records import violation_record
+from .replay import Replay
+
+NEW_SEND_COST = 6
+SHORT_RUN = 20
+"""Longer runs get proportionally fewer states, since a state with a longer past takes more time."""
+NEVER, LATER, UNKNOWN = 0, 1, 2
+"""A state's outlook: whether the recorded run's violated property can be violated in or after it."""
+
+
+@dataclass
+class _Node:
+    """A global state. An edge is (move, target node, *violations of that step). `edges` is None until explored."""
+
+    run: Run
+    pending: int
+    violations: list[int]
+    edges: list[tuple[int, ...]] | None = None
+
+
+def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) -> dict[str, Any]:
+    """Return the graph around a run, limited to `states` additional states and `size` bytes.
+
+    `nodes` holds [pending, violations, outlook, edges] per state, without edges at the frontier. `recorded` gives the
+    node of each state of the run. `complete` says that the graph contains every run within the bounds.
+    """
+    graph = _Graph(trace, replayed)
+    recorded = [graph.add_node(run) for run in replayed.states]
+    graph.explore(
+        recorded, len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps)), graph.pool.size + size
+    )
+    nodes = [
+        [node.pending, node.violations, outlook, *([] if node.edges is None else [node.edges])]
+        for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)
+    ]
+    return {
+        "nodes": nodes,
+        "recorded": recorded,
+        "allSends": graph.all_sends,
+        "complete": graph.all_sends and all(node.edges is not None for node in graph.nodes),
+    }
+
+
+class _Graph:
+    def __init__(self, trace: Trace, replayed: Replay) -> None:
+        self.trace, self.replayed, self.pool = trace, replayed, replayed.recorder.pool
+        self.all_sends = offers_all_sends(trace)
+        self.sends = {step.id: step.event for step in trace.steps if step.is_send}
+        self.properties = [property for property, truth in replayed.truths[0].items() if truth is not None]
+        self.nodes: list[_Node] = []
+        self._bytes = 0
+        self._numbers: dict[object, int] = {}
+        self._inexact: dict[object, bool] = {}
+
+    def add_node(self, run: Run) -> int:
+        """Return the number of the state that `run` has reached, adding a node if it is new."""
+        key = run.global_state(), run.deliveries if "TotalOrder" in self.properties else None
+        if key not in self._numbers:
+            broken = [
+                self._store_violation(p, explain_violation(run, p, ()))
+                for p in self.properties
+                if self._is_violated(run, p)
+            ]
+            self.nodes.append(_Node(run, self.replayed.recorder.record_pending(run), broken))
+            self._bytes += _json_size([self.nodes[-1].pending, broken, UNKNOWN])
+            self._numbers[key] = len(self.nodes) - 1
+        return self._numbers[key]
+
+    def explore(self, recorded: list[int], max_nodes: int, max_bytes: int) -> None:
+        """Expand states nearest first, breaking ties in favour of those near either end of the run."""
+        queue = sorted((0, min(len(recorded) - step, step + 2), number) for step, number in enumerate(recorded))
+        while queue and len(self.nodes) < max_nodes:
+            if self.pool.size + self._bytes > max_bytes:
+                return
+            distance, origin, number = heapq.heappop(queue)
+            node = self.nodes[number]
+            if node.edges is not None:
+                continue
+            try:
+                found = list(self._edges(node.run))
+            except PrecedeError:
+                if node.run.calls.program:
+                    return  # each further failure could cost the program's full timeout
+                continue  # the model fails away from the recorded run: the graph ends here
+            node.edges = [edge for _, edge in found]
+            self._bytes += _json_size(node.edges)
+            for length, edge in found:
+                heapq.heappush(queue, (distance + length, origin, edge[1]))
+
+    def _edges(self, run: Run) -> Iterator[tuple[int, tuple[int, ...]]]:
+        scripted = [event for p, local in run.locals.items() if (event := self.sends.get((p, local.sent + 1)))]
+        sends: Iterable[Event] = run.enabled_sends() if self.all_sends else scripted
+        for event in (*(other.event for other in enabled_except_sends(run)), *sends):
+            after = run.branch()
+            try:
+                taken = after.take(event)
+            except ImpossibleStep:
+                continue
+            edge = (
+                self.replayed.recorder.record_move(taken, run.locals),
+                self.add_node(after),
+                *self._step_violations(run, after, taken),
+            )
+            yield NEW_SEND_COST if isinstance(event, SendEvent) and event not in scripted else 1, edge
+
+    def _step_violations(self, before: Run, after: Run, taken: StepTaken) -> Iterator[int]:
+        for property in sorted(taken.wrong):
+            yield self._store_violation(property, explain_violation(after, property, (taken.event,), taken))
+        claim = self.replayed.claim
+        if claim is not None and holds_at_end(claim, after, before.locals, taken) is False:
+            yield self._store_violation(claim.name, explain_violation(after, claim.name, (taken.event,)))
+
+    def _store_violation(self, property: str, witness: Counterexample) -> int:
+        explanation = apply_names(self.trace, witness.explanation)
+        return self.pool.intern(violation_record(property, witness) | {"explanation": explanation})
+
+    def _is_violated(self, run: Run, property: str) -> bool:
+        if property != "Minimality":
+            return bool(is_violated_in_state(run, property))
+        known = self._inexact  # states and packets recur in many global states
+        transits = [t for t in run.in_transit.values() if isinstance(t.packet, Packet) and t.packet.to not in run.down]
+        known.update(
+            {local.key: state_violates_minimality(run, p) for p, local in run.locals.items() if local.key not in known}
+        )
+        known.update({t.key: packet_violates_minimality(run, t) for t in transits if t.key not in known})
+        return any(known[local.key] for local in run.locals.values()) or any(known[t.key] for t in transits)
+
+    def outlooks(self) -> list[int]:
+        """Return each state's outlook: NEVER only if all its successors were explored. Ignores infinite runs."""
+        violation = self.trace.violation
+        if violation is None or violation.loop is not None or violation.property not in self.properties:
+            return [UNKNOWN] * len(self.nodes)
+        sources = defaultdict(list)
+        bad, unexplored = [], []
+        for number, node in enumerate(self.nodes):
+            broken = list(node.violations)
+            for _, target, *wrong in node.edges or ():
+                sources[target].append(number)
+                broken += wrong
+            if any(self.pool.values[index]["property"] == violation.property for index in broken):
+                bad.append(number)
+            elif node.edges is None or not self.all_sends:
+                unexplored.append(number)
+        found = [NEVER] * len(self.nodes)
+        for outlook, stack in ((LATER, bad), (UNKNOWN, unexplored)):
+            while stack:
+                if found[number := stack.pop()] == NEVER:
+                    found[number] = outlook
+                    stack += sources[number]
+        return found
+
+
+def _json_size(numbers: object) -> int:
+    """Return the size in bytes of nested lists of numbers as JSON, plus a comma."""
+    return len(str(numbers).replace(" ", "")) + 1

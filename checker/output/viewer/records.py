@@ -1,0 +1,182 @@
+"""Encode steps and waits as the compact JSON records that the viewer (app/run.js) reads.
+
+A record does not depend on earlier steps, so the recorded run and its branches share it. A `Pool` stores each record
+once, and other records refer to it by index.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.identity import freeze
+from precede.checker.core.programs.recording import record_program
+from precede.checker.core.result import Counterexample, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run, StepTaken, Transit
+from precede.checker.core.semantics.event_text import clarify_quiescence, format_message_id
+from precede.checker.core.semantics.local_steps import LocalState
+from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
+from precede.checker.core.trace.recorder import record_step
+from precede.models import State
+from .blockers import find_blockers
+from .statements import statement_texts
+from .traced_calls import ExecutedLabel, TracedCalls
+
+MAX_EXPLAINED_WAITS = 3000
+"""The maximum number of distinct waits for which the blocking values are searched."""
+
+
+class Pool:
+    """A table of distinct JSON values. `size` is their total size in the page, in bytes."""
+
+    def __init__(self) -> None:
+        self.values: list[Any] = []
+        self.size = 0
+        self._indices: dict[str, int] = {}
+
+    def intern(self, value: Any) -> int:
+        """Return the index of a value, adding it if it is new."""
+        key = json.dumps(value, separators=(",", ":"))
+        if key not in self._indices:
+            self._indices[key] = len(self.values)
+            self.values.append(value)
+            self.size += len(key) + 1
+        return self._indices[key]
+
+    def add_packet(self, packet: TracePacket) -> int:
+        """Store a packet as [message, sender, to, control, units, bytes] and return its index."""
+        control = self.intern(packet.control)
+        return self.intern(
+            [_optional_name(packet.message), packet.sender, packet.to, control, packet.units, packet.bytes]
+        )
+
+    def add_move(
+        self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None
+    ) -> int:
+        """Store a step as [action, packet received, packets sent, [process, new state] pairs, statements].
+
+        Return its index. Under semantic order, `after` names the messages that a send depends on.
+        """
+        action = {
+            "label": step.label,
+            "kind": step.kind,
+            "process": step.process,
+            "message": _optional_name(step.id),
+            "dests": sorted(step.message.dests) if step.is_send and step.message else None,
+            "called": step.called or None,
+            "alternative": step.alternative or None,
+            "delivered": [[format_message_id(message), at] for message, at in step.delivered] or None,
+            "met": [i for i, packet in enumerate(step.packets) if packet.met] or None,
+            "after": after,
+        }
+        given = self.intern({key: value for key, value in action.items() if value is not None})
+        states = [[new.process, self.intern(new.state)] for new in step.states]
+        return self.intern([given, taken, [self.add_packet(p) for p in step.packets], states, self.intern(list(ran))])
+
+    def add_wait(self, packet: int, ran: Sequence[int] = (), blocked_by: Sequence[Any] = ()) -> int:
+        """Store a wait as [packet, statements at which it waits, blockers] and return its index."""
+        return self.intern([packet, self.intern(list(ran)), self.intern(list(blocked_by))])
+
+    def add_pending(self, waits: Sequence[int], held: Sequence[tuple[MessageId, int]]) -> int:
+        """Store a state's [waits, buffered [message, process] pairs] and return the index."""
+        return self.intern([list(waits), [[format_message_id(message), at] for message, at in held]])
+
+
+def violation_record(property: str, found: Violation | Counterexample) -> dict[str, Any]:
+    """Return a violation as a JSON object: property, explanation, process and messages."""
+    return {
+        "property": property,
+        "explanation": clarify_quiescence(found.explanation),
+        "process": found.process,
+        "message": _optional_name(found.message),
+        "before": _optional_name(found.before),
+    }
+
+
+class Recorder:
+    """Builds the records of a model's steps, with the statements that ran and the reasons for waits."""
+
+    def __init__(self, calls: TracedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
+        self.calls, self.pool, self.classes = calls, pool, classes
+        self._texts = statement_texts(calls.model)
+        self._packets: dict[tuple[object, MessageId | None], int] = {}
+        self._waits: dict[tuple[State, int], int] = {}
+        self._moves: dict[object, int] = {}
+
+    def record_move(self, taken: StepTaken, before: Mapping[int, LocalState]) -> int:
+        """Return the index of a step's record. `before` holds the local states before the step."""
+        packet = self._packet_index(taken.taken) if taken.taken else None
+        key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
+        if key not in self._moves:
+            step = record_step(self.calls.model, taken, self.classes)
+            for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
+                self._packets[freeze(transit.packet), transit.message] = self.pool.add_packet(recorded)
+            sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None
+            after = (
+                [format_message_id(m) for m in sorted(sent.must_precede())]
+                if sent and self.calls.model.semantic
+                else None
+            )
+            ran = (
+                self._record_exchanges(taken, before)
+                if self.calls.program
+                else self._record_statements(self._executed_statements(taken, before))
+            )
+            self._moves[key] = self.pool.add_move(step, packet, ran, after)
+        return self._moves[key]
+
+    def record_pending(self, run: Run) -> int:
+        """Return the index of the record of the waiting and buffered messages in the run's state."""
+        waits = [self._record_wait(run.locals[t.packet.to].state, t) for t in run.waiting_packets()]
+        return self.pool.add_pending(waits, run.held())
+
+    def _packet_index(self, transit: Transit) -> int:
+        return self._packets[freeze(transit.packet), transit.message]
+
+    def _record_wait(self, state: State, transit: Transit) -> int:
+        key = freeze(state), self._packet_index(transit)
+        if key not in self._waits:
+            ran = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
+            found = (
+                find_blockers(self.calls.model, state, transit.packet) if len(self._waits) < MAX_EXPLAINED_WAITS else []
+            )
+            self._waits[key] = self.pool.add_wait(key[1], self._record_statements(ran), found)
+        return self._waits[key]
+
+    def _record_statements(self, ran: Sequence[ExecutedLabel]) -> list[int]:
+        """Store each statement as [label, whether it changed its variable, its Python lines]."""
+        texts = self._texts
+        return [
+            self.pool.intern([one.label, one.changed, list(dict.fromkeys(texts[n] for n in one.lines if n in texts))])
+            for one in ran
+        ]
+
+    def _record_exchanges(self, taken: StepTaken, before: Mapping[int, LocalState]) -> list[int]:
+        """Store the lines that an external program read and wrote in a step, in the form of statements."""
+        assert self.calls.program is not None
+        states = [before[p].state for p, _ in taken.states], [state for _, state in taken.states]
+        new = [one for one in record_program(self.calls.program, states).exchanges if one.step]
+        lines = [("reads", [one.input for one in new]), ("answers", [one.answer for one in new])]
+        return [self.pool.intern([label, None, texts]) for label, texts in lines if texts]
+
+    def _executed_statements(self, taken: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
+        event = taken.event
+        if isinstance(event, SendEvent):
+            local = before[event.process]
+            message = self.calls.build_message(
+                event.process, local.sent + 1 - local.earlier, event.dests, local.earlier
+            )
+            ran = self.calls.ran_in_send(local.state, message)
+            for transit in taken.transmitted:
+                if transit.number in taken.met:
+                    ran += self.calls.ran_in_receive(before[transit.packet.to].state, transit.packet)
+            return ran
+        if isinstance(event, ReceiveEvent) and taken.taken is not None:
+            return self.calls.ran_in_receive(before[event.process].state, taken.taken.packet)
+        return self.calls.ran_in_internal(before[event.process].state) if isinstance(event, InternalEvent) else ()
+
+
+def _optional_name(message: MessageId | None) -> str | None:
+    return None if message is None else format_message_id(message)

@@ -1,0 +1,223 @@
+"""Replay a trace with the current model to collect what the viewer needs and the trace file lacks.
+
+This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+
+from precede.checker.core.causal_past import MessageId, Sent
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.programs import Program
+from precede.checker.core.programs.recording import RecordedProgram
+from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, select_properties
+from precede.checker.core.result import Counterexample
+from precede.checker.core.scenario import parse_scenario
+from precede.checker.core.semantics import Run, StepTaken, Transit
+from precede.checker.core.semantics.explanations import explain_violation
+from precede.checker.core.semantics.local_steps import LocalState
+from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, is_violated_in_state
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.recorder import record_step
+from precede.checker.core.trace.replay import load_trace_model
+from precede.checker.core.trace.step_diff import describe_step_difference
+from precede.checker.core.trace.values import encode, is_same_value, printable
+from precede.checker.prover.refutations import holds_at_end
+from precede.checker.support.errors import PrecedeError
+from precede.models import Packet
+from precede.models.catalog import CATALOG
+from .enabled import enabled_except_sends
+from .records import Pool, Recorder
+from .required_facts import ExplainedFact, FactExplainer
+from .traced_calls import TracedCalls
+
+ModelSource = str | Program | LoadedModel | None
+"""The model or program that the user names for a trace. None selects a built-in model or the recording."""
+
+
+@dataclass
+class Replay:
+    """The details that replaying the model adds to a trace.
+
+    `moves` and `pending` hold a record per step. `states`, `truths` and `others` start at the initial state and hold
+    the system, each property's value (None if unknown), and the enabled steps except sends. `state_items` is keyed by
+    (step, process) and `packet_items` by packet number. `claim` is the violated property if it is a paper's claim.
+    `witness` locates the violation if the trace does not.
+    """
+
+    recorder: Recorder
+    properties: tuple[str, ...]
+    claim: UserProperty | None
+    moves: list[int] = field(default_factory=list)
+    pending: list[int] = field(default_factory=list)
+    states: list[Run] = field(default_factory=list)
+    truths: list[dict[str, bool | None]] = field(default_factory=list)
+    others: list[list[str]] = field(default_factory=list)
+    state_items: dict[tuple[int, int], tuple[ExplainedFact, ...]] = field(default_factory=dict)
+    packet_items: dict[int, tuple[ExplainedFact, ...]] = field(default_factory=dict)
+    witness: Counterexample | None = None
+
+
+@dataclass(frozen=True)
+class ReplayFailure:
+    """The one-line reason why a trace could not be replayed."""
+
+    reason: str
+
+
+def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = None) -> Replay | ReplayFailure:
+    """Replay the trace and add the records of its steps to `pool`.
+
+    A trace file never causes code to be loaded: the user must name their own model in `model`.
+    """
+    if model is None and trace.program is not None:
+        model = RecordedProgram.of(trace.program)
+    if model is None and trace.model.partition("@")[0] not in CATALOG:
+        return ReplayFailure("the run comes from none of precede's own models (name a Python model with --model)")
+    try:
+        loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
+        scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
+        run = Run(TracedCalls(loaded, trace.bounds), trace.bounds, scenario)
+        return _Replayer(trace, run, pool or Pool()).replay()
+    except PrecedeError as error:
+        return ReplayFailure(f"the model could not take this run again: {printable(str(error))}")
+
+
+class _Replayer:
+    """The state of one replay in progress."""
+
+    def __init__(self, trace: Trace, run: Run, pool: Pool) -> None:
+        assert isinstance(run.calls, TracedCalls)
+        self.trace, self.run, self.calls = trace, run, run.calls
+        self.claim = self._violated_claim()
+        names = [*self.calls.model.claims, "CausalOrder", "Delivery", "Integrity"]
+        if trace.violation is not None:
+            names.append(trace.violation.property)
+        self.classes = trace.stored_classes()
+        self.result = Replay(Recorder(self.calls, pool, self.classes), tuple(dict.fromkeys(names)), self.claim)
+        self.violated: frozenset[str] = frozenset()
+        self.pasts: dict[tuple[int, int], LocalState] = {}
+        self.sent: dict[int, Transit] = {}
+
+    def _violated_claim(self) -> UserProperty | None:
+        """Return the violated property if it is a paper's claim."""
+        if self.trace.violation is None:
+            return None
+        from precede.checker.core.paper_properties import CLAIMS
+
+        if self.trace.violation.property not in CLAIMS:
+            return None
+        (claim,) = select_properties([self.trace.violation.property], self.calls.model, self.trace.model)
+        return claim if isinstance(claim, UserProperty) else None
+
+    def replay(self) -> Replay | ReplayFailure:
+        """Take all steps, then compute the details that depend on the whole run."""
+        for p, recorded in enumerate(self.trace.initial, 1):
+            if not is_same_value(encode(self.run.locals[p].state, classes=self.classes), recorded):
+                return ReplayFailure(f"the model of today starts otherwise at process {p}")
+            self.pasts[0, p] = self.run.locals[p]
+        self._record_state(None, dict(self.run.locals))
+        last: StepTaken | None = None
+        for i, step in enumerate(self.trace.steps):
+            before = dict(self.run.locals)
+            taken = self.run.apply(step.event)
+            if words := describe_step_difference(step, record_step(self.calls.model, taken, self.classes)):
+                return ReplayFailure(f"the model of today does otherwise in step {i + 1}: {printable(words)}")
+            self.result.moves.append(self.result.recorder.record_move(taken, before))
+            self.result.pending.append(self.result.recorder.record_pending(self.run))
+            self.pasts.update({(i + 1, p): self.run.locals[p] for p, _ in taken.states})
+            self.sent.update({t.number: t for t in taken.transmitted})
+            self.violated |= taken.wrong
+            self._record_state(taken, before)
+            last = taken
+        self.result.witness = self._locate_violation(last)
+        self._explain_facts()
+        return self.result
+
+    def _locate_violation(self, last: StepTaken | None) -> Counterexample | None:
+        """Locate the violation of a built-in property in the final state, if the trace does not."""
+        violation = self.trace.violation
+        if last is None or violation is None or violation.message is not None or violation.loop is not None:
+            return None
+        if violation.step is not None:
+            return None
+        property = violation.property
+        is_built_in = property in DELIVERY_STEP_PROPERTIES or is_violated_in_state(self.run, property) is not None
+        if not is_built_in or not self._is_violated(self.run, last):
+            return None
+        return explain_violation(self.run, property, self.trace.schedule, last)
+
+    def _is_violated(self, run: Run, taken: StepTaken) -> bool:
+        assert self.trace.violation is not None
+        property = self.trace.violation.property
+        return (
+            property in taken.wrong
+            if property in DELIVERY_STEP_PROPERTIES
+            else bool(is_violated_in_state(run, property))
+        )
+
+    def _record_state(self, taken: StepTaken | None, before: dict[int, LocalState]) -> None:
+        """Record the current state and its property values. Minimality is computed later from the facts."""
+        truths: dict[str, bool | None] = {}
+        for property in self.result.properties:
+            if property in DELIVERY_STEP_PROPERTIES:
+                truths[property] = property not in self.violated
+            elif self.claim is not None and property == self.claim.name:
+                truths[property] = holds_at_end(self.claim, self.run, before, taken)
+            elif property in ("Delivery", "NoNeedlessDelay", *GLOBAL_PROPERTIES):
+                truths[property] = not is_violated_in_state(self.run, property)
+            else:
+                truths[property] = None
+        self.result.truths.append(truths)
+        self.result.others.append([other.label for other in enabled_except_sends(self.run)])
+        self.result.states.append(self.run.branch())
+
+    def _explain_facts(self) -> None:
+        """Explain each fact in the control information. Skipped for semantic order, which requires none."""
+        if self.calls.model.semantic:
+            return
+        histories = FactExplainer(self.trace, _all_sent(self.pasts.values()))
+        has_facts = self.calls.has_facts()
+        for key, local in self.pasts.items():
+            if not local.down:
+                asserted = self.calls.facts_of_state(local.state) if has_facts else None
+                self.result.state_items[key] = histories.explain(asserted, local.past)
+        for number, transit in self.sent.items():
+            if isinstance(transit.packet, Packet) and transit.sent is not None:
+                asserted = self.calls.facts_of_packet(transit.packet) if has_facts else None
+                sent = transit.sent
+                self.result.packet_items[number] = histories.explain(asserted, sent.past, sent, transit.packet.to)
+        if has_facts and "Minimality" in self.result.properties:
+            self._evaluate_minimality()
+
+    def _evaluate_minimality(self) -> None:
+        """Evaluate Minimality after each step, over all process states and all copies in transit."""
+        exact_state: dict[int, bool] = {}
+        in_transit: dict[int, bool] = {}
+        for i, truths in enumerate(self.result.truths):
+            for p in range(1, self.trace.bounds.processes + 1):
+                if (i, p) in self.pasts:
+                    exact_state[p] = _is_exact(self.result.state_items.get((i, p), ()))
+            if i:
+                step = self.trace.steps[i - 1]
+                if step.taken is not None and step.kind != "duplicate":
+                    in_transit.pop(step.taken, None)
+                for packet in step.packets:
+                    if not packet.met:
+                        in_transit[packet.number] = _is_exact(self.result.packet_items.get(packet.number, ()))
+            truths["Minimality"] = all(exact_state.values()) and all(in_transit.values())
+
+
+def _is_exact(items: Sequence[ExplainedFact]) -> bool:
+    return all(item.status == "required" for item in items)
+
+
+def _all_sent(locals_: Iterable[LocalState]) -> list[Sent]:
+    """Return every message sent in these pasts, without duplicates."""
+    found: dict[MessageId, Sent] = {}
+    for local in locals_:
+        for sent in local.past.sent:
+            found.setdefault(sent.id, sent)
+    return list(found.values())

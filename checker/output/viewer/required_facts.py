@@ -1,0 +1,126 @@
+"""Explain, for the viewer, why each fact in a state or packet is required, redundant or missing.
+
+A fact says "message m must still reach d". The Propagation Constraints of Kshemkalyani and Singhal (Section 3) require
+it from the send of m until the causal past contains the delivery of m at d, or a later message to d that covers m, that
+is, has m in its own past.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from precede.checker.core.causal_past import MessageId, Past, Sent
+from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.core.semantics.local_steps import is_deliverable
+from precede.checker.core.trace.data import Trace
+from precede.models import Fact
+
+
+class ExplainedFact(NamedTuple):
+    """The fact "`message` must still reach `at`" in a packet or state, with a sentence `why`.
+
+    `status` is required, redundant (asserted but not required), missing (required but not asserted), or needed
+    (required, in a model that does not report its facts).
+    """
+
+    message: MessageId
+    at: int
+    status: str
+    why: str
+
+
+class FactExplainer:
+    """The sends, deliveries and covering messages of one run, indexed to explain facts."""
+
+    def __init__(self, trace: Trace, sent: Iterable[Sent]) -> None:
+        """Index the run. `sent` holds each of its messages with its causal past."""
+        self._sent_in = {step.id: i for i, step in enumerate(trace.steps, 1) if step.is_send}
+        self._delivered_in: dict[Fact, int] = {}
+        for i, step in enumerate(trace.steps, 1):
+            for message, at in step.delivered:
+                self._delivered_in.setdefault((message, at), i)
+        self._covers: dict[Fact, list[MessageId]] = {}
+        for s in sorted(sent, key=lambda s: self._sent_in.get(s.id, 0)):
+            for d in s.message.dests:
+                for m in s.past.to(d):
+                    self._covers.setdefault((m, d), []).append(s.id)
+
+    def required(self, past: Past) -> frozenset[Fact]:
+        """Return the facts that this past requires, as `Past.required` does."""
+        known = {s.id for s in past.sent}
+        open_ = {(s.id, d) for s in past.sent for d in s.message.dests} - past.delivered
+        return frozenset(fact for fact in open_ if known.isdisjoint(self._covers.get(fact, ())))
+
+    def explain(
+        self, asserted: frozenset[Fact] | None, past: Past, copy_of: Sent | None = None, to: int = 0
+    ) -> tuple[ExplainedFact, ...]:
+        """Return the sorted facts of a state with this past, or of the copy of `copy_of` to `to`."""
+        others = copy_of.message.dests - {to} if copy_of else frozenset()
+        required = frozenset(fact for fact in self.required(past) if fact[1] not in others)
+        return tuple(
+            self._explain_fact(fact, asserted, required, past, copy_of if fact[1] in others else None)
+            for fact in sorted(required | (asserted or frozenset()))
+        )
+
+    def _explain_fact(
+        self, fact: Fact, asserted: frozenset[Fact] | None, required: frozenset[Fact], past: Past, own: Sent | None
+    ) -> ExplainedFact:
+        if fact in required:
+            status = "needed" if asserted is None else "required" if fact in asserted else "missing"
+            return ExplainedFact(*fact, status, f"{self._why_needed(fact)}; {self._describe_end(fact)}")
+        return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
+
+    def _why_needed(self, fact: Fact) -> str:
+        message, at = fact
+        return f"{self._describe_send(message, at)}, and nothing in the past here shows it delivered there"
+
+    def _describe_end(self, fact: Fact) -> str:
+        """Describe the delivery and the covering send that end the need for a fact, the earlier first."""
+        at = fact[1]
+        ends = [
+            (self._sent_in.get(by, 0), f"{format_message_id(by)}, {self._describe_send(by, at)}, stands for it")
+            for by in self._covers.get(fact, ())[:1]
+        ]
+        if fact in self._delivered_in:
+            step = self._delivered_in[fact]
+            ends.append((step, f"step {step} delivers it at {at}"))
+        if not ends:
+            return "nothing in this run ends the need for it"
+        return "needed until that is known: " + ", or ".join(text for _, text in sorted(ends))
+
+    def _describe_send(self, message: MessageId, at: int) -> str:
+        return f"sent to {at} in step {self._sent_in.get(message, '?')}"
+
+    def _why_redundant(self, fact: Fact, past: Past, own: Sent | None) -> str:
+        message, at = fact
+        known = {s.id for s in past.sent}
+        if message not in known:
+            return "about a message that is not in the past here"
+        if fact in past.delivered:
+            return f"its delivery at {at}, in step {self._delivered_in.get(fact, '?')}, lies in the past here"
+        by = next((other for other in self._covers.get(fact, ()) if other in known), None)
+        if by is not None:
+            return f"{format_message_id(by)}, {self._describe_send(by, at)} with {format_message_id(message)} in its past, stands for it"
+        if own is not None:
+            return f"{format_message_id(own.id)} itself goes to {at} and stands for it; only the copy to {at} has to say it"
+        return f"{at} is no destination of it"
+
+
+def causal_order_by_step(trace: Trace) -> list[bool]:
+    """Return, for the initial state and after each step, whether all deliveries so far were in causal order. This uses
+    only the trace, for runs that no model can replay."""
+    pasts = {p: Past() for p in range(1, trace.bounds.processes + 1)}
+    sent: dict[MessageId, Sent] = {}
+    found = [True]
+    for step in trace.steps:
+        if step.is_send and step.message is not None:
+            sender = step.message.sender
+            sent[step.message[:2]] = Sent(step.message, pasts[sender])
+            pasts[sender] = pasts[sender].after_send(step.message)
+        is_ordered = True
+        for message, at in step.delivered:
+            is_ordered &= is_deliverable(sent[message], pasts[at], at)
+            pasts[at] = pasts[at].after_delivery(sent[message], at)
+        found.append(found[-1] and is_ordered)
+    return found

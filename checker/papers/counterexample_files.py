@@ -1,0 +1,40 @@
+"""Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from precede.checker.core.diagram import draw_diagram
+from precede.checker.core.trace import Trace, write_trace
+from precede.checker.search.directed.scenario_export import format_scenario
+from precede.checker.support.files import write_text
+from .session import DecidedRow
+
+FOLDER = Path(__file__).parent / "counterexamples"
+"""The folder of the counterexamples that ship with precede."""
+
+
+def find_stored_trace(id: str) -> Path | None:
+    """Return the path of the shipped trace for the row `id`; None if there is none."""
+    file = FOLDER / f"{id}.json"
+    return file if file.is_file() else None
+
+
+def counterexample_trace(decided: DecidedRow) -> Trace | None:
+    """Execute and record the counterexample of a row; return None if no run refutes it."""
+    refutation = decided.refuting
+    if decided.verdict != "refuted" or refutation is None or refutation[2].trace is None:
+        return None
+    return refutation[2].trace()
+
+
+def write_counterexample(decided: DecidedRow, folder: Path) -> Path | None:
+    """Write ID.json, ID.txt and ID.svg for a refuted row, and return the first; None if it has no counterexample."""
+    trace = counterexample_trace(decided)
+    if trace is None:
+        return None
+    file = folder / f"{decided.row.id}.json"
+    write_trace(trace, file)
+    write_text(file.with_suffix(".txt"), format_scenario(trace))
+    write_text(file.with_suffix(".svg"), draw_diagram(trace))
+    return file

@@ -1,0 +1,137 @@
+"""Loads and validates the registry of verdicts from registry/*.toml, and selects its rows by id."""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
+from importlib import resources
+from typing import Any
+
+from precede.checker.support.errors import SpecificationError, UsageError
+from precede.models.catalog import CATALOG
+from .rows import ASPECTS, EVIDENCE_COMMANDS, VERDICT_QUALIFIERS, Evidence, ExpectedOutcome, RegistryRow, parse_expected
+from .rules import VERDICTS
+
+ROW_KEYS = {
+    "id", "about", "statement", "verdict", "evidence", "assumptions", "why", "restores", "tried", "claimed",
+    "sense", "reading", "compares", "derivation",
+}  # fmt: skip
+EVIDENCE_KEYS = {"run", "expect", "quick", "repair", "other_reading", "asks", "against"}
+AMBIGUITY_ID = re.compile(r"[A-Z]+-\d+")
+
+
+@cache
+def load_registry() -> tuple[RegistryRow, ...]:
+    """Return all rows, claims before readings, in the order of the files. Raises SpecificationError for a malformed or
+    duplicate row."""
+    folder = resources.files("precede.checker.papers") / "registry"
+    files = sorted((file for file in folder.iterdir() if file.name.endswith(".toml")), key=lambda file: file.name)
+    rows = [row for file in files for row in parse_rows(file.read_text(encoding="utf-8"), file.name)]
+    seen: set[str] = set()
+    for row in rows:
+        if row.id.lower() in seen:
+            raise SpecificationError(f"the registry has {row.id} twice")
+        seen.add(row.id.lower())
+    return tuple(sorted(rows, key=lambda row: not row.is_claim))
+
+
+def select_rows(rows: Iterable[RegistryRow], words: Sequence[str]) -> tuple[RegistryRow, ...]:
+    """Return the rows whose ids start with one of `words`; all rows if there are no words.
+
+    KS-3 selects KS-3a but not KS-30a. Raises UsageError for a word that selects nothing.
+    """
+    rows = tuple(rows)
+    for word in words:
+        if not any(_matches_prefix(word, row.id) for row in rows):
+            kind = "claim" if word.upper().startswith("C-") else "reading"
+            raise UsageError(f"{word}: the registry has no such row; `precede {kind}s --list` names them")
+    return tuple(row for row in rows if not words or any(_matches_prefix(word, row.id) for word in words))
+
+
+def _matches_prefix(prefix: str, id: str) -> bool:
+    rest = id.lower().removeprefix(prefix.lower())
+    if rest == id.lower():
+        return False
+    return not (rest[:1].isdigit() and prefix[-1:].isdigit())
+
+
+def parse_rows(text: str, file: str) -> list[RegistryRow]:
+    """Parse the `[[row]]` tables of one file. Its table `[questions]` describes each ambiguity, by id."""
+    try:
+        document = tomllib.loads(text)
+    except tomllib.TOMLDecodeError as error:
+        raise SpecificationError(f"{file}: {error}") from None
+    questions = document.get("questions", {})
+    return [_parse_row(entry, questions, file) for entry in document.get("row", [])]
+
+
+def _parse_row(entry: Mapping[str, Any], questions: Mapping[str, str], file: str) -> RegistryRow:
+    where = f"{file}, row {entry.get('id')}"
+    _require_known_keys(entry, ROW_KEYS, where)
+    for key in ("id", "about", "statement", "verdict"):
+        if not isinstance(entry.get(key), str):
+            raise SpecificationError(f"{where}: {key} is missing")
+    if entry["verdict"] not in VERDICTS:
+        raise SpecificationError(f"{where}: the verdict is one of {', '.join(VERDICTS)}")
+    for model in (entry["about"], *entry.get("compares", ())):
+        if model.partition("@")[0] not in CATALOG:
+            raise SpecificationError(f"{where}: no model is called {model}")
+    if entry.get("sense", "") not in ("", *VERDICT_QUALIFIERS):
+        raise SpecificationError(f"{where}: the sense is one of {', '.join(VERDICT_QUALIFIERS)}")
+    row = AMBIGUITY_ID.match(entry["id"])
+    if not entry["id"].startswith("C-") and (row is None or row[0] not in questions):
+        raise SpecificationError(f"{where}: [questions] has no {row[0] if row else entry['id']}")
+    return RegistryRow(
+        id=entry["id"],
+        about=entry["about"],
+        statement=entry["statement"],
+        verdict=entry["verdict"],
+        evidence=tuple(
+            _parse_evidence(e, f"{where}, evidence {n}") for n, e in enumerate(entry.get("evidence", []), 1)
+        ),
+        question=questions[row[0]] if row and not entry["id"].startswith("C-") else None,
+        assumptions=tuple(entry.get("assumptions", ())),
+        why=entry.get("why", ""),
+        restores=entry.get("restores", ""),
+        tried=entry.get("tried", ""),
+        claimed=tuple(entry["claimed"]) if "claimed" in entry else None,
+        sense=entry.get("sense", ""),
+        reading=entry.get("reading", ""),
+        compares=tuple(entry.get("compares", ())),
+        derivation=entry.get("derivation", ""),
+    )
+
+
+def _parse_evidence(entry: Mapping[str, Any], where: str) -> Evidence:
+    _require_known_keys(entry, EVIDENCE_KEYS, where)
+    run, expect = entry.get("run"), entry.get("expect")
+    if not isinstance(run, str) or run.split(maxsplit=1)[:1] not in [[engine] for engine in EVIDENCE_COMMANDS]:
+        raise SpecificationError(f"{where}: run is a command that starts with one of {', '.join(EVIDENCE_COMMANDS)}")
+    if not isinstance(expect, dict) or not expect:
+        raise SpecificationError(f'{where}: expect says what must be found, such as {{ CausalOrder = "violated 6" }}')
+    asks = entry.get("asks", {})
+    if unknown := sorted(set(asks.values()) - set(ASPECTS)):
+        raise SpecificationError(f"{where}: {unknown[0]!r} is none of {', '.join(ASPECTS)}")
+    return Evidence(
+        run=run,
+        expect={name: _parse_expectation(value, f"{where}, {name}") for name, value in expect.items()},
+        quick=entry.get("quick", False),
+        repair=entry.get("repair", False),
+        other_reading=entry.get("other_reading", False),
+        asks=dict(asks),
+        against=entry.get("against"),
+    )
+
+
+def _parse_expectation(value: object, where: str) -> ExpectedOutcome:
+    found = parse_expected(str(value))
+    if found is None:
+        raise SpecificationError(f'{where}: {value!r} is no expectation such as "violated 6", "holds" or 9')
+    return found
+
+
+def _require_known_keys(entry: Mapping[str, Any], keys: set[str], where: str) -> None:
+    if unknown := sorted(set(entry) - keys):
+        raise SpecificationError(f"{where}: {', '.join(unknown)} is not known; the keys are {', '.join(sorted(keys))}")

@@ -1,0 +1,132 @@
+"""A file cache of task results (--keep), so that a later command resumes an interrupted one and repeats no task.
+
+An entry is valid only for the same task, sources and libraries, and only if this user wrote it on this machine: each is
+signed with a secret from the user's cache folder. All other entries are ignored.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import hmac
+import json
+import os
+import platform
+import secrets
+from collections.abc import Sequence
+from importlib.metadata import version
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from precede import checker, models, proofs, tla
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import read_bytes, require_writable
+from precede.checker.support.portable import user_cache
+from precede.checker.support.version import VERSION
+from .tasks import Task, TaskContext, TaskResult, deserialize_result, serialize_result
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace import Trace
+
+HEADER = '{"format": "precede-kept-runs", "version": 1}'
+MAX_FILE_BYTES = 2**28
+LIBRARIES = ("numpy", "numba", "z3-solver", "pyspark")
+SECRET_BYTES = 32
+
+
+class ResultCache:
+    """The task results in one append-only file, which is created if necessary.
+
+    Raises UsageError if the file holds something else, and EnvironmentProblem if it cannot be read or written.
+    """
+
+    def __init__(self, path: Path) -> None:
+        require_writable(path, "--keep")
+        lines = read_bytes(path, "file of kept runs", MAX_FILE_BYTES).split(b"\n") if path.exists() else []
+        if any(lines) and lines[0] != HEADER.encode():
+            raise UsageError(f"--keep {path}: this file holds something else; name a new one")
+        self._path = path
+        self._secret = _load_secret()
+        self._sources = _hash_sources()
+        self._entries: dict[str, list[tuple[list[str], str]]] = {}
+        for key, names, text in filter(None, map(self._parse_entry, lines[1:])):
+            self._entries.setdefault(key, []).append((names, text))
+        if not any(lines):
+            self._append(HEADER)
+        elif lines[-1]:  # the last command was killed while writing
+            self._append("")
+
+    def get(self, task: Task, names: Sequence[str], context: TaskContext) -> TaskResult | None:
+        """Return the cached result of a task if it covers all these property names; else None."""
+        for cached_names, text in reversed(self._entries.get(self._cache_key(task, context), ())):
+            if set(names) <= set(cached_names):
+                return deserialize_result(text, lambda name: recompute_trace(task, name, context))
+        return None
+
+    def put(self, task: Task, names: Sequence[str], context: TaskContext, result: TaskResult) -> None:
+        """Append the result of a task to the file immediately."""
+        text = json.dumps([self._cache_key(task, context), list(names), serialize_result(result)])
+        self._append(json.dumps([text, self._sign(text)]))
+
+    def _cache_key(self, task: Task, context: TaskContext) -> str:
+        text = repr((self._sources, task.key, context.seeds))
+        return hashlib.sha256(text.encode()).hexdigest()
+
+    def _parse_entry(self, line: bytes) -> tuple[str, list[str], str] | None:
+        """Parse a line into (key, names, serialised result). Return None unless its signature is valid."""
+        try:
+            text, signature = json.loads(line)
+            if not hmac.compare_digest(self._sign(text), signature):
+                return None
+            key, names, result = json.loads(text)
+            return key, names, result
+        except (ValueError, TypeError, AttributeError, RecursionError):
+            return None
+
+    def _sign(self, text: str) -> str:
+        return hmac.new(self._secret, text.encode(), "sha256").hexdigest()
+
+    def _append(self, line: str) -> None:
+        try:
+            with self._path.open("a", encoding="utf-8") as file:
+                file.write(line + "\n")
+        except OSError as error:
+            raise EnvironmentProblem(f"--keep {self._path}: cannot be written: {error.strerror}") from None
+
+
+def recompute_trace(task: Task, name: str, context: TaskContext) -> Trace:
+    """Run a task again to get the trace of one violation."""
+    trace = task.run((name,), context).outcomes[name].trace
+    assert trace is not None, f"{task.key}: {name} is no longer refuted"
+    return trace()
+
+
+def _hash_sources() -> str:
+    """Return a digest of everything that results depend on: precede's files, Python and the libraries."""
+    total = hashlib.sha256(repr((VERSION, platform.python_version(), *map(version, LIBRARIES))).encode())
+    for package in (models, checker, proofs, tla):
+        root = Path(next(iter(package.__path__)))
+        for path in sorted(root.rglob("*")):
+            if path.is_file() and "__pycache__" not in path.parts:
+                total.update(f"{path.relative_to(root)}\0{path.stat().st_size}\0".encode() + path.read_bytes())
+    return total.hexdigest()
+
+
+def _load_secret() -> bytes:
+    """Return the user's signing secret, creating it on first use."""
+    folder = user_cache()
+    if folder is None:
+        raise EnvironmentProblem("--keep needs a folder for its key: set HOME or XDG_CACHE_HOME")
+    path = folder / "secret"
+    try:
+        folder.mkdir(parents=True, exist_ok=True)
+        try:
+            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
+                file.write(secrets.token_bytes(SECRET_BYTES))
+        except FileExistsError:
+            pass
+        secret = path.read_bytes()
+    except OSError as error:
+        raise EnvironmentProblem(f"--keep signs what it keeps, and {path} cannot be used: {error.strerror}") from None
+    if len(secret) != SECRET_BYTES:
+        raise EnvironmentProblem(f"--keep signs what it keeps, and {path} is damaged; remove it")
+    return secret

@@ -1,0 +1,151 @@
+"""The rules that derive a row's verdict from the outcomes of its evidence, regardless of what the registry expects.
+
+For a paper's claim, all outcomes count. For a reading (an interpretation of an ambiguous step), those count that are
+about the properties which the paper claims (`Model.claims`), about claims by id, or proved by Z3. In this order:
+
+1. `refuted`: some run violates one of them, or Z3 refutes it. But the verdict is `open` if we did not read the
+   paper or reconstructed the algorithm, because the failure may then be ours.
+2. `proved`: Z3 proves all that it was given (at least one), for any number of processes and messages.
+3. `no effect`: the reading makes the same deliveries (and asserts the same facts) as the default reading, in all
+   runs within the bound.
+4. `holds up to`: at least one was checked, and no run within the bound violates any; or a figure was measured in
+   all runs.
+5. `open`: anything else.
+
+A random search (`seek`, random walks) that finds nothing is ignored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+from precede.models.catalog import CATALOG
+from .rows import ASPECTS, Evidence, RegistryRow
+from .sources import is_second_hand
+
+VERDICTS = ("proved", "holds up to", "refuted", "no effect", "open")
+NEGATIVE_OUTCOMES = ("violated", "refuted")
+EXHAUSTIVE_OUTCOMES = ("holds", "measured")
+
+ASPECT_BY_NAME = {
+    "CausalOrder": "causal order",
+    "Delivery": "delivery",
+    "Integrity": "delivery",
+    "Minimality": "exactness",
+    "NoNeedlessDelay": "false waits",
+    "facts": "exactness",
+    "state facts": "exactness",
+    "units": "size bound",
+    "bytes": "size bound",
+}
+ASPECT_BY_PREFIX = {
+    "C-KS-T4": "causal order",
+    "C-KS-T5": "delivery",
+    "C-KS-T7": "exactness",
+    **dict.fromkeys(("C-KS-S1", "C-KS-S2", "C-KS-S3", "C-KS-S4"), "size bound"),
+    "C-J-T1": "causal order",
+    "C-J-T2": "delivery",
+    "C-J-R3": "exactness",
+    "C-J-B": "size bound",
+    "C-GK-T1": "causal order",
+    "C-GK-LIVE": "delivery",
+    "C-GK-SZ": "size bound",
+    "C-SA-T4": "causal order",
+    "C-SA-T6": "delivery",
+    "C-SA-SZ": "size bound",
+    "C-SA-DLY": "false waits",
+}
+"""The aspect that a claim is about, by the prefix of its id."""
+
+
+class Observation(NamedTuple):
+    """One outcome as input to the rules. `is_search` marks a random search, which cannot show that a property holds."""
+
+    name: str
+    engine: str
+    verdict: str
+    aspect: str | None = None
+    is_search: bool = False
+
+    @property
+    def is_inconclusive(self) -> bool:
+        """Whether this is a random search that found nothing."""
+        return self.is_search and self.verdict == "incomplete"
+
+
+def make_observation(evidence: Evidence, name: str, verdict: str) -> Observation:
+    """Build the observation for one property or claim of a piece of evidence."""
+    return Observation(name, evidence.engine, verdict, evidence.asks.get(name), evidence.is_search)
+
+
+def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str:
+    """Derive the verdict on a row from the observations of its deciding evidence."""
+    observations = [
+        observation for observation in observations if is_relevant(row, observation) and not observation.is_inconclusive
+    ]
+    verdicts = {observation.verdict for observation in observations}
+    if verdicts & set(NEGATIVE_OUTCOMES):
+        return "open" if is_second_hand(row) else "refuted"
+    proofs = [observation.verdict for observation in observations if observation.engine == "prove"]
+    if proofs and set(proofs) == {"proved"}:
+        return "proved"
+    if not row.is_claim and _has_no_effect(observations):
+        return "no effect"
+    ignored = ("not applicable", "same", "differs")
+    explored = [a.verdict for a in observations if a.engine != "prove" and a.verdict not in ignored]
+    if explored and all(verdict in EXHAUSTIVE_OUTCOMES for verdict in explored):
+        return "holds up to"
+    compared = [observation.verdict for observation in observations if observation.verdict in ("same", "differs")]
+    return "holds up to" if row.is_claim and compared and set(compared) == {"same"} else "open"
+
+
+def _has_no_effect(observations: list[Observation]) -> bool:
+    """Return whether the reading gives the same deliveries (or behaviours) and facts as the default."""
+    compared = {a.name: a.verdict for a in observations if a.engine in ("compare", "behaviour")}
+    kinds = [compared[name] for name in ("deliveries", "behaviour", "facts", "state facts") if name in compared]
+    return bool(compared.keys() & {"deliveries", "behaviour"}) and set(kinds) == {"same"}
+
+
+def is_relevant(row: RegistryRow, observation: Observation) -> bool:
+    """Return whether an observation counts towards the verdict on the row."""
+    if observation.engine in ("compare", "behaviour", "sizes") and row.claimed is None:
+        return True
+    if row.claimed is not None:
+        return observation.name in row.claimed or observation.engine in ("compare", "behaviour")
+    if row.is_claim or observation.name not in ASPECT_BY_NAME:
+        return True
+    return observation.name in CATALOG[row.about.partition("@")[0]].claims
+
+
+def derive_aspect_verdicts(observations: Iterable[Observation]) -> dict[str, str | None]:
+    """Return the verdict on each aspect: refuted before open before proved before holds up to; None if unchecked."""
+    observations = list(observations)
+    found = _verdicts_by_aspect(observation for observation in observations if not observation.is_inconclusive)
+    order = ("refuted", "open", "proved", "holds up to")
+    verdicts = {aspect: next((w for w in order if w in words), None) for aspect, words in found.items()}
+    return {
+        aspect: verdict or ("open" if _verdicts_by_aspect(observations)[aspect] else None)
+        for aspect, verdict in verdicts.items()
+    }
+
+
+def _verdicts_by_aspect(observations: Iterable[Observation]) -> dict[str, set[str]]:
+    found: dict[str, set[str]] = {aspect: set() for aspect in ASPECTS}
+    for observation in observations:
+        aspect = observation.aspect or aspect_of(observation.name)
+        if aspect is not None and observation.verdict not in ("same", "differs", "not applicable"):
+            found[aspect].add(_outcome_to_verdict(observation.verdict))
+    return found
+
+
+def aspect_of(name: str) -> str | None:
+    """Return the aspect (causal order, delivery, ...) that a property or claim is about; None if there is none."""
+    if name in ASPECT_BY_NAME:
+        return ASPECT_BY_NAME[name]
+    return next((aspect for prefix, aspect in ASPECT_BY_PREFIX.items() if name.startswith(prefix)), None)
+
+
+def _outcome_to_verdict(verdict: str) -> str:
+    words = {"holds": "holds up to", "measured": "holds up to", "proved": "proved"}
+    return "refuted" if verdict in NEGATIVE_OUTCOMES else words.get(verdict, "open")

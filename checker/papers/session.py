@@ -1,0 +1,244 @@
+"""Decides rows of the registry: executes their evidence, each distinct task only once, and derives the verdicts.
+
+A *row* is a claim of a paper or a reading of it; its *evidence* is a list of commands with expected outcomes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
+
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.stop_reason import raise_if_interrupted
+from .result_cache import ResultCache, recompute_trace
+from .rows import Evidence, RegistryRow
+from .rules import Observation, derive_aspect_verdicts, derive_verdict, is_relevant, make_observation
+from .tasks import Outcome, Task, TaskContext, TaskParser, TaskResult
+from .workers import Job, WorkerPool, worker_count
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace import Trace
+
+NO_OUTCOME = Outcome("incomplete", explanation="the engine does not say")
+
+
+@dataclass(frozen=True)
+class EvidenceResult:
+    """An executed piece of evidence, with the result of its task and the outcomes that it names."""
+
+    evidence: Evidence
+    result: TaskResult
+    outcomes: dict[str, Outcome]
+
+    def observations(self) -> list[Observation]:
+        """Return the outcomes in the form that the module `rules` takes."""
+        return [make_observation(self.evidence, name, outcome.verdict) for name, outcome in self.outcomes.items()]
+
+    def differences(self) -> Iterator[tuple[str, str, str]]:
+        """Yield (name, expected, found) for each outcome that differs from the registry."""
+        for name, expected in self.evidence.expect.items():
+            if not self.outcomes[name].matches(expected):
+                yield name, expected.text, self.outcomes[name].text
+
+
+@dataclass(frozen=True)
+class DecidedRow:
+    """A row with the results of its evidence (`carried`). A quick session executes only part of the evidence."""
+
+    row: RegistryRow
+    carried: tuple[EvidenceResult, ...]
+
+    @property
+    def deciding(self) -> tuple[EvidenceResult, ...]:
+        """The evidence that decides the row, without that for repairs and other readings."""
+        return tuple(c for c in self.carried if c.evidence.decides)
+
+    @property
+    def answers(self) -> list[Observation]:
+        """The observations that the verdict rests on."""
+        return [observation for c in self.deciding for observation in c.observations()]
+
+    @property
+    def verdict(self) -> str:
+        """The verdict derived from the evidence that was run."""
+        return derive_verdict(self.row, self.answers)
+
+    @property
+    def whole(self) -> bool:
+        """Whether all deciding evidence was run."""
+        return len(self.deciding) == len(self.row.deciding)
+
+    @property
+    def aspects(self) -> dict[str, str | None]:
+        """The verdict on each aspect, such as causal order or delivery."""
+        return derive_aspect_verdicts(self.answers)
+
+    @property
+    def engines(self) -> tuple[str, ...]:
+        """The engines of the deciding evidence."""
+        return tuple(dict.fromkeys(c.result.engine for c in self.deciding))
+
+    @property
+    def bounds(self) -> tuple[str, ...]:
+        """The bounds on which the verdict rests: those of the refuting evidence, or else of all deciding evidence."""
+        refutation = self.refuting
+        carried = self.deciding if refutation is None else (refutation[0],)
+        return tuple(dict.fromkeys(c.result.bound for c in carried if c.result.bound is not None))
+
+    @property
+    def assumptions(self) -> tuple[str, ...]:
+        """The assumptions from the registry and from the proofs."""
+        return tuple(dict.fromkeys((*self.row.assumptions, *(a for c in self.deciding for a in c.result.assumptions))))
+
+    @property
+    def refuting(self) -> tuple[EvidenceResult, str, Outcome] | None:
+        """The first violation that has a trace, as (evidence result, property name, outcome); None if there is none."""
+        for c in self.deciding:
+            for observation in c.observations():
+                outcome = c.outcomes[observation.name]
+                if is_relevant(self.row, observation) and outcome.verdict == "violated" and outcome.trace is not None:
+                    return c, observation.name, outcome
+        return None
+
+    @property
+    def seconds(self) -> float:
+        """The engines' running time. A shared run counts in every row that uses it."""
+        return sum(c.result.seconds for c in self.carried)
+
+    def differences(self) -> list[tuple[str, str, str]]:
+        """Return (field, expected, found) for each result that differs from the registry."""
+        found = [
+            (f"`{c.evidence.run}`, {name}", expected, text)
+            for c in self.carried
+            for name, expected, text in c.differences()
+        ]
+        if self.whole and self.verdict != self.row.verdict:
+            found.append(("verdict", self.row.verdict, self.verdict))
+        return found
+
+
+class SharedTask(NamedTuple):
+    """A task that rows share: the first evidence that needs it, its model, and all property names to decide."""
+
+    evidence: Evidence
+    about: str
+    task: Task
+    names: dict[str, None]
+
+    @property
+    def group(self) -> str | None:
+        """The worker group. Proofs about one algorithm share verification conditions, which a process caches."""
+        return self.about if self.evidence.engine == "prove" else None
+
+
+@dataclass
+class Session:
+    """Decides the rows; with `quick`, from quick evidence only.
+
+    `kept` is a cache that supplies earlier results and stores new ones. A task also checks the properties that the rows
+    in `also` need, so that a later session can reuse it. `side_by_side` runs the tasks in parallel processes.
+    """
+
+    rows: Sequence[RegistryRow]
+    tools: TaskContext = field(default_factory=TaskContext)
+    quick: bool = False
+    kept: ResultCache | None = None
+    also: Sequence[RegistryRow] = ()
+    side_by_side: bool = False
+    task_of: TaskParser = field(kw_only=True)
+    """Parses the command line of a piece of evidence into a task."""
+    runs: int = 0
+    """The number of distinct tasks that the rows need."""
+    taken_over: int = 0
+    """The number of tasks whose results came from the cache `kept`."""
+    _results: dict[object, TaskResult] = field(default_factory=dict)
+
+    def decide(self) -> Iterator[DecidedRow]:
+        """Yield each row as soon as it is decided.
+
+        Raises KeyboardInterrupt at Ctrl-C, and ConfigurationError, before any run, if a command line is invalid.
+        """
+        plan = [(row, [(e, self.task_of(row, e)) for e in self._select_evidence(row.evidence)]) for row in self.rows]
+        runs: dict[object, SharedTask] = {}
+        for row, tasks in plan:
+            for evidence, task in tasks:
+                runs.setdefault(task.key, SharedTask(evidence, row.about, task, {})).names.update(
+                    dict.fromkeys(evidence.expect)
+                )
+        for row in self.also:
+            for evidence in self._select_evidence(row.evidence):
+                known = runs.get(self.task_of(row, evidence).key)
+                if known is not None:
+                    known.names.update(dict.fromkeys(evidence.expect))
+        self._load_cached(runs)
+        with self._executor(runs) as execute:
+            for number, (row, tasks) in enumerate(plan, 1):
+                carried = []
+                for evidence, task in tasks:
+                    self.tools.current_task = f"{number} of {len(plan)}: {row.id}, {evidence.engine}"
+                    result = self._result_of(runs[task.key], execute)
+                    outcomes = {name: result.outcomes.get(name, NO_OUTCOME) for name in evidence.expect}
+                    carried.append(EvidenceResult(evidence, result, outcomes))
+                yield DecidedRow(row, tuple(carried))
+
+    def _select_evidence(self, evidence: Iterable[Evidence]) -> list[Evidence]:
+        return [one for one in evidence if one.quick or not self.quick]
+
+    def _load_cached(self, runs: dict[object, SharedTask]) -> None:
+        """Load the cached results of these tasks."""
+        self.runs = len(runs)
+        for key, run in runs.items():
+            result = self.kept.get(run.task, tuple(run.names), self.tools) if self.kept else None
+            if result is not None:
+                self._results[key] = result
+                self.taken_over += 1
+
+    @contextmanager
+    def _executor(self, runs: dict[object, SharedTask]) -> Iterator[Callable[[SharedTask], TaskResult]]:
+        """Provide a function that returns the result of a task, computed here or by worker processes."""
+        left = {key: run for key, run in runs.items() if key not in self._results}
+        count = worker_count(len(left)) if self.side_by_side else 1
+        if count == 1:
+            yield self._execute_and_store
+            return
+        jobs = [Job(run.evidence.run, partial(self._execute, run), partial(self._recompute_trace, run), run.group)
+                for run in left.values()]  # fmt: skip
+        numbers = {key: number for number, key in enumerate(left)}
+        in_order = list(left.values())
+        with WorkerPool(
+            jobs, count, self.tools.show_text, lambda job, result: self._store(in_order[job], result)
+        ) as workers:
+            yield lambda run: workers.wait_for(numbers[run.task.key])
+
+    def _recompute_trace(self, run: SharedTask, name: str) -> Trace:
+        return recompute_trace(run.task, name, self.tools)
+
+    def _result_of(self, run: SharedTask, execute: Callable[[SharedTask], TaskResult]) -> TaskResult:
+        if run.task.key in self._results:
+            return self._results[run.task.key]
+        result = execute(run)
+        raise_if_interrupted(result.stopped)
+        self._results[run.task.key] = result
+        return result
+
+    def _store(self, run: SharedTask, result: TaskResult) -> None:
+        """Cache the result of a task, unless it ended early with something undecided."""
+        undecided = any(outcome.verdict in ("failed", "incomplete") for outcome in result.outcomes.values())
+        if self.kept and not (result.stopped is not None and undecided):
+            self.kept.put(run.task, tuple(run.names), self.tools, result)
+
+    def _execute_and_store(self, run: SharedTask) -> TaskResult:
+        result = self._execute(run)
+        self._store(run, result)
+        return result
+
+    def _execute(self, run: SharedTask) -> TaskResult:
+        names = tuple(run.names)
+        try:
+            return run.task.run(names, self.tools)
+        except PrecedeError as error:  # a failing task must not abort the others
+            failed = {name: Outcome("failed", explanation=str(error)) for name in names}
+            return TaskResult(run.evidence.engine, failed, run.task.bound, 0.0, stopped=str(error))

@@ -1,0 +1,139 @@
+"""The interface of a *task*, which executes one evidence command of the registry; its results; and its shared
+context."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any, Protocol
+
+from precede.checker.support.progress import Progress, format_progress
+from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
+from .rows import Evidence, ExpectedOutcome, RegistryRow
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace.data import Trace
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The outcome of a task for one property.
+
+    `verdict` is holds, violated, incomplete or not applicable (a search); proved, refuted or open (Z3); same or differs
+    (a comparison); or measured, with a `figure`. `steps` is the length of the counterexample or differing run,
+    `shortest` says that the bound allows no shorter one, and `trace` records it.
+    """
+
+    verdict: str
+    steps: int | None = None
+    figure: int | None = None
+    explanation: str = ""
+    shortest: bool = False
+    trace: Callable[[], Trace] | None = None
+
+    def matches(self, expected: ExpectedOutcome) -> bool:
+        """Return whether this is the expected outcome. The length is compared only if the registry states one."""
+        if (self.verdict, self.figure) != (expected.verdict, expected.figure):
+            return False
+        return expected.steps is None or self.steps == expected.steps
+
+    @property
+    def text(self) -> str:
+        """The outcome in the registry's notation, such as "violated 6"."""
+        return ExpectedOutcome(self.verdict, self.steps, self.figure).text
+
+
+@dataclass(frozen=True)
+class TaskResult:
+    """The result of one task: its outcomes by property name, with their bound and assumptions.
+
+    `bound` is None if they hold for any number of processes; `stopped` is the reason if the task ended early.
+    """
+
+    engine: str
+    outcomes: dict[str, Outcome]
+    bound: str | None
+    seconds: float
+    assumptions: tuple[str, ...] = ()
+    stopped: str | None = None
+
+
+def serialize_result(result: TaskResult) -> str:
+    """Serialise a result as one line of JSON. For a trace it records only whether there is one."""
+    outcomes = {
+        name: [o.verdict, o.steps, o.figure, o.explanation, o.shortest, o.trace is not None]
+        for name, o in result.outcomes.items()
+    }
+    reason = reason_of(result.stopped) or StopReason.OTHER
+    whole = [result.engine, outcomes, result.bound, result.seconds, result.assumptions, result.stopped, reason.value]
+    return json.dumps(whole, default=lambda number: number.item())  # for NumPy scalars
+
+
+def deserialize_result(text: str, trace_of: Callable[[str], Trace]) -> TaskResult:
+    """Invert `serialize_result`. `trace_of` recomputes a trace when it is needed."""
+    engine, found, bound, seconds, assumptions, stopped, reason = json.loads(text)
+    outcomes = {
+        name: Outcome(verdict, steps, figure, explanation, shortest, partial(trace_of, name) if has_trace else None)
+        for name, (verdict, steps, figure, explanation, shortest, has_trace) in found.items()
+    }
+    return TaskResult(
+        engine, outcomes, bound, seconds, tuple(assumptions), stopped and Stopped(stopped, StopReason(reason))
+    )
+
+
+DEFAULT_Z3_SEEDS = 3
+"""The number of Z3 seeds that must agree, as in `precede prove`."""
+
+
+@dataclass
+class TaskContext:
+    """State shared by all tasks of a session: `on_text` shows a progress line, and `caches` serves the engines."""
+
+    on_text: Callable[[str], None] = lambda text: None
+    seeds: int = DEFAULT_Z3_SEEDS
+    current_task: str = ""
+    caches: dict[str, Any] = field(default_factory=dict)
+
+    def show_progress(self, progress: Progress) -> None:
+        """Show the progress of an exploration."""
+        self.show_text(format_progress(progress))
+
+    def show_text(self, text: str) -> None:
+        """Show a line of progress."""
+        self.on_text(f"{self.current_task}: {text}")
+
+
+class Task(Protocol):
+    """One execution of an engine. Tasks with equal keys are executed once, for the union of their property names."""
+
+    @property
+    def key(self) -> object:
+        """The identity of the task: tasks with equal keys share one execution."""
+
+    @property
+    def bound(self) -> str | None:
+        """A description of the runs that its outcomes cover; None for any number of processes and messages."""
+
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
+        """Execute the task, and return an outcome for each of the property `names`."""
+
+
+TaskParser = Callable[[RegistryRow, Evidence], Task]
+"""Turns the command line of a piece of evidence into a task. The commands own the parsers (`cli.evidence`)."""
+
+
+@contextmanager
+def fast_java_startup() -> Iterator[None]:
+    """Start Java with its quick JIT compiler only, unless the user has set options. This halves a short TLC run."""
+    name = "JDK_JAVA_OPTIONS"
+    is_ours = name not in os.environ
+    os.environ.setdefault(name, "-XX:TieredStopAtLevel=1")
+    try:
+        yield
+    finally:
+        if is_ours:
+            del os.environ[name]

@@ -1,0 +1,298 @@
+"""Bounded model checking with Z3: search all runs of at most K steps for a violation, and report the result.
+
+The formulas come from `precede.proofs.bounded`. Each counterexample of Z3 is replayed on the Python model and checked
+again, so a disagreement between the formulas and the model raises an error.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem
+from precede.checker.core.report import describe_bounds, format_table, unchecked_order_suffix
+from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import explain_violation
+from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.recorder import record_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.core.trace.text import format_run
+from precede.checker.core.vacuity import REQUIRED_EVENTS
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
+from precede.checker.support.formats.proofs import BOUNDED
+from precede.checker.support.progress import counted
+from precede.checker.support.stop_reason import Stopped, StopReason
+from precede.proofs.bounded import Bounds as Runs
+from precede.proofs.bounded import search
+from precede.proofs.framework.solver import DeadlineExceeded
+
+if TYPE_CHECKING:
+    from precede.proofs.bounded import Algorithm, Finding, FoundStep
+
+
+CHANNELS = ("unordered", "fifo", "fifo-delivery")
+DESTS = ("unicast", "multicast", "broadcast")
+
+
+@dataclass(frozen=True)
+class BoundedResult:
+    """The finding for each property within `steps` steps, with a counterexample for each violated one."""
+
+    calls: ModelCalls
+    bounds: Bounds
+    steps: int
+    findings: tuple[Finding, ...]
+    witnesses: dict[str, Counterexample]
+    stopped: str | None
+    seconds: float
+
+    def verdict_on(self, finding: Finding) -> str:
+        """Return violated, holds or incomplete (the search was stopped, or the property holds vacuously)."""
+        if finding.is_violated:
+            return "violated"
+        return "holds" if finding.steps >= self.steps and not self.nothing_judged(finding) else "incomplete"
+
+    def nothing_judged(self, finding: Finding) -> str | None:
+        """Explain why a property holds only vacuously; None if it does not, or if the search was stopped."""
+        needed = REQUIRED_EVENTS[finding.name]
+        if finding.is_violated or finding.steps < self.steps or needed in finding.happens:
+            return None
+        return f"nothing was judged: there are no {needed} in runs of at most {counted(self.steps, 'step')}"
+
+    @property
+    def verdict(self) -> str:
+        """The overall verdict: violated takes precedence over incomplete, and incomplete over holds."""
+        verdicts = {self.verdict_on(finding) for finding in self.findings}
+        return next(v for v in ("violated", "incomplete", "holds") if v in verdicts)
+
+    @property
+    def complete(self) -> bool:
+        """Whether every property was decided."""
+        return all(self.verdict_on(finding) != "incomplete" for finding in self.findings)
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code, with the same meaning as for `precede check`."""
+        if self.verdict == "violated":
+            return VIOLATED if self.witnesses.keys() - {"Delivery"} else STUCK
+        return HOLDS if self.verdict == "holds" else INCOMPLETE
+
+    @property
+    def shortest(self) -> str | None:
+        """The violated property with the shortest counterexample, or None."""
+        return min(self.witnesses, key=lambda name: len(self.witnesses[name].schedule), default=None)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object that `--json` prints."""
+        properties = {
+            found.name: {
+                "verdict": self.verdict_on(found),
+                "trace_length": found.steps if found.is_violated else None,
+                "holds_up_to": found.steps - found.is_violated,
+                "note": self.nothing_judged(found),
+                "explanation": self.witnesses[found.name].explanation if found.is_violated else None,
+                "seconds": round(found.seconds, 3),
+            }
+            for found in self.findings
+        }
+        return BOUNDED.document(
+            model=self.calls.loaded.name,
+            readings=self.calls.loaded.readings,
+            settings=self.calls.loaded.settings,
+            bounds=self.bounds.as_json(),
+            steps=self.steps,
+            complete=self.complete,
+            stopped=self.stopped,
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            properties=properties,
+            seconds=round(self.seconds, 3),
+        )
+
+
+def load_encoding(calls: ModelCalls) -> Algorithm:
+    """Return the SMT encoding of a model. Raises UsageError if the model, a reading or a parameter has none."""
+    from precede.proofs.bounded import ALGORITHMS
+
+    loaded = calls.loaded
+    if loaded.name not in ALGORITHMS:
+        raise UsageError(f"{loaded.name} is not written as formulas; {', '.join(ALGORITHMS)} are (use `precede check`)")
+    try:
+        return ALGORITHMS[loaded.name](loaded.readings, loaded.settings)
+    except ValueError as error:
+        raise UsageError(f"{loaded.name}: {error} (use `precede check`)") from None
+
+
+def select_encoded_properties(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...]:
+    """Return the names of the properties. Raises UsageError for one that has no SMT encoding."""
+    from precede.proofs.bounded import PROPERTIES
+
+    names = []
+    for property in properties:
+        if not isinstance(property, str) or property not in PROPERTIES:
+            raise UsageError(
+                f"--property {getattr(property, 'name', property)}: only {', '.join(PROPERTIES)} are formulas here"
+            )
+        if property == "Minimality" and not algorithm.has_facts:
+            raise UsageError(
+                f"--property Minimality: {algorithm.name} does not say what its control information asserts"
+            )
+        names.append(property)
+    return tuple(names)
+
+
+def build_counterexample(calls: ModelCalls, bounds: Bounds, finding: Finding) -> Counterexample:
+    """Replay Z3's run on the Python model, and return its schedule with an explanation of the violation.
+
+    Raises AssertionError if the run is impossible or violates nothing: the encoding then disagrees with the model.
+    """
+    if finding.run is None:
+        raise ValueError(f"{finding.name} is not violated")
+    try:
+        schedule, run = execute_steps(calls, bounds, finding.run)
+    except ImpossibleStep as error:
+        raise AssertionError(f"the model cannot do what Z3 found: {error}") from error
+    try:
+        witness = explain_violation(run, finding.name, schedule)
+    except AssertionError as error:
+        raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model: {error}") from error
+    trace = record_schedule(calls, bounds, finding.name, witness)
+    if replay(trace).violation != "there":
+        raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model")
+    return witness
+
+
+def record_schedule(calls: ModelCalls, bounds: Bounds, property: str, witness: Counterexample) -> Trace:
+    """Record the counterexample as a trace."""
+    return record_trace(calls, bounds, witness.schedule, property=property, witness=witness, source="precede bounded")
+
+
+def execute_steps(calls: ModelCalls, bounds: Bounds, steps: Sequence[FoundStep]) -> tuple[Schedule, Run]:
+    """Execute Z3's steps on the Python model; return them as a schedule, with the resulting run."""
+    run = Run(calls, bounds)
+    transmitted: list[tuple[Transit, ...]] = []
+    schedule = []
+    for step in steps:
+        event = _to_event(run, step, transmitted)
+        schedule.append(event)
+        transmitted.append(run.apply(event).transmitted)
+    return tuple(schedule), run
+
+
+def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ...]]) -> SendEvent | ReceiveEvent:
+    if step.kind == "send":
+        return SendEvent(step.process, step.dests, step.depends_on)
+    matching = [t for t in transmitted[step.taken_from - 1] if t.packet.to == step.process]
+    matching = [t for t in matching if (t.message is None) == (step.kind == "signal")]
+    if not matching:
+        raise ImpossibleStep(f"process {step.process} receives what step {step.taken_from} does not transmit")
+    transit = matching[0]
+    alternative = step.depends_on if run.calls.loaded.readings.get("GK-9") == "b" else 0
+    if run.is_short:
+        return ReceiveEvent(step.process, transit.message, alternative)
+    return ReceiveEvent(step.process, transit.message, alternative, transit.packet.sender, run.place_of(transit))
+
+
+REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, DeadlineExceeded: StopReason.TIME_LIMIT}
+"""The stop reason for each type of exception that ends the search."""
+
+
+def check_bounded(
+    problem: Problem, steps: int, sends: int | None, seconds: float | None, on_text: Callable[[str], None]
+) -> BoundedResult:
+    """Look for a shortest violation of each property in runs of at most `steps` steps and, if given, `sends` sends.
+
+    Raises UsageError for a model or a property that has no formulas.
+    """
+    calls, bounds = problem.calls, problem.bounds
+    algorithm = load_encoding(calls)
+    names = select_encoded_properties(problem.properties, algorithm)
+    started = time.perf_counter()
+    findings = search(
+        algorithm,
+        Runs(bounds.processes, sends, bounds.dests, bounds.channel),
+        names,
+        steps,
+        time_limit=seconds,
+        on_depth=lambda depth, name: on_text(f"runs of {depth} steps: {name}"),
+    )
+    taken = time.perf_counter() - started
+    witnesses = {found.name: build_counterexample(calls, bounds, found) for found in findings if found.is_violated}
+    stopped = next(
+        (Stopped(f.stopped, REASONS.get(f.stopped_by, StopReason.OTHER)) for f in findings if f.stopped), None
+    )
+    return BoundedResult(calls, bounds, steps, findings, witnesses, stopped, taken)
+
+
+def format_result(result: BoundedResult) -> list[str | Text]:
+    """Format the model's name, the verdict with its bound, and a table of the properties."""
+    loaded = result.calls.loaded
+    readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
+    rows = [["property", "verdict", "shortest counterexample", "no violation up to", "seconds"]]
+    for found in result.findings:
+        length = f"{found.steps} steps" if found.is_violated else ""
+        below = f"{found.steps - found.is_violated} steps"
+        rows.append([found.name, result.verdict_on(found), length, below, f"{found.seconds:.2f}"])
+    return [
+        f"{loaded.name}: {result.calls.model.title}, readings {readings}",
+        format_verdict(result),
+        "",
+        *format_table(rows, right=(2, 3, 4)),
+        *(f"  {found.name}: {why}" for found in result.findings if (why := result.nothing_judged(found))),
+        f"\n  {result.seconds:.2f} s of search, building the formulas included",
+    ]
+
+
+def format_verdict(result: BoundedResult) -> str:
+    """Format the verdict and its bound as one sentence."""
+    runs = f"runs of at most {result.steps} steps of {describe_bounds(result.bounds)}"
+    if result.verdict == "violated":
+        early = f"; the search ended early: {result.stopped}" if result.stopped else ""
+        return f"violated: {', '.join(result.witnesses)}; in {runs}{early}"
+    if result.verdict == "incomplete":
+        empty = next(filter(None, map(result.nothing_judged, result.findings)), None)
+        if empty and not result.stopped:
+            return f"incomplete: {empty}; {describe_bounds(result.bounds)}"
+        return f"incomplete: {result.stopped} stopped the search; no violation found so far in {runs}"
+    unchecked = unchecked_order_suffix(found.name for found in result.findings)
+    return f"holds within the bound: for all {runs}; nothing is said of longer runs{unchecked}"
+
+
+@dataclass(frozen=True)
+class BoundedReport:
+    """A printable result: `precede check --engine z3` prints it, and `check(engine="z3")` returns it."""
+
+    result: BoundedResult
+
+    @cached_property
+    def trace(self) -> Trace | None:
+        """The shortest counterexample, executed and recorded; None without one."""
+        result, worst = self.result, self.result.shortest
+        return None if worst is None else record_schedule(result.calls, result.bounds, worst, result.witnesses[worst])
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the result."""
+        return self.result.exit_code
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return self.result.as_json()
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the verdict and the table of properties, then the shortest counterexample step by step."""
+        yield from format_result(self.result)
+        worst = self.result.shortest
+        if worst is not None and self.trace is not None:
+            yield f"\nthe shortest counterexample, to {worst}: {self.result.witnesses[worst].explanation}\n"
+            yield format_run(self.trace, differences=True)

@@ -1,0 +1,135 @@
+"""Runs the manual proofs of the papers' claims (`precede prove CLAIM...`), and reports them as text and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.report import format_table
+from precede.checker.core.trace import write_trace
+from precede.checker.support.errors import HOLDS, INCOMPLETE, UsageError
+from precede.checker.support.formats import PROOFS
+from precede.proofs.catalog import NOT_MECHANISED, by_id
+from precede.proofs.framework.prover import Proof, Prover
+from precede.proofs.framework.theorem import Theorem
+from .claim_text import describe_claim
+from .refutations import build_refutation_trace, find_stored_trace
+from .smtlib import claim_queries, write_queries
+
+ParseProblem = Callable[[Sequence[str]], Problem]
+"""Returns the problem for arguments of `precede check`, with which a refutation names its counterexample."""
+
+
+class ClaimProofs:
+    """The proofs of the claims with these `ids`, or of all claims. Raises UsageError for an unknown id.
+
+    With `formulas`, the text also shows the goals and the invariants as Z3 gets them.
+    """
+
+    trace = None
+
+    def __init__(self, ids: Sequence[str], seeds: int, formulas: bool = False) -> None:
+        try:
+            self._claims = by_id(tuple(ids))
+        except KeyError as unknown:
+            raise UsageError(
+                f"{unknown.args[0].upper()} is not among the claims: `precede prove` lists them. "
+                "A model is a name from `precede list`, or path/to/file.py:Class"
+            ) from None
+        self._seeds, self._formulas, self._in_detail = seeds, formulas, bool(ids) or formulas
+        self._proofs: list[Proof] = []
+        self._counterexamples: dict[str, Path] = {}
+        self._interrupted = False
+
+    def run(self, seconds: float, on_text: Callable[[str], None], folder: Path | None, parse: ParseProblem) -> None:
+        """Decide the claims until Ctrl-C, with `seconds` for each verification condition and seed.
+
+        The counterexample to a refuted claim is written into `folder`; without one, the packaged trace is named.
+        """
+        self._prover = Prover(range(self._seeds), seconds, on_text)
+        try:
+            for claim in self._claims:
+                self._proofs.append(self._prover.prove(claim))
+                if self._proofs[-1].verdict == "refuted":
+                    file = (
+                        find_stored_trace(claim.id) if folder is None else _write_counterexample(claim, folder, parse)
+                    )
+                    if file is not None:
+                        self._counterexamples[claim.id] = file
+        except KeyboardInterrupt:
+            self._interrupted = True
+
+    def save_conditions(self, folder: Path) -> int:
+        """Write the verification conditions as SMT-LIB files and return their number; none after Ctrl-C."""
+        return len(write_queries(() if self._interrupted else claim_queries(self._prover.decided), folder))
+
+    @property
+    def exit_code(self) -> int:
+        """3 if a claim is open or Ctrl-C ended the work, else 0."""
+        return INCOMPLETE if self._interrupted or any(proof.verdict == "open" for proof in self._proofs) else HOLDS
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the table of verdicts, the outline of each named proof, and the notes."""
+        rows = [
+            [p.theorem.id, p.theorem.source, p.verdict, str(p.conditions), f"{p.seconds:.1f} s"] for p in self._proofs
+        ]
+        yield from format_table([["claim", "source", "verdict", "conditions", "time"], *rows], right=(3, 4))
+        yield ""
+        for proof in self._proofs if self._in_detail else ():
+            yield "\n".join(describe_claim(proof.theorem, self._formulas)) + "\n"
+        yield from self._notes()
+        if self._interrupted:
+            yield f"incomplete: interrupted; {len(self._proofs)} of {len(self._claims)} claims were decided"
+
+    def _notes(self) -> Iterator[str]:
+        """Yield each refuted claim with its repair and counterexample, the open conditions, and the assumptions."""
+        assumed: dict[str, list[str]] = {}
+        for proof in self._proofs:
+            claim = proof.theorem
+            if proof.verdict == "refuted":
+                yield f"{claim.id} is false: {claim.statement}"
+                if claim.repaired:
+                    yield f"  proved instead: {claim.repaired}"
+                if claim.id in self._counterexamples:
+                    yield f"  the run: precede trace show {self._counterexamples[claim.id]}"
+            for name in proof.unproved[:3]:
+                yield f"{claim.id} is open: {name}"
+            for text in (*claim.assumptions, *(f"on paper: {NOT_MECHANISED[name]}" for name in claim.on_paper)):
+                assumed.setdefault(text, []).append(claim.id)
+        for text, ids in assumed.items():
+            yield f"assumed for {', '.join(ids)}: {text}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `precede prove --json`."""
+        files = {id: str(file) for id, file in self._counterexamples.items()}
+        claims = [
+            {
+                "id": proof.theorem.id,
+                "source": proof.theorem.source,
+                "statement": proof.theorem.statement,
+                "formula": proof.theorem.formula or None,
+                "verdict": proof.verdict,
+                "repaired": proof.theorem.repaired or None,
+                "assumptions": list(proof.theorem.assumptions),
+                "on_paper": list(proof.theorem.on_paper),
+                "conditions": proof.conditions,
+                "unproved": list(proof.unproved),
+                "witness": files.get(proof.theorem.id),
+                "seconds": round(proof.seconds, 3),
+            }
+            for proof in self._proofs
+        ]
+        return PROOFS.document(seeds=self._seeds, claims=claims)
+
+
+def _write_counterexample(claim: Theorem, folder: Path, parse: ParseProblem) -> Path | None:
+    """Write the run that refutes a claim as a trace and return its path; None if the refutation names no run."""
+    if claim.refutation is None or not claim.refutation.check:
+        return None
+    file = folder / f"{claim.id}.json"
+    write_trace(build_refutation_trace(claim, parse(claim.refutation.check)), file)
+    return file

@@ -1,0 +1,1 @@
+"""Invariant inference for direct models: those without buffers, relays or control messages."""

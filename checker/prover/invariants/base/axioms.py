@@ -1,0 +1,217 @@
+"""Axioms of the base theory, which represents causal pasts by counters. k.t is message number t of process k.
+
+The theory describes a run up to its first violation of causal order. Until then a process has delivered exactly the
+messages to it that are in its past, so one counter per sender determines the past. To make every k.t exist, each
+process is assumed to keep sending for ever afterwards. test_clocks_derived.py has Z3 derive every axiom from pasts as
+sets, and test_clocks.py cross-checks the axioms against real runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ...smt.terms import (  # fmt: skip
+    FIRST_PROCESS,
+    INT,
+    ONE,
+    PROCESS,
+    PROCESS_COUNT,
+    RANK,
+    ZERO,
+    Symbol,
+    Term,
+    and_,
+    arithmetic,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    lt,
+    not_,
+    or_,
+    plus,
+    variable,
+)
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+
+CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
+"""clock(k, t, q): how many messages of q are in the past of the send of k.t, without k.t itself."""
+LATEST = Symbol("latest", (PROCESS, INT, PROCESS), INT)
+"""latest(k, t, d): the number of the latest of the first t messages of k that goes to d; 0 if none does."""
+COUNT_TO = Symbol("amount", (PROCESS, INT, PROCESS), INT)
+"""count_to(k, t, d): how many of the first t messages of k go to d."""
+
+COUNTERS = frozenset({LATEST, COUNT_TO})
+
+k, q, d = (variable(name, PROCESS) for name in "kqd")
+t, u = (variable(name, INT) for name in "tu")
+
+
+def within(number: Term, top: Term) -> Term:
+    """Return the formula 1 <= number <= top."""
+    return and_(le(ONE, number), le(number, top))
+
+
+def maximum(a: Term, b: Term) -> Term:
+    """Return the term max(a, b)."""
+    return arithmetic("max", a, b)
+
+
+class SymbolicPast(NamedTuple):
+    """A causal past as functions. Each field counts a prefix of the messages of process k."""
+
+    known: Callable[..., Term]
+    """known(k): the messages in this past."""
+    seen: Callable[..., Term]
+    """seen(k, d): the messages that d knew at its last event in this past."""
+    covered: Callable[..., Term]
+    """covered(k, d): the messages that causally precede some message to d in this past."""
+    followed: Callable[..., Term]
+    """followed(k): the messages that causally precede any message in this past."""
+
+    def has(self, k: Term, t: Term) -> Term:
+        """Return the formula "k.t is in this past"."""
+        return within(t, self.known(k))
+
+    def latest(self, k: Term, d: Term) -> Term:
+        """Return the number of the latest message of k to d in this past, or 0."""
+        return LATEST(k, self.known(k), d)
+
+    def pending(self, k: Term, t: Term, d: Term) -> Term:
+        """Return the formula "k.t is in this past and goes to d, but its delivery at d is not in this past"."""
+        return and_(le(t, self.known(k)), DEST(k, t, d), lt(self.seen(k, d), t))
+
+    def required(self, k: Term, t: Term, d: Term) -> Term:
+        """Return the formula "the Propagation Constraints of Kshemkalyani and Singhal require tracking k.t for d"."""
+        return and_(self.pending(k, t, d), lt(self.covered(k, d), t))
+
+    def after_send(self, sender: Term, number: Term = NUMBER) -> SymbolicPast:
+        """Return this past of the sender after it has sent the message `number`."""
+        return SymbolicPast(
+            lambda k: ite(eq(k, sender), number, self.known(k)),
+            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), number, self.seen(k, d)),
+            lambda k, d: ite(DEST(sender, number, d), self.known(k), self.covered(k, d)),
+            self.known,
+        )
+
+    def after_delivery(self, sent: SymbolicPast) -> SymbolicPast:
+        """Return this past of ME after a delivery; `sent` is the past just after the message's send."""
+        return SymbolicPast(
+            lambda k: maximum(self.known(k), sent.known(k)),
+            lambda k, d: maximum(self.seen(k, d), ite(eq(d, ME), sent.known(k), sent.seen(k, d))),
+            lambda k, d: maximum(self.covered(k, d), sent.covered(k, d)),
+            lambda k: maximum(self.followed(k), sent.followed(k)),
+        )
+
+    def axioms(self, owner: Term, load: str) -> list[Term]:
+        """Return the axioms that hold of every past of the process `owner`."""
+        known, seen, covered, followed = self.known(k), self.seen(k, d), self.covered(k, d), self.followed(k)
+        to_all = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
+        return [
+            forall([k], le(ZERO, known)),
+            forall([k, d], and_(le(ZERO, seen), le(seen, known), implies(eq(d, owner), eq(seen, known)))),
+            forall([k, d], and_(le(ZERO, covered), le(covered, known), le(plus(self.latest(k, d), -1), covered))),
+            forall([k], and_(le(ZERO, followed), le(followed, known), le(plus(known, -1), followed))),
+            forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), known))),
+            forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), followed))),
+            *to_all,
+        ]
+
+
+def past_symbols(holder: str) -> list[Symbol]:
+    """Return the uninterpreted functions for the past of a state or of a copy (the `holder`)."""
+    return [
+        Symbol(f"{name} of {holder}", (PROCESS,) * n, INT)
+        for name, n in zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)
+    ]
+
+
+def define_past(holder: str, past: SymbolicPast) -> dict[Symbol, Term]:
+    """Return the definitions that make `past` the past of a state, or of a copy."""
+    return {symbol: field(*symbol.axes) for symbol, field in zip(past_symbols(holder), past, strict=True)}
+
+
+STATE_PAST, COPY_PAST = SymbolicPast._make(past_symbols(STATE)), SymbolicPast._make(past_symbols(CONTROL))
+"""The past of ME, and the past of SENDER just before it sent the copy."""
+PAST_AFTER = {
+    "start": SymbolicPast(*[lambda *_: ZERO] * 4),
+    "send": STATE_PAST.after_send(ME),
+    "receive": STATE_PAST.after_delivery(COPY_PAST.after_send(SENDER)),
+}
+"""The past of ME after each step."""
+
+BROADCAST_DEFINITIONS = {
+    DEST: and_(le(ONE, DEST.axes[1]), not_(eq(DEST.axes[0], DEST.axes[2]))),
+    **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, COUNT_TO)},
+}
+"""Closed forms of these functions if every message is a broadcast."""
+
+COUNTER_AXIOMS = [
+    forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d))))),
+    forall([k, t, d], implies(le(ZERO, t), or_(
+        eq(LATEST(k, t, d), ZERO), and_(within(LATEST(k, t, d), t), DEST(k, LATEST(k, t, d), d))))),
+    forall([k, t, u, d], implies(and_(DEST(k, u, d), le(u, t)), le(u, LATEST(k, t, d)))),
+    forall([k, t, d], implies(le(ZERO, t), and_(
+        le(ZERO, COUNT_TO(k, t, d)), eq(eq(COUNT_TO(k, t, d), ZERO), eq(LATEST(k, t, d), ZERO))))),
+    forall([k, t, u, d], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
+        le(COUNT_TO(k, t, d), COUNT_TO(k, u, d)), le(LATEST(k, t, d), u)))),
+]  # fmt: skip
+
+DELIVERABLE = forall([k], le(COPY_PAST.latest(k, ME), STATE_PAST.known(k)))
+"""Causal order allows ME to deliver the copy: it has delivered every message to it in the copy's past."""
+SEND_HAS_OWN_PAST = forall([k], eq(CLOCK(ME, NUMBER, k), STATE_PAST.known(k)))
+"""The past of the message that ME sends is the past of ME."""
+IN_FIFO_ORDER = le(COPY_PAST.latest(SENDER, ME), STATE_PAST.known(SENDER))
+"""ME has delivered the sender's earlier messages to it."""
+
+
+def last_missing(k: Term, t: Term) -> Term:
+    """Return the formula "ME has not delivered k.t, which the copy's past requires for ME".
+
+    Such a message exists unless the copy is DELIVERABLE: a past is finite, so some missing message is a last one.
+    """
+    return and_(eq(t, COPY_PAST.latest(k, ME)), lt(STATE_PAST.known(k), t), COPY_PAST.required(k, t, ME))
+
+
+def axioms(step: str, load: str) -> list[Term]:
+    """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive`, or any other.
+
+    At `receive`, a copy to ME is not yet delivered. `load` is unicast, multicast or broadcast. No message goes to its
+    own sender.
+    """
+    found = [
+        forall([k], within(RANK(k), PROCESS_COUNT)),
+        forall([k, q], implies(and_(le(RANK(k), RANK(q)), le(RANK(q), RANK(k))), eq(k, q))),
+        le(RANK(FIRST_PROCESS), ONE),
+        *([] if load == "broadcast" else COUNTER_AXIOMS),
+    ]
+    if load == "unicast":
+        found.append(forall([k, t, d, q], implies(and_(DEST(k, t, d), DEST(k, t, q)), eq(d, q))))
+    if step == "start":
+        return found
+    here = STATE_PAST
+    if step not in ("send", "receive"):
+        return [*found, *here.axioms(ME, load)]
+    sender, before = (ME, here) if step == "send" else (SENDER, COPY_PAST)
+    earlier = COUNT_TO(sender, before.known(sender), d)
+    found += [
+        *here.axioms(ME, load),
+        eq(NUMBER, plus(before.known(sender), 1)),
+        forall([k], eq(CLOCK(sender, NUMBER, k), before.known(k))),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
+    ]
+    if step == "send":
+        return [*found, exists([d], DEST(ME, NUMBER, d))]
+    knows_all = forall([k], le(before.known(k), here.known(k)))
+    return [
+        *found,
+        *before.axioms(SENDER, load),
+        and_(DEST(SENDER, NUMBER, ME), lt(here.known(SENDER), NUMBER), le(before.known(ME), here.known(ME))),
+        forall([k], le(before.seen(k, ME), here.known(k))),
+        forall([k], le(here.seen(k, SENDER), before.known(k))),
+        implies(DELIVERABLE, forall([k], le(before.covered(k, ME), here.known(k)))),
+        implies(knows_all, forall([k], le(before.followed(k), here.followed(k)))),
+    ]

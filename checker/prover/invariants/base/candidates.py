@@ -1,0 +1,191 @@
+"""Generates candidate conjuncts of the invariant: templates that hold in the sampled runs, minus redundant ones.
+
+A slot is one function of a process's state or of a copy's metadata, such as a matrix or a set.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterable, Iterator
+from dataclasses import dataclass
+from random import Random
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from ...smt import terms as f
+from ...smt.evaluation import Interpretation, compile_term
+from ...smt.terms import BOOL, INT, PROCESS, Term
+from . import templates
+from .templates import Slot, Template
+
+SAMPLE_POINTS = 700
+"""The number of sample points at which the templates of a slot are evaluated."""
+
+
+@dataclass(frozen=True)
+class Conjunct:
+    """A conjunct of an invariant, with its description. `holder` says if it is about every state or every copy."""
+
+    holder: str
+    formula: Term
+    text: str
+    template: Term | None = None
+    """For a generated candidate, its statement without the restriction to a part of the slot."""
+    doubtful: bool = False
+    """Whether it is only a bound on a part of a slot. These often hold in the samples by chance and seldom help."""
+
+
+class Bound(NamedTuple):
+    """A candidate, with the lowest and the highest value that it allows at each sample point."""
+
+    conjunct: Conjunct
+    low: Any
+    high: Any
+
+
+class CandidateGenerator:
+    """Generates the candidates for one slot. Booleans count as 0 or 1, so that an implication is a bound too."""
+
+    def __init__(
+        self, slot: Slot, interpretations: list[Interpretation], load: str, on_progress: Callable[[str], None],
+        custom_templates: Iterable[Template] | None = None,
+    ) -> None:  # fmt: skip
+        """`custom_templates` replace the default templates of the base theory."""
+        self.slot, self.interpretations, self.on_progress = slot, interpretations, on_progress
+        self.points = _sample_points(slot, interpretations)
+        self._columns: dict[Term, Any] = {}
+        self.values = self._evaluate_at_points(slot.value)
+        self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
+        self.bounds: list[Bound] = []
+        self.statements: list[tuple[Conjunct, Any]] = []
+        self._confirmed: dict[Conjunct, bool] = {}
+        if custom_templates is not None:
+            found = list(custom_templates)
+        elif slot.symbol.sort == PROCESS:
+            found = [Template(p, name) for p, name in slot.processes.items()]
+        elif slot.symbol.sort == BOOL:
+            found = list(templates.boolean_templates(slot, load))
+        else:
+            found = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
+        self.basics = [
+            conjunct
+            for term, text, _ in (templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ())
+            for conjunct, _ in list(
+                self._restrict_to_cases(self._evaluate_at_points(term) > 0, term, f"{slot.text} {text}")
+            )[:1]
+        ]
+        self._untried = iter(found)
+        self._exact: Conjunct | None = None
+        for term, text, _ in (
+            templates.predicate_templates(slot) if slot.symbol.sort == INT and custom_templates is None else ()
+        ):
+            self.statements += self._restrict_to_cases(self._evaluate_at_points(term) > 0, term, f"{slot.text} {text}")
+
+    def _find_exact(self, dropped: Container[Term | None]) -> Conjunct | None:
+        """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
+        if self._exact is None or self._exact.template in dropped:
+            self._exact = None
+            for template in self._untried:
+                more = list(self._derive_bounds(template))
+                self.bounds += more
+                self._exact = next(
+                    (b.conjunct for b in more if (b.low == b.high).all() and self._holds(b.conjunct)), None
+                )
+                if self._exact:
+                    break
+        return self._exact
+
+    def _evaluate_at_points(self, term: Term) -> Any:
+        if term not in self._columns:
+            self.on_progress(f"guessing the meaning of: {self.slot.text}")
+            value = compile_term(term)
+            self._columns[term] = np.array([value(*point) for point in self.points]).clip(-(10**9), 10**9).astype(float)
+        return self._columns[term]
+
+    def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[tuple[Conjunct, Any]]:
+        slot = self.slot
+        for case, region in self.cases:
+            if region.any() and holds[region].all():
+                formula = f.forall(slot.symbol.axes, f.implies(f.and_(slot.present, case.term), term))
+                yield Conjunct(slot.holder, formula, case.text + text, term, bool(case.text) and term.op != "="), region
+
+    def _derive_bounds(self, template: Template) -> Iterator[Bound]:
+        (term, words, when), x, name = template, self.slot.value, self.slot.text
+        column, top = self._evaluate_at_points(term), np.inf
+        forms: list[tuple[Term, str, Any, Any]] = []
+        if when:
+            least = np.where(self._evaluate_at_points(when) > 0, column, -top)
+            forms += [(f.implies(when, f.le(term, x)), f"{name} is at least {words}", least, top)]
+        elif term.op == "const" and x.sort == BOOL:
+            forms += [(x if term.data else f.not_(x), f"it is {words} so that {name}", column, column)]
+        elif x.sort == BOOL:
+            forms += [(f.eq(x, term), f"{name} exactly if {words}", column, column)]
+            forms += [(f.implies(x, term), f"{name} only if {words}", -top, column)]
+            forms += [(f.implies(term, x), f"{name} if {words}", column, top)]
+        else:
+            forms += [(f.eq(x, term), f"{name} is {words}", column, column)]
+            if x.sort == INT:
+                forms += [(f.le(x, term), f"{name} is at most {words}", -top, column)]
+                forms += [(f.le(term, x), f"{name} is at least {words}", column, top)]
+                for by, more in ((1, "more"), (-1, "less")):
+                    text = f"{name} is one {more} than {words}"
+                    forms += [(f.eq(x, f.plus(term, by)), text, column + by, column + by)]
+        for formula, text, low, high in forms:
+            for conjunct, region in self._restrict_to_cases(
+                (low <= self.values) & (self.values <= high), formula, text
+            ):
+                yield Bound(conjunct, np.where(region, low, -top), np.where(region, high, top))
+
+    def _holds(self, conjunct: Conjunct) -> bool:
+        """Return whether the candidate holds in all samples, not only at the sample points."""
+        if conjunct not in self._confirmed:
+            self.on_progress(f"trying on the samples: {conjunct.text}")
+            self._confirmed[conjunct] = all(
+                interpretation.evaluate(conjunct.formula) for interpretation in self.interpretations
+            )
+        return self._confirmed[conjunct]
+
+    def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
+        """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
+        if exact := self._find_exact(dropped):
+            return [exact]
+        margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - 20, self.values + 20)
+        low, high = (np.zeros_like(self.values) + side for side in margin)
+        left = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
+        if len(left) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
+            left = [bound for bound in left if not (bound.low == bound.high).any()]
+        chosen = [conjunct for conjunct in self.basics if conjunct.template not in dropped and self._holds(conjunct)]
+        while left:
+            gains = [np.maximum(b.low - low, 0).sum() + np.maximum(high - b.high, 0).sum() for b in left]
+            best = left[int(np.argmax(gains))]
+            left = [b for b, gain in zip(left, gains, strict=True) if gain > 0 and b is not best]
+            if max(gains) > 0 and self._holds(best.conjunct):
+                chosen += [best.conjunct] * all(best.conjunct.formula is not conjunct.formula for conjunct in chosen)
+                low, high = np.maximum(low, best.low), np.minimum(high, best.high)
+        vague = (low < high) & (self.values != 0)
+        for conjunct, region in sorted(self.statements, key=lambda one: -one[1].sum()):
+            if conjunct.template not in dropped and (vague & region).any() and self._holds(conjunct):
+                chosen.append(conjunct)
+                vague &= ~region
+        return chosen
+
+
+def _sample_points(slot: Slot, interpretations: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
+    """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
+    rng, axes = Random(0), slot.symbol.axes
+    filled = [(w, at) for w in interpretations for at, value in sorted(w.tables.get(slot.symbol, {}).items()) if value]
+    entry = f.conjuncts(slot.present)[-1]
+    outer = [
+        (w, at) for w in interpretations for at in ([()] if entry is f.TRUE else sorted(w.tables.get(entry.data, ())))
+    ]
+    places = rng.sample(filled, min(len(filled), SAMPLE_POINTS // 3))
+    for interpretation, at in rng.choices(outer, k=SAMPLE_POINTS - len(places)) if outer else ():
+        domains = {
+            **interpretation.domains,
+            INT: [-1, *interpretation.domains[INT], interpretation.domains[INT][-1] + 1],
+        }
+        places.append((interpretation, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
+    return [
+        (interpretation, interpretation.variables | dict(zip(axes, at, strict=True)))
+        for interpretation, at in dict.fromkeys(places)
+    ]

@@ -1,0 +1,176 @@
+"""Verification conditions of an inductive proof. Each is about one step of one process and at most one copy.
+
+The induction runs over the steps of a run up to its first violation of causal order. So only deliveries in causal order
+must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries.
+"""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
+from functools import cache
+from itertools import product
+
+from precede.checker.core.bounds import Bounds
+from ...smt import terms as f
+from ...smt.groups import message_group
+from ...smt.terms import Term
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from . import axioms, group_counters
+from .candidates import Conjunct
+
+SYSTEM = "system"
+"""The `holder` of a conjunct about the global state: all processes and all packets together."""
+WAITS_LONG_ENOUGH = "a copy waits as long as causal order demands"
+WAITS_NO_LONGER = "a copy waits no longer than causal order demands"
+
+
+@dataclass(frozen=True)
+class Condition:
+    """A verification condition: at this `step`, the invariant and `assumed` imply `goal`; `text` describes it."""
+
+    step: str
+    place: tuple[str, int]
+    assumed: tuple[Term, ...]
+    goal: Term
+    text: str
+    has_copy: bool = False
+    """Whether it is about a copy that ME has not delivered, as every condition of `receive` is."""
+    in_passing: bool = False
+    """Whether ME may only be relaying the copy of `receive`, so that the axioms of a receipt do not apply."""
+    keeps: Conjunct | None = None
+    """The conjunct that the step must preserve; None for a goal."""
+
+    @property
+    def holders(self) -> tuple[str, ...]:
+        """The holders (state, copy, system) whose conjuncts may serve as hypotheses."""
+        if self.step == "start":
+            return ()
+        return (STATE, SYSTEM, CONTROL) if self.has_copy or self.step == "receive" else (STATE, SYSTEM)
+
+    @property
+    def where(self) -> str:
+        """The step with its file and line."""
+        return "{} ({}, line {})".format(self.step, *self.place)
+
+
+class Theory(ABC):
+    """Generates the verification conditions of one model under a load (unicast, multicast or broadcast).
+
+    `goals` has those of each property; all other properties rely on CausalOrder. Each list in `vacuity_checks` must
+    contain an unprovable condition, or else the hypotheses are contradictory.
+    """
+
+    goals: dict[str, list[Condition]]
+    vacuity_checks: list[list[Condition]]
+
+    def __init__(self, load: str) -> None:
+        self.load, self._axioms = load, cache(axioms.axioms)
+
+    def preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
+        """Return the conditions that make a conjunct hold initially and after every step."""
+        parts = (replace(conjunct, formula=part) for part in _split_formula(conjunct.formula))
+        return [replace(one, keeps=conjunct) for part in parts for one in self._preservation_conditions(part)]
+
+    @abstractmethod
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterable[Condition]: ...
+
+    @abstractmethod
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the formulas for Z3: the hypotheses of the step, the goal, and the conjuncts."""
+
+    def relevant_axioms(self, condition: Condition, symbols: frozenset[f.Symbol]) -> list[Term]:
+        """Return those axioms of the step that mention only the functions that occur."""
+        step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
+        symbols |= {DEST, f.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
+        symbols |= {group_counters.LATEST_IN} if group_counters.COUNT_IN in symbols else set()
+        return [x for x in (*self._axioms(step, self.load), *group_counters.group_axioms(step)) if x.symbols <= symbols]
+
+    def specialise(self, term: Term) -> Term:
+        """Simplify the term if every message is a broadcast."""
+        return f.expand(term, axioms.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
+
+
+class DirectConditions(Theory):
+    """The conditions of a direct model, for the load and the channels of `bounds`."""
+
+    pasts = axioms.PAST_AFTER
+    at_delivery: tuple[Term, ...] = (axioms.DELIVERABLE,)
+    """`pasts` is the past of ME after each step; `at_delivery` holds at every delivery in causal order."""
+
+    def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
+        super().__init__(bounds.dests)
+        self.algorithm, receive = algorithm, algorithm.receive
+        offered = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
+        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        early = (*offered, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
+        readiness = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
+        obligations = [
+            Condition(action.name, location, (), formula, text)
+            for action in (algorithm.start, algorithm.send, receive)
+            for formula, text, location in dict.fromkeys(action.obligations)
+        ]
+        self.goals = {
+            "CausalOrder": [at_step(receive, early, f.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
+            "Delivery": readiness, "NoNeedlessDelay": readiness,
+            "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
+        }  # fmt: skip
+        self.vacuity_checks = [
+            [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [at_step(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
+        ]
+
+    def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
+        start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
+        if conjunct.holder == CONTROL:
+            goal = f.expand(f.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
+            return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]
+        return [
+            at_step(step, assumed, f.expand(conjunct.formula, _post_state(step, self.pasts)), conjunct.text)
+            for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
+        ]
+
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        known = [f.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        symbols = f.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
+        given = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
+        return list(map(self.specialise, given)), self.specialise(condition.goal), list(map(self.specialise, known))
+
+
+def _split_formula(formula: Term) -> tuple[Term, ...]:
+    """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
+    if formula.op == "not" and formula.args[0].op == "exists":
+        bound, wrong = f.open_binder(formula.args[0])
+        *given, last = f.conjuncts(wrong)
+        if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == f.BOOL:
+            a, b = last.args[0].args
+            return tuple(f.forall(bound, f.implies(f.and_(*given, x), y)) for x, y in ((a, b), (b, a)))
+    return f.conjuncts(formula)
+
+
+def instantiation_hints(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
+    """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t."""
+    for symbol in sorted(symbols):
+        if 1 in map(symbol.takes.count, (f.INT, f.GROUP)) and f.BOOL not in symbol.takes:
+            count = group_counters.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
+            options = {
+                f.INT: (t, count) if f.GROUP in symbol.takes else (t,),
+                f.PROCESS: (k, ME),
+                f.GROUP: (message_group(k, t),),
+            }
+            for args in product(*(options[sort] for sort in symbol.takes)):
+                yield f.eq(f.fresh(symbol.sort), symbol(*args))
+
+
+def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
+    """Build a condition about a step of a direct model."""
+    return Condition(action.name, action.location, assumed, goal, text)
+
+
+def _post_state(action: Action, after: dict[str, axioms.SymbolicPast]) -> dict[f.Symbol, Term]:
+    """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
+    pasts = axioms.define_past(STATE, after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
+    return pasts | {cell.symbol: cell.value for cell in action.cells}

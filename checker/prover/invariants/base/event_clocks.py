@@ -1,0 +1,119 @@
+"""The proof strategy for a direct model whose clock advances at deliveries as well as at sends.
+
+The proof pretends that each delivery is followed by the send of a message to nobody. A message's number then equals the
+clock at its send, so the base axioms and templates apply unchanged. The model must not read `message.number`.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from functools import lru_cache
+from typing import Any
+
+from precede.checker.core.causal_past import Past, Sent
+from precede.models import Message, Packet
+from precede.proofs.framework.solver import defer_signals
+from ...smt import terms as f
+from ...smt.evaluation import Interpretation
+from ...smt.solver import is_valid
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, SymbolicAlgorithm
+from . import axioms
+from .axioms import CLOCK, d, k
+from .candidates import Conjunct
+from .conditions import DirectConditions
+from .houdini import InvariantSearch
+from .sampling import Samples, build_interpretation, sample_direct
+from .strategy import Strategy
+
+NOTE = "each delivery counts as one more message of its process, to nobody: so a count of messages is one of events"
+_PAST_AFTER_DELIVERY = axioms.PAST_AFTER["receive"]
+_NEXT_NUMBER = f.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
+
+
+def counts_events(algorithm: SymbolicAlgorithm) -> bool:
+    """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
+    for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
+        any_dests = {DEST: f.Symbol("goes to", (f.PROCESS,), f.BOOL)(DEST.axes[2])}
+        for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
+            others = any(read.args[:2] != (sender, NUMBER) for read in f.find_applications(term, [DEST]))
+            if others or NUMBER in f.expand(term, any_dests).free:
+                return False
+    with defer_signals():
+        at_send, at_receipt = (
+            {
+                x.symbol for x in action.cells if x.symbol.sort == f.INT and x.symbol.takes in ((), (f.PROCESS,))
+                if is_valid(f.substitute(f.lt(x.symbol(*x.symbol.axes), x.value), dict.fromkeys(x.symbol.axes, ME)))
+            }
+            for action in (algorithm.send, algorithm.receive)
+        )  # fmt: skip
+    return bool(at_send & at_receipt)
+
+
+class EventConditions(DirectConditions):
+    """Verification conditions in which a receipt is the delivery followed by the send to nobody."""
+
+    pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
+    at_delivery = (
+        axioms.DELIVERABLE,
+        f.forall([d], f.not_(DEST(ME, _NEXT_NUMBER, d))),
+        f.forall([k], f.eq(CLOCK(ME, _NEXT_NUMBER, k), _PAST_AFTER_DELIVERY.known(k))),
+    )
+
+
+def _renumber_message(message: Message, before: Past) -> Message:
+    return message._replace(number=message.number + len(before.delivered_at(message.sender)))
+
+
+@lru_cache(maxsize=4096)
+def _renumber_past(past: Past) -> Past:
+    """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
+    found = [Sent(_renumber_message(one.message, one.past), _renumber_past(one.past)) for one in past.sent]
+    events, sends = Counter([*(one.id[0] for one in found), *(p for _, p in past.delivered)]), {x.id for x in found}
+    ticks = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
+    return Past(frozenset([*found, *(Sent(Message(p, t, frozenset()), Past()) for p, t in ticks)]))
+
+
+def interpret_with_events(
+    algorithm: SymbolicAlgorithm, processes: int, state: tuple[int, Any, Past] | None = None,
+    copy: tuple[Packet, Past] | None = None,
+) -> Interpretation:  # fmt: skip
+    """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
+    if state is not None:
+        holder, owner, interpretation = (
+            STATE,
+            state[0],
+            build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2]))),
+        )
+    else:
+        assert copy is not None
+        packet = copy[0]._replace(message=_renumber_message(copy[0].message, copy[1]))
+        holder, owner, interpretation = (
+            CONTROL,
+            packet.sender,
+            build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1]))),
+        )
+    known, *_, followed = axioms.past_symbols(holder)  # the owner's last event is a send, which follows all others
+    interpretation.tables[followed] = {
+        at: count - (at == (owner,)) for at, count in interpretation.tables[known].items()
+    }
+    return interpretation
+
+
+class EventClockStrategy(Strategy[SymbolicAlgorithm]):
+    """The strategy for a direct model that counts events."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs."""
+        return sample_direct(self.loaded, self.encoding, self.bounds, self.on_progress, interpret_with_events)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the base theory of causal pasts."""
+        self.notes, conditions = {"message": NOTE}, EventConditions(self.encoding, self.bounds)
+        return InvariantSearch(conditions, self.create_generators(samples), hints, self.on_progress, effort, deadline)
+
+    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+        """Build the interpretation of a state or a copy, with messages numbered as events."""
+        return [interpret_with_events(self.encoding, self.bounds.processes, **about)]

@@ -1,0 +1,163 @@
+"""Searches for an inductive invariant, working back from the goals to the conjuncts that their proofs use.
+
+A candidate that some step does not preserve is dropped, and weaker candidates replace it. This is the Houdini algorithm
+of Flanagan and Leino, restricted to the conjuncts that are needed.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field
+from functools import cache
+
+from ...smt.solver import SolverResult, check_implication
+from ...smt.terms import Term
+from .candidates import CandidateGenerator, Conjunct
+from .conditions import Condition, Theory
+
+ATTEMPTS = (100_000, 300_000, 1_000_000, 2_000_000)
+"""Z3's resource limit for each successive attempt at a condition. Each attempt uses another seed."""
+MAX_UNDECIDED = 10
+"""How many seeds may hit the resource limit for each seed that must confirm a condition."""
+MAX_DROPPED = 10
+"""The search gives up after dropping this many candidates."""
+
+
+@dataclass
+class InductiveProof:
+    """`conjuncts` form an inductive invariant that implies the goals, unless a condition has `failed`.
+
+    `uses` maps each condition to the conjuncts that its proof uses.
+    """
+
+    conjuncts: list[Conjunct] = field(default_factory=list)
+    uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
+    failed: Condition | None = None
+
+
+class InvariantSearch:
+    """Proves goals about one algorithm. `dropped` maps each abandoned candidate to the condition that failed.
+
+    `effort` multiplies all limits. Every method raises TimeoutError after the `deadline`, a `time.monotonic()`.
+    """
+
+    def __init__(
+        self, conditions: Theory, generators: Sequence[CandidateGenerator], hints: Sequence[Conjunct], on_progress: Callable[[str], None],
+        effort: int = 1, deadline: float | None = None,
+    ) -> None:  # fmt: skip
+        self.conditions, self.generators, self.hints, self.on_progress = conditions, generators, hints, on_progress
+        self.effort, self.deadline = effort, deadline
+        self.dropped: dict[Conjunct, Condition] = {}
+        self.hard: set[Condition] = set()
+        self.confirmed: dict[Condition, tuple[Conjunct, ...]] = {}
+        """The conditions that `recheck` has proved again, each with the conjuncts that Z3 was given."""
+        self._preservation_conditions = cache(conditions.preservation_conditions)
+        self._proofs: dict[Condition, tuple[Conjunct, ...]] = {}
+        self._solver_results: dict[tuple[Condition, tuple[Conjunct, ...], int, int], SolverResult] = {}
+
+    def candidates(self) -> list[Conjunct]:
+        """Return the strongest candidates that hold in the samples and have not been dropped."""
+        dropped: set[Term] = {conjunct.template or conjunct.formula for conjunct in self.dropped}
+        guessed = [conjunct for one in self.generators for conjunct in one.select_strongest(dropped)]
+        return [*guessed, *(hint for hint in self.hints if hint not in self.dropped)]
+
+    def should_give_up(self) -> bool:
+        """Return whether so many candidates have been dropped that the search should end."""
+        return len(self.dropped) >= MAX_DROPPED * self.effort
+
+    def find_invariant(self, goals: Sequence[Condition], wanted: Sequence[Conjunct] = ()) -> InductiveProof:
+        """Look for an inductive invariant that contains the `wanted` conjuncts and implies the goals."""
+        while True:
+            found, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
+            todo: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
+            todo += [(None, condition) for conjunct in wanted for condition in self._preservation_conditions(conjunct)]
+            serves: dict[Conjunct | None, Condition] = {}
+            for conjunct, condition in todo:
+                used = self._prove(condition, candidates)
+                if used is None:
+                    if conjunct is None or self.should_give_up():
+                        return InductiveProof(failed=serves.get(conjunct, condition))
+                    self.dropped[conjunct] = condition
+                    break
+                found.uses[condition] = used
+                for new in (one for one in used if one not in found.conjuncts):
+                    found.conjuncts.append(new)
+                    serves[new] = serves.get(conjunct, condition)
+                    todo += [(new, kept) for kept in self._preservation_conditions(new)]
+            else:
+                return found
+
+    def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
+        if condition in self._proofs and set(self._proofs[condition]) <= set(candidates):
+            return self._proofs[condition]
+        return self._prove_from(condition, candidates, ATTEMPTS)
+
+    def _prove_from(
+        self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
+    ) -> tuple[Conjunct, ...] | None:
+        usable = tuple(conjunct for conjunct in candidates if conjunct.holder in condition.holders)
+        for conjuncts, attempts in ((tuple(x for x in usable if not x.doubtful), limits[:3]), (usable, limits)):
+            for seed, limit in enumerate(attempts):
+                follows, used = self._solve(condition, conjuncts, seed, limit)
+                if follows is False:
+                    break
+                if follows:
+                    self._proofs[condition] = self._minimise_core(condition, tuple(conjuncts[i] for i in used))
+                    return self._proofs[condition]
+        return None
+
+    def _minimise_core(self, condition: Condition, used: tuple[Conjunct, ...]) -> tuple[Conjunct, ...]:
+        """Remove the conjuncts that Z3 used without need: each would have to be proved, and read by the user."""
+        settled = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
+        for conjunct in reversed(used):
+            if conjunct in used and conjunct not in settled:
+                others = tuple(one for one in used if one is not conjunct)
+                follows, places = self._solve(condition, others, 0, ATTEMPTS[0] // 2)
+                used = tuple(others[i] for i in places) if follows else used
+        return used
+
+    def is_vacuous(self, conjuncts: Sequence[Conjunct]) -> bool:
+        """Return whether Z3 derives from the axioms and these conjuncts that nothing is ever sent, or delivered."""
+
+        def follows(one: Condition) -> bool | None:
+            return self._solve(
+                one, tuple(dict.fromkeys(x for x in conjuncts if x.holder in one.holders)), 0, ATTEMPTS[0]
+            )[0]
+
+        return any(all(map(follows, group)) for group in self.conditions.vacuity_checks)
+
+    def _solve(self, condition: Condition, conjuncts: tuple[Conjunct, ...], seed: int, limit: int) -> SolverResult:
+        key = condition, conjuncts, seed, limit
+        if key not in self._solver_results:
+            self.on_progress(f"question {len(self._solver_results) + 1}, about {condition.step}: {condition.text}")
+            query = self.conditions.build_query(condition, conjuncts)
+            self._solver_results[key] = check_implication(
+                *query, resource_limit=limit * self.effort, seed=seed, deadline=self.deadline
+            )
+        return self._solver_results[key]
+
+    def recheck(self, proof: InductiveProof, goals: Sequence[Condition], seeds: int) -> Condition | None:
+        """Prove everything again from the final conjuncts with new seeds; return the first failing condition, or None.
+
+        So a bug in `find_invariant` cannot yield a false proof. Each condition must be proved with `seeds` different
+        seeds. A seed with which Z3 hits its resource limit is replaced, and the condition is added to `hard`.
+        """
+        for condition in (
+            *goals,
+            *(one for conjunct in proof.conjuncts for one in self._preservation_conditions(conjunct)),
+        ):
+            usable = tuple(conjunct for conjunct in proof.conjuncts if conjunct.holder in condition.holders)
+            used = tuple(conjunct for conjunct in proof.uses.get(condition, ()) if conjunct in usable)
+            answers: list[bool | None] = []
+            while answers.count(True) < seeds:
+                missed = answers.count(None)
+                if False in answers or missed >= MAX_UNDECIDED * (1 + answers.count(True)):
+                    return condition
+                limit = ATTEMPTS[-1] * (1 + missed // 4) // 2
+                conjuncts = usable if missed % 2 else used
+                answers.append(self._solve(condition, conjuncts, 100 + len(answers), limit).follows)
+                if answers[-1] and answers.count(True) == 1:
+                    self.confirmed[condition] = conjuncts
+            if None in answers:
+                self.hard.add(condition)
+        return None

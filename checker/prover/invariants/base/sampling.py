@@ -1,0 +1,259 @@
+"""Random runs of a direct Python model. They test its translation into formulas, and sample states and copies.
+
+Each sample is a finite interpretation: concrete tables for the functions of the theory, used to filter candidates.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from random import Random
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import Past
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run
+from precede.models import Message, Packet, Step
+from ...smt.evaluation import Interpretation, Tables
+from ...smt.terms import INT, Term, forall
+from ...smt.vectorised import InterpretationBatch
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
+from ...symexec.concrete import ValueReader, tabulate
+from ...symexec.protocol import SymbolicProtocol
+from ...symexec.shapes import has_groups
+from ...symexec.values import Unsupported
+from . import group_counters
+from .axioms import CLOCK, COUNT_TO, LATEST, past_symbols
+
+COMPARED_RUNS = ((2, 6), *((3, 9), (4, 10)) * 4, (5, 10), (6, 8))
+RUNS = (*COMPARED_RUNS, *((3, 14), (4, 16), (4, 16)) * 6)
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
+
+
+def build_interpretation(
+    algorithm: SymbolicAlgorithm | SymbolicProtocol, processes: int, state: tuple[int, Any, Past] | None = None,
+    copy: tuple[Packet, Past] | None = None, sent: Message | None = None, results: Tables | None = None,
+) -> Interpretation:  # fmt: skip
+    """Build the interpretation of a process with its state and past, of a copy with the past of its send, or both.
+
+    `sent` is a message that the process is about to send. Quantifiers also range over the numbers in `results`.
+    """
+    everyone = range(1, processes + 1)
+    tables: Tables = {DEST: {}, CLOCK: {}, LATEST: {}, COUNT_TO: {}}
+    variables: dict[Term, int] = {}
+    pasts: dict[Message, Past] = {}
+    if state is not None:
+        variables[ME], value, past = state
+        tabulate(algorithm.state, value, STATE, tables)
+        tables |= _tabulate_past(STATE, past, state[0])
+        pasts |= {one.message: one.past for one in past.sent}
+        if sent is not None:
+            pasts[sent], variables[NUMBER] = past, sent.number
+    if copy is not None:
+        packet, past = copy
+        variables |= {SENDER: packet.message.sender, NUMBER: packet.message.number, TO: packet.to}
+        tabulate(algorithm.control, packet.control, CONTROL, tables)
+        tables |= _tabulate_past(CONTROL, past, packet.message.sender)
+        pasts |= {one.message: one.past for one in past.sent} | {packet.message: past}
+    for message in sorted(pasts):
+        (k, t, dests), before = message, count_by_sender(pasts[message])
+        for d in everyone:
+            tables[DEST][k, t, d] = d in dests
+            tables[CLOCK][k, t, d] = before.get((d,), 0)
+            tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
+            tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (d in dests)
+    if has_groups(algorithm.state, algorithm.control):
+        tables |= group_counters.tabulate_counters(pasts)
+    return Interpretation(
+        processes, sorted({0} | collect_integers(tables) | collect_integers(results or {})), tables, variables
+    )
+
+
+def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
+    """Compute the counters of `SymbolicPast` from their definitions, for a past of the process `owner`."""
+    known = count_by_sender(past)
+    seen: dict[tuple[int, ...], int] = {(k, d): t for (k,), t in known.items() for d in (k, owner)}
+    covered: dict[tuple[int, ...], int] = {}
+    followed: dict[tuple[int, ...], int] = {}
+    for one in past.sent:
+        for (k,), t in count_by_sender(one.past).items():
+            followed[k,] = max(t, followed.get((k,), 0))
+            seen[k, one.message.sender] = max(t, seen.get((k, one.message.sender), 0))
+            for d in one.message.dests:
+                covered[k, d] = max(t, covered.get((k, d), 0))
+    return dict(zip(past_symbols(holder), (known, seen, covered, followed), strict=True))
+
+
+@lru_cache(maxsize=4096)
+def count_by_sender(past: Past) -> dict[tuple[int, ...], int]:
+    """Count the messages of each process in a past."""
+    return {(k,): t for k, t in sorted(one.id for one in past.sent)}
+
+
+def collect_integers(tables: Tables) -> set[int]:
+    """Return the integers among the arguments and the values of the tables."""
+    found: set[int] = set()
+    for symbol, table in tables.items():
+        found.update(table.values() if symbol.sort == INT else ())
+        found.update(key[i] for i, sort in enumerate(symbol.takes) if sort == INT for key in table)
+    return found
+
+
+@dataclass
+class Samples:
+    """The sampled `interpretations` of states and copies, the numbers of `calls` and `values` compared with Python, and
+    the first run that violates each property, with its bounds."""
+
+    interpretations: dict[str, list[Interpretation]] = field(default_factory=lambda: {STATE: [], CONTROL: []})
+    global_states: list[InterpretationBatch] = field(default_factory=list)
+    """The global states of a model that is not direct."""
+    calls: int = 0
+    values: int = 0
+    violations: dict[str, tuple[Bounds, tuple[Event, ...]]] = field(default_factory=dict)
+
+
+def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bounds]:
+    """Return `bounds` with each (processes, sends). The index of a random run in such a list is its seed."""
+    return [replace(bounds, processes=processes, sends=sends, sends_per_process=None) for processes, sends in sizes]
+
+
+def take_walks(
+    loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None], start: Callable[[Run, int], RandomWalk]
+) -> None:
+    """Take all RUNS of a direct model to their ends. `start` makes the walk of a new run and its seed."""
+    for seed, larger in enumerate(sized_bounds(bounds, RUNS)):
+        walk = start(Run(ModelCalls(loaded, larger), larger), seed)
+        while walk.step():
+            tick(f"comparing the formulas with Python: {walk.samples.values:,} values")
+
+
+def sample_direct(
+    loaded: LoadedModel,
+    algorithm: SymbolicAlgorithm,
+    bounds: Bounds,
+    on_progress: Callable[[str], None],
+    interpret: Callable[..., Interpretation] = build_interpretation,
+) -> Samples:
+    """Sample a fixed set of seeded runs with the load and channels of `bounds`; `interpret` builds each sample.
+
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
+    """
+    samples = Samples()
+    take_walks(loaded, bounds, on_progress, lambda run, seed: RandomWalk(run, algorithm, samples, seed, interpret))
+    return samples
+
+
+def mismatch_error(method: str, state: Any) -> Unsupported:
+    """Return the error for formulas that disagree with the Python model."""
+    return Unsupported(
+        f"the formulas made of {method} differ from Python's answer for the state {state!r}",
+        "this is a fault of precede: please report it, and write the method in another way meanwhile",
+    )
+
+
+class RandomWalk:
+    """One random run, which adds to the samples."""
+
+    def __init__(
+        self,
+        run: Run,
+        algorithm: SymbolicAlgorithm,
+        samples: Samples,
+        seed: int,
+        interpret: Callable[..., Interpretation] = build_interpretation,
+    ) -> None:
+        self._interpret = interpret
+        rng, self.compares = Random(seed), seed < len(COMPARED_RUNS)
+        self.receive_bias, self.unicast_bias = rng.choice((0.5, 2, 4)), rng.choice((0.0, 2.0))
+        self.run, self.algorithm, self.samples, self.rng = run, algorithm, samples, rng
+        self.process_count, self.schedule = run.bounds.processes, list[SendEvent | ReceiveEvent]()
+        self.speed = {(p, q): rng.choice((1, 10, 10)) for p in run.processes for q in run.processes}
+        for p in run.processes:
+            self._compare(algorithm.start, p, (Step(run.states[p]),))
+        samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(1)))
+
+    def _local_view(self, p: int) -> tuple[int, Any, Past]:
+        return p, self.run.states[p], self.run.pasts[p]
+
+    def step(self) -> bool:
+        """Take a random step; return False at the end of the run."""
+        run, rng, algorithm = self.run, self.rng, self.algorithm
+        receives: Any = run.enabled_receives()
+        send = self._choose_send() if rng.random() < 1 / (1 + len(receives) * self.receive_bias) else None
+        if not send and not receives:
+            return False
+        event = send or rng.choices(receives, [self.speed[e.message[0], e.process] for e in receives])[0]
+        p, state, past = self._local_view(event.process)
+        for transit in run.in_transit.values():
+            if transit.packet.to == p and isinstance(transit.packet, Packet) and transit.sent is not None:
+                steps = run.calls.receive(state, transit.packet)
+                if not steps or (isinstance(event, ReceiveEvent) and event.message == transit.sent.id):
+                    self._compare(algorithm.receive, p, steps, copy=(transit.packet, transit.sent.past))
+                if not steps and transit.sent.past.to(p) <= past.delivered_at(p):
+                    self.samples.violations.setdefault("NoNeedlessDelay", (run.bounds, tuple(self.schedule)))
+        self.schedule.append(event)
+        taken = run.take(event)
+        if taken.wrong:
+            self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
+            return False
+        self.samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(p)))
+        for transit in taken.transmitted:
+            assert isinstance(transit.packet, Packet)
+            self.samples.interpretations[CONTROL].append(
+                self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
+            )
+        return True
+
+    def _choose_send(self) -> SendEvent | None:
+        """Choose a random send that the model allows. Prefer the process that acted last, for long causal chains."""
+        run, last = self.run, self.schedule[-1].process if self.schedule else 0
+        if sum(isinstance(event, SendEvent) for event in self.schedule) == run.bounds.sends:
+            return None
+        sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
+        weights = [len(e.dests) ** -self.unicast_bias * (3 if e.process == last else 1) for e in sends]
+        for event in self.rng.choices(sends, weights, k=10):
+            p, state, past = self._local_view(event.process)
+            message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
+            steps = run.calls.send(state, message)
+            self._compare(self.algorithm.send, p, steps, sent=message)
+            if steps:
+                return event
+        return None
+
+    def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **about: Any) -> None:
+        """Check that the formulas of the action give the same steps as the Python model."""
+        if not self.compares:
+            return
+        algorithm, results = self.algorithm, Tables()
+        differs = mismatch_error(action.name, self.run.states[p]).at(action.location)
+        try:
+            for step in steps:
+                tabulate(algorithm.state, step.state, STATE, results)
+                for packet in step.packets:
+                    tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
+        except (TypeError, ValueError, IndexError):
+            raise differs from None
+        interpretation = build_interpretation(
+            algorithm, self.process_count, self._local_view(p), results=results, **about
+        )
+        interpretation.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
+        reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
+        same = interpretation.evaluate(action.guard) == len(steps)
+        for step in steps:
+            same = same and reader.read(algorithm.state, STATE) == step.state
+            for packet in step.packets:
+                interpretation.variables[TO] = packet.to
+                same = same and reader.read(algorithm.control, CONTROL) == packet.control
+        if not same:
+            for formula, text, location in action.obligations:
+                if not interpretation.evaluate(
+                    forall([x for x in formula.free if x not in interpretation.variables], formula)
+                ):
+                    raise Unsupported(f"it is not always so that {text}", "keep one entry for each key").at(location)
+            raise differs
+        self.samples.calls += 1
+        self.samples.values += reader.count + 1

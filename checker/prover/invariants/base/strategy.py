@@ -1,0 +1,73 @@
+"""The interface of a proof strategy: the operations that each theory supplies to `theorem.prove_model`."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, Generic, TypeVar
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import UserProperty
+from ...smt.evaluation import Interpretation
+from ...symexec.algorithm import CONTROL, STATE, SymbolicAlgorithm
+from ...symexec.protocol import SymbolicProtocol
+from . import user_properties
+from .candidates import CandidateGenerator, Conjunct
+from .conditions import SYSTEM
+from .houdini import InvariantSearch
+from .sampling import Samples, build_interpretation
+from .templates import find_slots
+
+Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
+
+
+class Strategy(ABC, Generic[Encoding]):
+    """Samples runs, searches for an invariant, and checks that invariant again without Z3.
+
+    `notes` explain the special terms in its conjuncts, and `lemmas` are the arguments that are not mechanised.
+    """
+
+    def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
+        self.problem, self.loaded, self.bounds, self.on_progress = (
+            problem,
+            problem.calls.loaded,
+            problem.bounds,
+            on_progress,
+        )
+        self.encoding: Encoding = encoding
+        self.notes, self.lemmas = dict[str, str](), list[str]()
+
+    @abstractmethod
+    def sample_runs(self) -> Samples:
+        """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
+
+    @abstractmethod
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the invariant search over the hints and the templates that hold in the samples."""
+
+    def create_generators(self, samples: Samples, skipped: Sequence[str] = ()) -> list[CandidateGenerator]:
+        """Create a candidate generator for each slot of the state and of a copy, except under the `skipped` paths."""
+        return [
+            CandidateGenerator(slot, samples.interpretations[holder], self.bounds.dests, self.on_progress)
+            for holder, shape in ((STATE, self.encoding.state), (CONTROL, self.encoding.control))
+            for slot in find_slots(shape, holder, holder)
+            if not any(f"{slot.symbol.name}.".startswith(f"{path}.") for path in skipped)
+        ]
+
+    def translate_property(self, user_property: UserProperty) -> Conjunct:
+        """Translate a user's property into a conjunct. Raises Unsupported."""
+        return user_properties.translate_property(user_property, self.loaded.model, self.encoding)
+
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
+        """Yield, for each global state reachable with `sends` sends, whether the non-local conjuncts hold."""
+        yield from ()
+
+    def is_local(self, conjunct: Conjunct) -> bool:
+        """Return whether `check` can evaluate the conjunct as a property of one state or one copy."""
+        return conjunct.holder != SYSTEM
+
+    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+        """Build the interpretations in which local conjuncts must hold, for the keyword `state` or `copy`."""
+        return [build_interpretation(self.encoding, self.bounds.processes, **about)]

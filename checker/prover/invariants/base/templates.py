@@ -1,0 +1,242 @@
+"""Invariant templates of the base theory: what a stored number or set entry may say about the causal past.
+
+An example is "V[k] is the count of known messages of k". Templates are instantiated for each `Slot`: one function of a
+process's state or of a copy's control information. k.t is message t of process k.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import combinations, permutations, product
+from typing import NamedTuple
+
+from ...smt import terms as f
+from ...smt.groups import MEMBER
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
+from ...symexec.shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, field_names, non_key_shape
+from ...symexec.strings import Words
+from ...symexec.values import Maybe
+from .axioms import CLOCK, COPY_PAST, COUNT_TO, STATE_PAST, maximum, within
+from .group_counters import COUNT_IN, LATEST_IN
+
+ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
+PASTS = {
+    STATE: {"known": STATE_PAST},
+    CONTROL: {"earlier": COPY_PAST, "earlier or present": COPY_PAST.after_send(SENDER)},
+}
+LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", f.GROUP: "gh"}
+
+
+@dataclass(frozen=True)
+class Slot:
+    """One function of the state or of the control information (the `holder`); it exists where `present` holds.
+
+    `text` names a number, as in "LAST[k][d]", or states a membership, as in "LOG has (k, t)"; `letters` name the axes.
+    """
+
+    holder: str
+    symbol: Symbol
+    present: Term
+    text: str
+    letters: tuple[str, ...]
+
+    @property
+    def value(self) -> Term:
+        """The function applied to its own argument variables (its axes)."""
+        return self.symbol(*self.symbol.axes)
+
+    def describe(self, names: Sequence[str]) -> str:
+        """Return the description with other names for the axes."""
+        new = dict(zip(self.letters, names, strict=True))
+        return re.sub(r"(?<=[\[( ])\w+", lambda word: new.get(word[0], word[0]), self.text)
+
+    def axes(self, sort: str) -> dict[Term, str]:
+        """Return the axes of one sort, with their letters."""
+        return {x: name for x, name in zip(self.symbol.axes, self.letters, strict=True) if x.sort == sort}
+
+    @property
+    def processes(self) -> dict[Term, str]:
+        """The processes that a conjunct about this slot can mention, with their names."""
+        return self.axes(PROCESS) | ROLES[self.holder]
+
+
+def choose_letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
+    """Return distinct names for variables of these sorts."""
+    return tuple((LETTERS[s][sorts[:i].count(s) :][:1] or f"x{i}") for i, s in enumerate(sorts))
+
+
+def find_slots(
+    shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = f.TRUE
+) -> Iterator[Slot]:
+    """Yield the slots of a value of this shape. `text` is the value's name for the user."""
+    holder = path.partition(".")[0]
+    if isinstance(shape, Scalar):
+        yield Slot(holder, Symbol(path, takes, shape.sort), present, text, choose_letters(takes))
+    elif isinstance(shape, Fields):
+        names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
+        names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
+        if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
+            names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
+        alone = path.endswith(".entry") and sum(not _is_blank(part) for part in shape.parts) == 1
+        for i, (inner, part) in enumerate(shape.with_paths(path)):
+            yield from find_slots(part, inner, names[i] if names else text if alone else f"{text}[{i}]", takes, present)
+    elif isinstance(shape, Vector):
+        yield from find_slots(
+            shape.item, path, f"{text}[{choose_letters((*takes, PROCESS))[-1]}]", (*takes, PROCESS), present
+        )
+    elif isinstance(shape, Entries) and shape.item is not None:
+        sorts = (*takes, *(key.sort for key in shape.keys().values()))
+        key = ", ".join(choose_letters(sorts)[len(takes) :])
+        has = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
+        yield (slot := Slot(holder, Symbol(path, sorts, BOOL), present, has, choose_letters(sorts)))
+        yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
+
+
+def _is_blank(shape: Shape) -> bool:
+    return isinstance(shape, Fixed) or (isinstance(shape, Fields) and all(map(_is_blank, shape.parts)))
+
+
+class Template(NamedTuple):
+    """A term with its description. With `when`, the term is only a lower bound, and only under that condition."""
+
+    term: Term
+    text: str
+    when: Term | None = None
+
+
+def case_splits(slot: Slot) -> Iterator[Template]:
+    """Yield the parts of a slot that may need their own template, such as the diagonal; the whole slot first."""
+    yield Template(f.TRUE, "")
+    for (a, first), (b, second) in combinations(slot.processes.items(), 2):
+        if a in slot.symbol.axes:
+            yield Template(not_(eq(a, b)), f"unless {first} is {second}: ")
+            yield Template(eq(a, b), f"where {first} is {second}: ")
+    for a, name in slot.axes(PROCESS).items() if slot.holder == CONTROL else ():
+        yield Template(not_(DEST(SENDER, NUMBER, a)), f"unless the message goes to {name}: ")
+        yield Template(DEST(SENDER, NUMBER, a), f"where the message goes to {name}: ")
+
+
+def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
+    """Yield the terms that an integer may equal or be bounded by, simplest first."""
+    yield Template(f.ZERO, "0")
+    pasts = PASTS[slot.holder].items()
+    for (g, G), (known, past), (k, K) in product(slot.axes(f.GROUP).items(), pasts, slot.processes.items()):
+        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {known} messages of {K} in the group {G}")
+        yield Template(
+            LATEST_IN(k, past.known(k), g), f"the number of the latest {known} message of {K} in the group {G}"
+        )
+    for (known, past), (k, K) in product(pasts, slot.processes.items()):
+        yield Template(past.known(k), f"the count of {known} messages of {K}")
+    for (known, past), ((k, K), (d, D)) in product(pasts, permutations(slot.processes.items(), 2)):
+        if load != "broadcast":
+            yield Template(past.latest(k, d), f"the number of the latest {known} message of {K} to {D}")
+            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {known} messages of {K} to {D}")
+    known, past = next(iter(pasts))
+    for (k, K), (d, D) in permutations(slot.processes.items(), 2):
+        yield Template(past.seen(k, d), f"the count of messages of {K} that {D} is known to know")
+        if load != "broadcast":
+            yield Template(
+                COUNT_TO(k, past.seen(k, d), d), f"the count of messages of {K} known to be delivered at {D}"
+            )
+        latest = past.latest(k, d)
+        required = and_(f.lt(past.seen(k, d), latest), f.lt(past.covered(k, d), latest))
+        for when, words in ((required, "is required"), (f.lt(past.seen(k, d), latest), "is not known to be delivered")):
+            text = f"the latest {known} message of {K} to {D}, if that {words}"
+            yield Template(latest, f"the number of {text}", when)
+            yield Template(COUNT_TO(k, past.known(k), d), f"the position in its channel of {text}", when)
+
+
+def resettable_templates(slot: Slot, load: str) -> Iterator[Template]:
+    """Yield the terms that an integer may equal if it is reset to 0 once it is no longer needed."""
+    known, past = next(iter(PASTS[slot.holder].items()))
+    for k, K in slot.axes(PROCESS).items() if load == "broadcast" else ():
+        text = f"the number of the latest {known} message of {K} if no {known} message follows that, and else 0"
+        yield Template(f.ite(f.lt(past.followed(k), past.known(k)), past.known(k), f.ZERO), text)
+
+
+def predicate_templates(slot: Slot) -> Iterator[Template]:
+    """Yield further statements about an integer that are not bounds."""
+    x, (known, past) = slot.value, next(iter(PASTS[slot.holder].items()))
+    for (k, K), (d, D) in permutations(slot.processes.items(), 2):
+        behind = le(x, maximum(past.covered(k, d), past.latest(k, d)))
+        yield Template(or_(eq(x, f.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
+        yield Template(behind, f"counts only messages of {K} up to some {known} message to {D}")
+
+
+def known_message_templates(slot: Slot) -> Iterator[Template]:
+    """Yield "the set names only messages in the past": a weak statement, easy to prove and often enough."""
+    known, past = next(iter(PASTS[slot.holder].items()))
+    for (k, K), (t, T) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
+        yield Template(f.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {known}")
+
+
+def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
+    """Yield the formulas that a flag or a set membership may imply, or be implied by."""
+    yield Template(f.FALSE, "never")
+    yield Template(f.TRUE, "always")
+    for g, G in slot.axes(f.GROUP).items():
+        p, q = f.fresh(PROCESS), f.fresh(PROCESS)
+        two = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
+        yield Template(two, f"the group {G} has two members or more")
+        yield Template(exists([p], MEMBER(g, p)), f"the group {G} has a member")
+        for known, past in PASTS[slot.holder].items():
+            used = exists([p], le(f.ONE, LATEST_IN(p, past.known(p), g)))
+            yield Template(used, f"some {known} message is in the group {G}")
+    senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
+    messages = [(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
+                for t, T in slot.axes(INT).items() for k, K in senders.items()]  # fmt: skip
+    for t, T in slot.axes(INT).items():
+        yield Template(le(f.ZERO, t), f"{T} is not negative")
+        for term, text, when in integer_templates(slot, load):
+            if not when and term is not f.ZERO:
+                yield Template(within(t, term), f"{T} is from 1 to {text}")
+                yield Template(le(t, term), f"{T} is at most {text}")
+                yield Template(eq(t, term), f"{T} is {text}")
+                yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+    for k, t, M in messages:
+        for known, past in PASTS[slot.holder].items():
+            yield Template(
+                and_(past.has(k, t), f.lt(past.followed(k), t)), f"{M} is {known}, and no {known} message follows it"
+            )
+        for d, D in slot.processes.items():
+            if d is not k:
+                yield from _destination_templates(slot, k, t, d, M, D)
+                yield Template(DEST(k, t, d), f"{M} goes to {D}")
+        d = f.fresh(PROCESS)
+        yield from (
+            Template(exists([d], m.term), m.text) for m in _destination_templates(slot, k, t, d, M, "some process")
+        )
+    for (k, t, M), (q, u, N) in permutations(messages, 2):
+        if t is not u and k is not q:
+            yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
+    for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") else ():
+        if not when and term is not f.ZERO:
+            yield Template(le(f.ONE, term), f"{text} is not 0")
+    known, past = next(iter(PASTS[slot.holder].items()))
+    for k, K in () if messages else slot.axes(PROCESS).items():
+        yield Template(f.lt(past.followed(k), past.known(k)), f"some {known} message of {K} is followed by no other")
+    for d, D in () if messages else slot.processes.items():
+        q, t = f.fresh(PROCESS), f.fresh(INT)
+        for k, M in ((q, "some message"), *((k, f"some message of {K}") for k, K in slot.processes.items())):
+            yield from (Template(exists([q, t], m.term), m.text) for m in _destination_templates(slot, k, t, d, M, D))
+
+
+def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
+    known, past = next(iter(PASTS[slot.holder].items()))
+    goes = and_(past.has(k, t), DEST(k, t, d))
+    yield Template(goes, f"{M} is {known} and goes to {D}")
+    yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{M} is known to be delivered at {D}")
+    yield Template(past.pending(k, t, d), f"{M} is {known}, goes to {D}, and is not known to be delivered there")
+    yield Template(past.required(k, t, d), f"{M} is required for {D}")
+    if slot.holder == CONTROL:
+        elsewhere = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
+        yield Template(required_on_copy(k, t, d), f"{M} is required on this copy for {D}")
+        yield Template(elsewhere, f"{M} is required for {D}, to which the message does not go")
+
+
+def required_on_copy(k: Term, t: Term, d: Term) -> Term:
+    """Return the formula "k.t was required for d before the send, and d is no other destination of the message"."""
+    return and_(COPY_PAST.required(k, t, d), or_(eq(d, TO), not_(DEST(SENDER, NUMBER, d))))

@@ -1,0 +1,158 @@
+"""Translates statements written in Python into conjuncts: a user's properties and hints, and a model's Minimality.
+
+A *fact* ((k, t), d) is a piece of control information which says that message t of k must still reach d.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable
+
+from precede.checker.core.causal_past import Sent
+from precede.checker.core.properties import UserProperty, unwrap_partial
+from precede.models import Model
+from ...smt import terms as f
+from ...smt.terms import INT, PROCESS, RANK, Term
+from ...symexec import values as v
+from ...symexec.algorithm import (
+    CONTROL,
+    DEST,
+    ME,
+    NUMBER,
+    SENDER,
+    STATE,
+    TO,
+    SymbolicAlgorithm,
+    locate_errors,
+    source_location,
+    symbolic_message,
+    symbolic_packet,
+)
+from ...symexec.interpreter import Interpreter
+from ...symexec.protocol import SymbolicProtocol
+from ...symexec.scopes import BoundMethod, to_symbolic
+from ...symexec.shapes import arbitrary_value
+from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from .axioms import CLOCK, COPY_PAST, STATE_PAST, within
+from .candidates import Conjunct
+from .templates import required_on_copy
+
+PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
+
+
+class Past:
+    """The kind of a lifted `history.Past`. Its items are the holder, or None within a Sent; and its count for each
+    process. Once it is taken out of a Sent, it has `DELIVERIES` as a third item."""
+
+
+DELIVERIES = v.Opaque("the past of a message")
+"""Stands for what is not translated of such a past, so that comparing or hashing it is refused."""
+
+
+def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
+    """Return the symbolic set of all ((k, t), d) that satisfy a test."""
+    k, t, d = f.fresh(PROCESS), f.fresh(INT), f.fresh(PROCESS)
+    return SymCollection(frozenset, (Branch((k, t, d), test(k, t, d), v.tuple_of(v.tuple_of(RANK(k), t), RANK(d))),))
+
+
+class PropertyInterpreter(Interpreter):
+    """A symbolic interpreter that also supports the `past` argument of a property."""
+
+    def past(self, holder: str) -> SymTuple:
+        """Return the symbolic past of a state, or of a copy."""
+        return SymTuple(Past, (holder, v.vector(tuple, PASTS[holder].known)))
+
+    def _evaluate(self, node: ast.expr) -> Value:
+        found = super()._evaluate(node)
+        return SymTuple(Past, (*found.items[:2], DELIVERIES)) if v.is_a(found, Past) and not found.items[0] else found
+
+    def attribute(self, owner: Value, name: str) -> Value:
+        """Evaluate `owner.name`."""
+        if not v.is_a(owner, Past):
+            return super().attribute(owner, name)
+        holder, counts, *_ = owner.items
+        if name == "sent":
+            k, t = f.fresh(PROCESS), f.fresh(INT)
+            before = SymTuple(Past, (None, v.vector(tuple, lambda q: CLOCK(k, t, q))))
+            sent = SymTuple(Sent, (symbolic_message(k, t), before, None, f.ZERO))
+            return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
+        if holder and name == "delivered":
+            return facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, PASTS[holder].seen(k, d))))
+        if name == "to" or (holder and name in ("delivered_at", "required")):
+            return BoundMethod(name, owner)
+        raise Unsupported(
+            f"{name} of this past is read", "use sent, delivered, to, delivered_at and required of `past`"
+        )
+
+    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `value.name(*args, **keywords)`."""
+        if not v.is_a(value, Past) or keywords or len(args) != (name != "required"):
+            return super().call_method(value, name, args, keywords)
+        holder, counts, *_ = value.items
+        if name == "required":
+            return facts_where(PASTS[holder].required)
+        addressed = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
+        pairs = addressed if name == "to" else self.attribute(value, "delivered")
+        there = v.filter_branches(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
+
+    def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
+        """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
+        whole = f.and_(formula, *(one.formula for one in self.obligations))
+        return Conjunct(holder, f.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
+
+
+def translate_property(
+    user_property: UserProperty,
+    model: Model,
+    algorithm: SymbolicAlgorithm | SymbolicProtocol,
+    interpreter: PropertyInterpreter | None = None,
+) -> Conjunct:
+    """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
+    holder, interpreter = STATE if user_property.kind == "state" else CONTROL, interpreter or PropertyInterpreter()
+    given = {
+        "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
+        "packet": symbolic_packet(algorithm.control, TO), "past": interpreter.past(holder),
+    }  # fmt: skip
+    function, args, keywords = unwrap_partial(user_property.function)
+    with locate_errors(source_location(function)):
+        if user_property.kind not in ("state", "packet") or not user_property.needs <= given.keys():
+            raise Unsupported(
+                f"{user_property.name} is a {user_property.kind} property", "state it of one `state` or one `packet`"
+            )
+        if holder == CONTROL:
+            _require_no_relays(algorithm)
+        bound = {name: to_symbolic(value) for name, value in keywords.items()}
+        answer = interpreter.call(
+            function, list(map(to_symbolic, args)), bound | {name: given[name] for name in user_property.needs}
+        )
+        returned = answer.value if isinstance(answer, v.Maybe) else answer  # None counts as false
+        if not isinstance(returned, Term) or returned.sort != f.BOOL:
+            raise Unsupported(
+                f"{user_property.name} may return {v.describe(answer)}", "let every path return True or False"
+            )
+        return interpreter.build_conjunct(holder, v.to_bool(answer), user_property.name)
+
+
+def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:
+    """Return the conjuncts "states and copies assert exactly the required facts". Raises Unsupported."""
+    found = []
+    for holder, name, argument, required in (
+        (STATE, "state_facts", arbitrary_value(algorithm.state, STATE), STATE_PAST.required),
+        (CONTROL, "packet_facts", symbolic_packet(algorithm.control, TO), required_on_copy),
+    ):
+        with locate_errors(source_location(getattr(model, name))):
+            _require_no_relays(algorithm)
+            interpreter = PropertyInterpreter()
+            asserted = interpreter.to_set(interpreter.call(interpreter.attribute(model, name), [argument], {}))
+            found.append(
+                interpreter.build_conjunct(
+                    holder, v.equal(asserted, facts_where(required)), f"{name} are the required facts"
+                )
+            )
+    return found
+
+
+def _require_no_relays(algorithm: SymbolicAlgorithm | SymbolicProtocol) -> None:
+    if isinstance(algorithm, SymbolicProtocol) and algorithm.relays:
+        raise Unsupported("a property is about packets, and the model relays them", "judge it with `precede check`")

@@ -1,0 +1,1 @@
+"""Invariant inference with ghost counters, for token and permit algorithms."""

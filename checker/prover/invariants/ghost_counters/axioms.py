@@ -1,0 +1,199 @@
+"""Axioms of ghost counters: global counts that exist only in the proof, taken now and when a packet left its sender.
+
+They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
+message's position among all messages sent. Like the base theory, this one describes a run up to its first violation of
+causal order. test_moments.py cross-checks every axiom, and the effect of every step, against random runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import NamedTuple
+
+from ...smt import terms as f
+from ...smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
+from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
+from ..base.axioms import d, k, maximum, q, t, u, within
+
+PACKET_PAST = Symbol("behind packet", (PROCESS, PROCESS, INT, PROCESS), INT)
+"""packet_past(q, d, u, k): how many messages of k are in the past of the u-th packet from q to d, including its own.
+
+Taking a signal adds nothing to a past. Beyond the last packet of a run the function keeps its last value.
+"""
+TAKEN = Symbol("taken", (PROCESS, INT), BOOL)
+"""taken(q, u): ME has taken the u-th packet that q transmitted to it."""
+IDLE = Symbol("between calls", (), BOOL)
+"""ME is not between two iterations of a `while` loop."""
+KIND = Symbol("kind of signal", (), INT)
+"""The index in `SymbolicProtocol.signals` of the kind of signal that a conjunct is about."""
+
+
+class Snapshot(NamedTuple):
+    """The values of the ghost counters at one point in time."""
+
+    packets: Callable[..., Term]
+    """packets(q, d): how many copies and signals q has transmitted to d."""
+    known: Callable[..., Term]
+    """known(q, k): how many messages of k are in the causal past of q."""
+    messages: Callable[..., Term]
+    """messages(): how many messages all processes have sent."""
+    addressed: Callable[..., Term]
+    """addressed(d): how many of these go to d."""
+
+    def sent(self, k: Term) -> Term:
+        """Return the number of messages that k has sent."""
+        return self.known(k, k)
+
+    def after_packets(self, sender: Term, goes: Callable[[Term], Term]) -> Snapshot:
+        """Return the counters after the sender has transmitted one packet to each d for which `goes(d)` holds."""
+        return self._replace(packets=lambda q, d: _increment_if(and_(eq(q, sender), goes(d)), self.packets(q, d)))
+
+    def after_send(self, sender: Term) -> Snapshot:
+        """Return the counters after the sender has sent its message NUMBER and transmitted the copies."""
+        return self.after_packets(sender, lambda d: DEST(sender, NUMBER, d))._replace(
+            known=lambda q, k: ite(f.all_equal((q, k), (sender, sender)), NUMBER, self.known(q, k)),
+            messages=lambda: plus(self.messages(), 1),
+            addressed=lambda d: _increment_if(DEST(sender, NUMBER, d), self.addressed(d)),
+        )
+
+    def after_delivery(self) -> Snapshot:
+        """Return the counters after ME has delivered message NUMBER of SENDER."""
+        old, at_send = self.known, THEN.after_send(SENDER).known
+        return self._replace(known=lambda q, k: ite(eq(q, ME), maximum(old(q, k), at_send(SENDER, k)), old(q, k)))
+
+    def compare(self, relation: Callable[[Term, Term], Term], other: Snapshot) -> Iterator[Term]:
+        """Yield formulas that put each counter in this relation to the same counter of another snapshot."""
+        for symbol, ours, theirs in zip(counter_symbols("now"), self, other, strict=True):
+            yield forall(symbol.axes, relation(ours(*symbol.axes), theirs(*symbol.axes)))
+
+    def same_messages(self, other: Snapshot) -> Iterator[Term]:
+        """Yield formulas which say that no message is sent between the two snapshots."""
+        yield eq(self.messages(), other.messages())
+        yield forall([d], eq(self.addressed(d), other.addressed(d)))
+        yield forall([k], eq(self.sent(k), other.sent(k)))
+
+    def stamps(self, sender: Term, goes: Callable[[Term], Term]) -> Term:
+        """Return the formula "the sender's latest packet to each d with `goes(d)` has the sender's current past"."""
+        return forall(
+            [d, k], implies(goes(d), eq(PACKET_PAST(sender, d, self.packets(sender, d), k), self.known(sender, k)))
+        )
+
+    def numbering_axioms(self, sender: Term) -> Iterator[Term]:
+        """Yield formulas which say that message NUMBER of the sender is the next message of the system."""
+        yield eq(AMONG_ALL.position(sender, NUMBER), plus(self.messages(), 1))
+        is_next = eq(AMONG_ADDRESSED.position(sender, NUMBER, d), plus(self.addressed(d), 1))
+        yield forall([d], implies(DEST(sender, NUMBER, d), is_next))
+
+    def axioms(self) -> Iterator[Term]:
+        """Yield the axioms that hold of every snapshot."""
+        yield from START.compare(le, self)
+        yield forall([q, k], le(self.known(q, k), self.sent(k)))
+        yield from AMONG_ALL.range_axioms(self.messages(), within(t, self.sent(k)))
+        yield from AMONG_ADDRESSED.range_axioms(self.addressed(d), and_(DEST(k, t, d), le(t, self.sent(k))), d)
+
+
+def _increment_if(test: Term, count: Term) -> Term:
+    return ite(test, plus(count, 1), count)
+
+
+class Numbering(NamedTuple):
+    """Numbers messages in the order of their sends: k.t has `position(k, t)`; the u-th is `sender(u)`.`number(u)`.
+
+    Where only the messages to one process are numbered, each function takes that process as its last argument.
+    """
+
+    position: Symbol
+    sender: Symbol
+    number: Symbol
+
+    def range_axioms(self, count: Term, is_sent: Term, *to: Term) -> Iterator[Term]:
+        """Yield formulas which say that the messages k.t with `is_sent` have the positions 1 to `count`."""
+        yield forall([k, t, *to], eq(is_sent, within(self.position(k, t, *to), count)))
+        latest = self.position(self.sender(count, *to), self.number(count, *to), *to)
+        yield forall(to, implies(le(ONE, count), eq(latest, count)))  # the instance of the next that Z3 needs most
+        yield forall(
+            [u, *to], implies(within(u, count), eq(self.position(self.sender(u, *to), self.number(u, *to), *to), u))
+        )
+
+    def axioms(self, *to: Term) -> Iterator[Term]:
+        """Yield the axioms that give each message a distinct position."""
+        place = self.position(k, t, *to)
+        yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, place)))
+        is_there = f.all_equal((self.sender(place, *to), self.number(place, *to)), (k, t))
+        yield forall([k, t, *to], implies(le(ONE, place), and_(is_there, DEST(k, t, *to) if to else le(ONE, t))))
+
+
+def _numbering(name: str, *to: str) -> Numbering:
+    place = Symbol(f"place {name}", (PROCESS, INT, *to), INT)
+    return Numbering(place, Symbol(f"sender {name}", (INT, *to), PROCESS), Symbol(f"number {name}", (INT, *to), INT))
+
+
+AMONG_ALL, AMONG_ADDRESSED = _numbering("among all"), _numbering("among addressed", PROCESS)
+
+
+def counter_symbols(time: str) -> list[Symbol]:
+    """Return the uninterpreted functions for the ghost counters at a time: "now", "then" or "later"."""
+    return [
+        Symbol(f"{name} {time}", (PROCESS,) * n, INT) for name, n in zip(Snapshot._fields, (2, 2, 0, 1), strict=True)
+    ]
+
+
+def define_snapshot(time: str, snapshot: Snapshot) -> dict[Symbol, Term]:
+    """Return the definitions that substitute `snapshot` for NOW or THEN."""
+    return {symbol: field(*symbol.axes) for symbol, field in zip(counter_symbols(time), snapshot, strict=True)}
+
+
+NOW, THEN, LATER = (Snapshot._make(counter_symbols(time)) for time in ("now", "then", "later"))
+"""Before the step; just before SENDER transmitted the packet that ME is offered; after a step of another process."""
+START = Snapshot(*[lambda *_: ZERO] * 4)
+PACKET_POSITION = plus(THEN.packets(SENDER, ME), 1)
+"""The position of the offered packet in its channel."""
+EARLIER_DELIVERED = and_(
+    forall([k, t], implies(and_(DEST(k, t, ME), le(t, THEN.sent(k))), le(t, NOW.known(ME, k)))),
+    forall([k], implies(DEST(k, THEN.sent(k), ME), le(THEN.sent(k), NOW.known(ME, k)))),  # an instance that Z3 needs
+)
+"""ME has delivered the messages to it that were sent before the packet left, whether or not they are in its past."""
+EARLIER_TAKEN = and_(
+    forall([q, u], implies(within(u, THEN.packets(q, ME)), TAKEN(q, u))),
+    forall([q], implies(le(ONE, THEN.packets(q, ME)), TAKEN(q, THEN.packets(q, ME)))),  # an instance that Z3 needs
+)
+"""ME has taken the packets to it that left before this one."""
+OTHER_PROCESS_STEP = "a step of another process"
+
+
+def first_own_above(bound: Term, position: Term) -> Term:
+    """Return the formula "`position` is the least global position above `bound` of a message of ME, if any"."""
+
+    def is_own(u: Term) -> Term:
+        return and_(within(u, NOW.messages()), f.lt(bound, u), eq(AMONG_ALL.sender(u), ME))
+
+    return forall([u], implies(is_own(u), and_(is_own(position), le(position, u))))
+
+
+def ghost_axioms(step: str) -> Iterator[Term]:
+    """Yield the axioms for a call of a method of ME, or for a step of another process (OTHER_PROCESS_STEP)."""
+    yield forall([q, d, t, u, k], implies(le(t, u), le(PACKET_PAST(q, d, t, k), PACKET_PAST(q, d, u, k))))
+    yield forall([q, d, u, k], implies(le(u, ZERO), eq(PACKET_PAST(q, d, u, k), ZERO)))
+    yield from (*AMONG_ALL.axioms(), *AMONG_ADDRESSED.axioms(d))
+    if step == "start":
+        return
+    yield from NOW.axioms()
+    if step == "send":
+        yield from NOW.numbering_axioms(ME)
+    if step == OTHER_PROCESS_STEP:
+        yield from (*LATER.axioms(), *NOW.compare(le, LATER))
+        yield forall([k], eq(LATER.known(ME, k), NOW.known(ME, k)))
+        yield forall([d], eq(LATER.packets(ME, d), NOW.packets(ME, d)))
+    if step in ("receive", "signal"):
+
+        def goes(d: Term) -> Term:
+            return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
+
+        left = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
+        yield from (
+            *THEN.axioms(),
+            *left.compare(le, NOW),
+            left.stamps(SENDER, goes),
+            f.not_(TAKEN(SENDER, PACKET_POSITION)),
+        )
+        yield from THEN.numbering_axioms(SENDER) if step == "receive" else ()

@@ -1,0 +1,203 @@
+"""Runs the Python model while maintaining the ghost counters, to sample states and to recheck a proved invariant."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
+from random import Random
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import StepTaken, Transit
+from precede.models import Packet, Step
+from ...smt.evaluation import Interpretation, Tables
+from ...smt.terms import INT, Symbol
+from ...symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
+from ...symexec.concrete import tabulate
+from ...symexec.protocol import SIGNAL, Handler
+from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
+from ..base.axioms import CLOCK, COUNT_TO, LATEST
+from ..base.conditions import SYSTEM
+from ..base.sampling import Samples, build_interpretation, count_by_sender, sized_bounds
+from ..network.sampling import (
+    COMPARED_RUNS,
+    IteratingObserver,
+    Observer,
+    StepEffect,
+    checked_steps,
+    compare_calls,
+    evaluate_steps,
+)
+from .axioms import AMONG_ADDRESSED, AMONG_ALL, IDLE, KIND, PACKET_PAST, TAKEN, counter_symbols
+from .conditions import GhostConditions
+from .tokens import AT_MOST_ONE_TOKEN
+
+RUNS = (*COMPARED_RUNS, *((3, 12), (4, 12)) * 5)
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
+EXTRA_RUNS, MIN_SIGNAL_STEPS = ((4, 20), (5, 20), (6, 20)) * 3, 40
+"""Further runs are taken, and their steps with signals compared, until there are MIN_SIGNAL_STEPS such steps."""
+MAX_SAMPLES = 400
+PACKETS, KNOWN, MESSAGES, ADDRESSED = counter_symbols("now")
+
+
+class GhostObserver(IteratingObserver):
+    """A run with its ghost counters. `at_departure` maps each packet's number to the counters when it left."""
+
+    transmitted: tuple[Transit, ...] = ()
+    """The packets of the latest step."""
+
+    def __init__(self, loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds) -> None:
+        super().__init__(loaded, conditions.protocol, bounds)
+        self.conditions, self.counters, self.at_departure = conditions, Tables(), dict[int, Tables]()
+
+    def _get(self, symbol: Symbol, *at: int) -> int:
+        return self.counters.get(symbol, {}).get(at, 0)
+
+    def _set(self, symbol: Symbol, values: dict[Any, int]) -> None:
+        self.counters = self.counters | {symbol: self.counters.get(symbol, {}) | values}  # samples keep the old ones
+
+    def _increment(self, symbol: Symbol, *at: int) -> int:
+        self._set(symbol, {at: (number := self._get(symbol, *at) + 1)})
+        return number
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step, and count its packets in the order that `GhostConditions` assumes."""
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        p, is_send, state = event.process, isinstance(event, SendEvent), self.run.states[event.process]
+        taken = Observer.take(self, event)
+        self.transmitted = taken.transmitted
+        known = {(p, k): t for (k,), t in count_by_sender(self.run.pasts[p]).items()}
+        copies, signals = [x for x in taken.transmitted if x.sent], [[x] for x in taken.transmitted if not x.sent]
+        if len(signals) > 1:  # the run has sorted them by their receivers
+            order = self._call_model(p, state, taken)[event.alternative].packets
+            signals.sort(key=lambda group: order.index(group[0].packet))
+        for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
+            then = {
+                old: self.counters.get(new, {}) for old, new in zip(*map(counter_symbols, ("then", "now")), strict=True)
+            }
+            self.at_departure = self.at_departure | {one.number: then for one in group}
+            self._set(KNOWN, known if group is copies else {})
+            for d in (one.packet.to for one in group):
+                place = self._increment(PACKETS, p, d)
+                self._set(PACKET_PAST, {(p, d, place, k): self._get(KNOWN, p, k) for k in self.run.processes})
+            if is_send and group is copies and taken.message:
+                self._number_message(*taken.message)
+        return taken
+
+    def _number_message(self, p: int, t: int, dests: frozenset[int]) -> None:
+        self._set(LATEST, {(p, t, d): t if d in dests else self._get(LATEST, p, t - 1, d) for d in self.run.processes})
+        for to in ((), *((d,) for d in dests)):
+            numbering, place = AMONG_ADDRESSED if to else AMONG_ALL, self._increment(ADDRESSED if to else MESSAGES, *to)
+            self._set(numbering.position, {(p, t, *to): place})
+            self._set(numbering.sender, {(place, *to): p})
+            self._set(numbering.number, {(place, *to): t})
+
+    def _call_model(self, p: int, state: Any, taken: StepTaken) -> tuple[Step, ...]:
+        calls, packet = self.run.calls, taken.taken.packet if taken.taken else None
+        if packet is None:
+            return calls.send(state, taken.message) if taken.message else calls.internal(p, state)
+        return calls.receive(state, packet) if isinstance(packet, Packet) else calls.signal(state, packet)
+
+    def _channel_position(self, transit: Transit) -> int:
+        return self.at_departure[transit.number][counter_symbols("then")[0]].get(transit.packet[:2], 0) + 1
+
+    def interpret(self, p: int | None = None, transit: Transit | None = None) -> Interpretation:
+        """Build the interpretation of a process, of a packet in transit, or of both."""
+        run, more, variables = self.run, Tables(), {}
+        copy = None
+        if transit is not None:
+            more |= self.at_departure[transit.number]
+            if isinstance(transit.packet, Packet) and transit.sent:
+                copy = transit.packet, transit.sent.past
+            else:
+                kind, variables = (
+                    self.find_handler(None, transit).kind or 0,
+                    {SENDER: transit.packet.sender, TO: transit.packet.to},
+                )
+                tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, more)
+                more[KIND] = {(): kind}
+        if p is not None:
+            waiting = {
+                (x.packet.sender, self._channel_position(x)) for x in run.in_transit.values() if x.packet.to == p
+            }
+            places = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
+            more[IDLE] = {(): True}
+            more[TAKEN] = {at: True for at in places if at not in waiting}
+        interpretation = build_interpretation(
+            self.protocol, len(run.processes), (p, run.states[p], run.pasts[p]) if p else None, copy
+        )
+        interpretation.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, COUNT_TO)} | self.counters | more
+        top = max([self._get(MESSAGES), *self.counters.get(PACKETS, {}).values()])
+        interpretation.domains[INT] = sorted({*interpretation.domains[INT], *range(top + 2)})
+        interpretation.variables |= variables
+        return interpretation
+
+    def interpret_all(
+        self, processes: Iterable[int], transits: Iterable[Transit]
+    ) -> Iterator[tuple[str, Interpretation]]:
+        """Yield the interpretations of these processes and packets, and of the system, each with its holder."""
+        yield from ((STATE, self.interpret(p)) for p in processes)
+        yield from ((CONTROL if one.sent else SIGNAL, self.interpret(None, one)) for one in transits)
+        if token := self.conditions.token:
+            run = self.run
+            tokens = sum(self.find_handler(None, one).kind in token.kinds for one in run.in_transit.values())
+            for p, state in run.states.items():
+                tabulate(self.protocol.state, state, STATE, tables := Tables())
+                tokens += bool(Interpretation(len(run.processes), [], tables, {ME: p}).evaluate(token.held))
+            yield SYSTEM, Interpretation(len(run.processes), [], {AT_MOST_ONE_TOKEN: {(): tokens <= 1}}, {})
+
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+        """Return whether the formulas allow each of Python's steps, with recursive calls before or after it."""
+        iterations = [one for one in self.protocol.handlers if one.name in (RECURSION_BEFORE, RECURSION_AFTER)]
+        if not iterations or not wanted:
+            return super().agrees(handler, p, about, wanted, samples)
+
+        def successors(one: Handler, result: StepEffect) -> Iterator[StepEffect]:
+            other = self.fork()
+            other.run.locals[p] = other.run.locals[p]._replace(state=result[0])
+            for state, packets, delivered in evaluate_steps(
+                self.protocol, one, other.interpret_call(p, about, tuple(wanted)), samples
+            ):
+                both = Counter(dict(result[1])) + Counter(dict(packets))
+                if any(both <= Counter(dict(step[1])) for step in wanted):
+                    yield state, frozenset(both.items()), result[2] + delivered
+
+        def closure(name: str, results: list[StepEffect]) -> list[StepEffect]:
+            for result in results:
+                if name == RECURSION_AFTER and wanted <= set(results):
+                    break
+                results += {x for one in iterations if one.name == name for x in successors(one, result)} - set(results)
+            return results
+
+        before = closure(RECURSION_BEFORE, [(self.run.states[p], frozenset(), ())])
+        return wanted <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
+
+
+def sample_with_counters(
+    loaded: LoadedModel, conditions: GhostConditions, bounds: Bounds, on_progress: Callable[[str], None]
+) -> Samples:
+    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
+
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
+    """
+    samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
+    signals = 0
+    for seed, larger in enumerate(sized_bounds(bounds, (*RUNS, *EXTRA_RUNS))):
+        if seed >= len(RUNS) and signals >= MIN_SIGNAL_STEPS:
+            break
+        observer = GhostObserver(loaded, conditions, larger)
+        found = list(observer.interpret_all([1], ()))
+        for before, taken, p in checked_steps(observer, seed, samples, on_progress):
+            signals += (has_signal := any(not one.sent for one in taken.transmitted))
+            if seed >= len(COMPARED_RUNS) and has_signal and signals <= MIN_SIGNAL_STEPS:
+                compare_calls(before, taken, p, samples)
+            found += observer.interpret_all([p], taken.transmitted)
+            if observer.counters.get(MESSAGES) == {(): larger.sends} and not observer.run.undelivered():
+                break
+        for holder, interpretation in found:
+            samples.interpretations[holder].append(interpretation)
+    for interpretations in samples.interpretations.values():
+        interpretations[:] = Random(0).sample(interpretations, min(len(interpretations), MAX_SAMPLES))
+    return samples

@@ -1,0 +1,122 @@
+"""The proof strategy with ghost counters, for models whose signals wait, carry vectors or pass a token.
+
+Signals are control messages. Ghost counters exist only in the proof, and count packets and messages globally.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.problem import Problem
+from precede.checker.core.result import SendEvent
+from precede.proofs.framework.solver import defer_signals
+from ...smt.solver import is_valid
+from ...symexec.algorithm import overrides
+from ...symexec.prompt_protocol import translate_prompt
+from ...symexec.protocol import SIGNAL, SymbolicProtocol
+from ...symexec.shapes import has_groups
+from ...symexec.values import Unsupported
+from ..base.candidates import Conjunct
+from ..base.houdini import InvariantSearch
+from ..base.sampling import Samples, sized_bounds
+from ..base.strategy import Strategy
+from ..base.templates import find_slots
+from ..network.sampling import COMPARED_RUNS, Observer, explore_levels, random_events
+from .conditions import ITERATION_STEPS, GhostConditions
+from .sampling import GhostObserver, sample_with_counters
+from .templates import GhostCandidateGenerator
+
+TERMINATION_HYPOTHESIS = "the model's recursion or `while` loop ends in every call"
+NOTES = {"packet": 'a "packet" is a copy or a signal; its past is that of its sender, with its own message'}
+
+
+class _GhostSearch(InvariantSearch):
+    generator: GhostCandidateGenerator
+
+    def candidates(self) -> list[Conjunct]:
+        return [
+            *self.generator.select_strongest({conjunct.formula for conjunct in self.dropped}),
+            *super().candidates(),
+        ]
+
+
+class GhostCounterStrategy(Strategy[SymbolicProtocol]):
+    """Samples runs, searches for an invariant, and checks it again, in the ghost-counter theory."""
+
+    def __init__(self, problem: Problem, conditions: GhostConditions, on_progress: Callable[[str], None]) -> None:
+        super().__init__(problem, conditions.protocol, on_progress)
+        self.conditions, self.notes = conditions, NOTES
+        self.lemmas = [TERMINATION_HYPOTHESIS] * any(
+            handler.name in ITERATION_STEPS for handler in self.encoding.handlers
+        )
+
+    def is_local(self, conjunct: Conjunct) -> bool:
+        """Return False: the causal pasts that `check` computes do not count signals."""
+        return False
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs. Raises Unsupported if the formulas disagree with the Python model."""
+        return sample_with_counters(self.loaded, self.conditions, self.bounds, self.on_progress)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search among the templates that hold in the samples."""
+        generator = GhostCandidateGenerator(self.conditions, samples.interpretations, self.on_progress)
+        search = _GhostSearch(self.conditions, [], hints, self.on_progress, effort, deadline)
+        search.generator = generator
+        return search
+
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
+        """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
+        start = GhostObserver(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
+        for one in (one for level in explore_levels(start, self.on_progress) for one in level):
+            self.on_progress("judging the invariant")
+            interpretations = one.interpret_all(
+                one.run.processes, one.transmitted
+            )  # older packets were checked when they left
+            yield all(
+                interpretation.evaluate(conjunct.formula)
+                for holder, interpretation in interpretations
+                for conjunct in conjuncts
+                if conjunct.holder == holder
+            )
+
+
+def create_ghost_strategy(
+    problem: Problem, on_progress: Callable[[str], None]
+) -> GhostCounterStrategy | Unsupported | None:
+    """Return the strategy; None if it does not apply or adds nothing; an Unsupported if translation fails."""
+    loaded, model, bounds = problem.calls.loaded, problem.calls.model, problem.bounds
+    if model.direct or overrides(model, "joint") or bounds.channel == "rendezvous" or not overrides(model, SIGNAL):
+        return None
+    if not _seems_prompt(loaded, bounds):
+        return None
+    with defer_signals():
+        try:
+            protocol = translate_prompt(model, bounds.dests)
+        except Unsupported as error:
+            return error
+        if protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals):
+            return None
+        conditions = GhostConditions(protocol, bounds)
+        carried = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
+        waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
+    proof = GhostCounterStrategy(problem, conditions, on_progress)
+    return proof if proof.lemmas or any(symbol.takes or waits or conditions.token for symbol in carried) else None
+
+
+def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:
+    """Test on a few random runs whether all copies leave in their send and are delivered on receipt."""
+    for seed, larger in enumerate(sized_bounds(bounds, COMPARED_RUNS[:4])):
+        observer = Observer(loaded, SymbolicProtocol(), larger)
+        for event in random_events(observer, seed):
+            taken = observer.run.take(event)
+            dests = sorted(event.dests) if isinstance(event, SendEvent) else []
+            delivered = (taken.message,) if taken.taken and taken.message else ()
+            if ([one.packet.to for one in taken.transmitted if one.sent], taken.delivered) != (dests, delivered):
+                return False
+    return True

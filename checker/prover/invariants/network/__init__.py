@@ -1,0 +1,1 @@
+"""Invariant inference for models with buffers, relays or control messages."""

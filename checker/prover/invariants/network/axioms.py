@@ -1,0 +1,220 @@
+"""The network theory: the global state and the transition relation of a model with buffers, relays or signals.
+
+Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
+Like the base theory, this one describes a run up to its first violation of causal order. A copy is transmitted at most
+once, so a message and a receiver identify it. test_network.py cross-checks the transitions against real runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from ...smt import terms as f
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
+from ...symexec import values as v
+from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from ...symexec.protocol import FROM, SIGNAL, Handler, Move, SymbolicProtocol
+from ...symexec.shapes import Entries
+from ..base.axioms import CLOCK, COPY_PAST, STATE_PAST, d, k, maximum, past_symbols, q, t, within
+
+COPY_SORTS = (PROCESS, INT, PROCESS)
+KNOWN = Symbol("known", (PROCESS, PROCESS), INT)
+"""known(q, k): how many messages of k are in the causal past of process q."""
+TRANSMITTED, ARRIVED = Symbol("transmitted", COPY_SORTS, BOOL), Symbol("arrived", COPY_SORTS, BOOL)
+"""Whether the copy of k.t to d has left its sender, and whether `receive` has taken it."""
+TRANSMITTER = Symbol("transmitter", COPY_SORTS, PROCESS)
+"""The process that transmits a copy, where messages are relayed."""
+OLDER = Symbol("older", (PROCESS, INT, *COPY_SORTS), BOOL)
+"""older(k, t, q, u, d): both messages have left for d, and k.t did so before q.u."""
+THIS = (SENDER, NUMBER, ME)
+"""The copy that ME receives, or whose message it delivers."""
+SEVERAL_REMAIN = f.variable("more", BOOL)
+"""Whether two or more equal signals stay in transit when ME takes one."""
+
+
+def global_symbol(symbol: Symbol) -> Symbol:
+    """Extend a function of one state to all processes, or a function of one copy to all copies of the run."""
+    more = (PROCESS,) if symbol.name.startswith(STATE) else COPY_SORTS
+    return Symbol(f"all {symbol.name}", more + symbol.takes, symbol.sort)
+
+
+def to_global(term: Term) -> Term:
+    """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
+    found = {
+        past_symbols(STATE)[0]: KNOWN(ME, KNOWN.axes[0]),
+        past_symbols(CONTROL)[0]: CLOCK(*THIS[:2], KNOWN.axes[0]),
+    }
+    for symbol in term.symbols:
+        if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
+            found[symbol] = global_symbol(symbol)(*at, *symbol.axes)
+    return f.expand(term, found)
+
+
+def signal_symbols(protocol: SymbolicProtocol, kind: int) -> tuple[Symbol, Symbol]:
+    """Return the predicates "one" and "several signals of this kind are in transit", by sender, receiver and numbers.
+
+    The vectors and sets in a signal are not tracked: the proof treats them as arbitrary.
+    """
+    takes = (PROCESS, PROCESS, *(key.sort for key in Entries(set, protocol.signals[kind]).keys().values()))
+    return Symbol(f"one of kind {kind}", takes, BOOL), Symbol(f"several of kind {kind}", takes, BOOL)
+
+
+def sent(k: Term, t: Term, d: Term) -> Term:
+    """Return the formula "the application of k has sent k.t, and d is one of its destinations"."""
+    return and_(le(t, KNOWN(k, k)), DEST(k, t, d))
+
+
+def delivered(k: Term, t: Term, d: Term) -> Term:
+    """Return the formula "k.t is delivered at d"."""
+    return and_(le(t, KNOWN(d, k)), DEST(k, t, d))
+
+
+def held(k: Term, t: Term, d: Term) -> Term:
+    """Return the formula "k.t has arrived at its destination d and is not yet delivered there"."""
+    return and_(ARRIVED(k, t, d), DEST(k, t, d), not_(delivered(k, t, d)))
+
+
+IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
+DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(k))), le(t, STATE_PAST.known(k))))
+"""Causal order allows ME to deliver the copy. Unlike the base theory's formula, it quantifies over messages."""
+_BASIC_INVARIANTS = {
+    "a process knows only messages that are sent": forall(
+        [q, k], and_(le(f.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
+    "a sender still knows the past of its message": forall([k, t, q], implies(within(t, KNOWN(k, k)), and_(
+        le(f.ZERO, CLOCK(k, t, q)), le(CLOCK(k, t, q), KNOWN(k, q)),
+        implies(eq(q, k), eq(CLOCK(k, t, q), f.plus(t, -1)))))),
+    "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
+    "a delivered message has arrived": forall([k, t, d], implies(delivered(k, t, d), ARRIVED(k, t, d))),
+}  # fmt: skip
+
+
+def basic_invariants(protocol: SymbolicProtocol) -> dict[str, Term]:
+    """Return the invariants that every condition may assume. Every proof shows that each step preserves them."""
+    is_sent = within(t, KNOWN(k, k)) if protocol.relays else sent(k, t, d)
+    return {
+        "a transmitted message is sent": forall([k, t, d], implies(TRANSMITTED(k, t, d), is_sent)),
+        **_BASIC_INVARIANTS,
+    }
+
+
+def called(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
+    """Return the formulas that hold whenever the handler's method is called."""
+    heads = tuple(choice.formula for choice in handler.choices)
+    if handler.kind is not None:
+        return (*heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
+    return (
+        (*heads, IN_TRANSIT, *[eq(FROM, TRANSMITTER(*THIS))] * protocol.relays) if handler.name == "receive" else heads
+    )
+
+
+def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
+    """Return the sender, the receiver and the numbers of the signal that ME receives."""
+    sends = (x for handler in protocol.handlers for move in handler.moves for x in move.transmissions if x.kind == kind)
+    return FROM, ME, *(cell.symbol() for cell in next(sends).cells if not cell.symbol.takes)
+
+
+@dataclass(eq=False)
+class Transition:
+    """A move of ME, restricted to the `case` in which it `delivers` the message of THIS copy, or delivers nothing."""
+
+    handler: Handler
+    move: Move
+    case: Term
+    delivers: bool
+
+    def post_state(self, protocol: SymbolicProtocol) -> dict[Symbol, Term]:
+        """Define the global functions after the step in terms of those before it."""
+        name, found = self.handler.name, dict[Symbol, Term]()
+        for cell in self.move.cells:
+            whole = global_symbol(cell.symbol)
+            p, axes = whole.axes[0], dict(zip(cell.symbol.axes, whole.axes[1:], strict=True))
+            if name == "start":
+                found[whole] = f.substitute(cell.value, axes | {ME: p})
+            elif cell.value is not cell.symbol(*cell.symbol.axes):
+                found[whole] = ite(eq(p, ME), f.substitute(cell.value, axes), whole(*whole.axes))
+        for kind in range(len(protocol.signals)):
+            found |= self._update_signals(protocol, kind)
+        if name == "start":
+            return found | {KNOWN: f.ZERO, TRANSMITTED: f.FALSE, ARRIVED: f.FALSE, OLDER: f.FALSE}
+        (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
+        if name == "send":
+            found[KNOWN] = ite(f.all_equal((p, s), (ME, ME)), NUMBER, old)
+        elif self.delivers:
+            found[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
+        if name == "receive":
+            found[ARRIVED] = or_(ARRIVED(*copy), f.all_equal(copy, THIS))
+        both = OLDER.axes
+        found[OLDER] = or_(
+            OLDER(*both), and_(TRANSMITTED(*both[:2], both[4]), self._transmits(both[2:])), in_order(self.move)
+        )
+        return found | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
+
+    def _transmits(self, copy: tuple[Term, ...]) -> Term:
+        return or_(*(exists(b.bound, b.test) for b in find_transmissions(self.move, None, copy)))
+
+    def _update_signals(self, protocol: SymbolicProtocol, kind: int) -> dict[Symbol, Term]:
+        symbols = signal_symbols(protocol, kind)
+        if self.handler.name == "start":
+            return dict.fromkeys(symbols, f.FALSE)
+        key = symbols[0].axes
+        one, several = (symbol(*key) for symbol in symbols)
+        if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
+            taken = f.all_equal(key, received_signal_key(protocol, kind))
+            one, several = and_(one, implies(taken, several)), and_(several, implies(taken, SEVERAL_REMAIN))
+        new = find_transmissions(self.move, kind, key)
+        comes = or_(*(exists(b.bound, b.test) for b in new))
+        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), v.has_several(new))}
+
+    @property
+    def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:
+        """Formulas that record the transmitter and the scalars of this step's copies in the global functions."""
+        for one in (one for one in self.move.transmissions if one.kind is None):
+            for symbol, value in [
+                (TRANSMITTER, ME),
+                *((global_symbol(c.symbol), c.value) for c in one.cells if not c.symbol.takes),
+            ]:
+                has = eq(symbol(one.origin, one.number, one.to), value)
+                yield symbol, forall(one.branch.bound, implies(one.branch.test, has))
+
+
+def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.Branch]:
+    """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
+    found = []
+    for one in (one for one in move.transmissions if one.kind == kind):
+        own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
+        found.append(
+            one.branch._replace(test=and_(one.branch.test, f.all_equal((one.origin, *own), key)), item=None).freshen()
+        )
+    return found
+
+
+def in_order(move: Move) -> Term:
+    """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order"."""
+    *first, q, u, d = OLDER.axes
+    firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
+    return or_(*(
+        exists(a.bound + b.bound, and_(a.test, b.test, order))
+        for i, a in enumerate(firsts if v.is_ordered(move.packets) else ())
+        for j, b in enumerate(seconds[i:])
+        for order in [f.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else f.FALSE]
+    ))  # fmt: skip
+
+
+def delivers_this(move: Move) -> Term:
+    """Return the formula "the move delivers the message of THIS copy"."""
+    return or_(*(exists(b.bound, and_(b.test, f.all_equal(b.item.items, THIS[:2]))) for b in move.deliveries))
+
+
+def delivers_any(move: Move) -> Term:
+    """Return the formula "the move delivers a message"."""
+    return or_(*(exists(b.bound, b.test) for b in move.deliveries))
+
+
+def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
+    """Yield transitions that cover all steps, provided that `receive` delivers only its packet's message."""
+    for handler in protocol.handlers:
+        for move in handler.moves:
+            for case, delivers in ((not_(delivers_any(move)), False), (delivers_this(move), True)):
+                if and_(move.guard, case) is not f.FALSE and not (delivers and handler.name == "send"):
+                    yield Transition(handler, move, and_(move.guard, case), delivers)

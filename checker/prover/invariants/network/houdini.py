@@ -1,0 +1,247 @@
+"""The invariant search for a model with buffers, relays or signals, guided by small counterexamples.
+
+The candidates are the shortest clauses of each template family that no sample contradicts. There are thousands, too
+many for Z3. So each condition is first checked for a few processes and messages (a small scope), and each
+counterexample adds the simplest clauses that exclude it. Z3 then gets only the few clauses that matter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Container, Iterator, Sequence
+from functools import reduce
+from itertools import combinations, islice
+from operator import and_
+
+import numpy as np
+
+from precede.proofs.framework.solver import Undecided
+from ...smt import terms as f
+from ...smt.small_scope import SmallScope
+from ...smt.vectorised import InterpretationBatch
+from ...symexec.algorithm import ME, SENDER
+from ..base.axioms import d, k, t
+from ..base.candidates import CandidateGenerator, Conjunct
+from ..base.conditions import SYSTEM, Condition
+from ..base.houdini import ATTEMPTS, InvariantSearch
+from . import queue_templates, templates
+from .conditions import NetworkConditions
+from .templates import Family
+
+Cube = tuple[int, ...]
+"""A conjunction of literals that is never true: 2i stands for atom i, and 2i + 1 for its negation."""
+MAX_CUBES = 12_000
+"""Longer clauses are not tried once this many shorter combinations occur in the samples."""
+
+
+class ClauseCandidates:
+    """The shortest clauses of one family that no sample contradicts, cheapest first."""
+
+    def __init__(
+        self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[f.Term], f.Term]
+    ) -> None:
+        self.family, self._context = family, specialise(family.context.term)
+        self._terms = [f.TRUE, *(specialise(atom.term) for atom in family.atoms)]
+        self._anchors = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
+        self.cubes = sorted(
+            filter(self._is_anchored, _find_unseen_cubes(*self._truth_masks(samples), family.size)), key=self._cost
+        )
+        self._conjuncts: dict[Cube, Conjunct] = {}
+
+    def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
+        """Assign a bit to each distinct valuation of the atoms; return the mask of all bits and of each literal."""
+        terms, rows = self._terms, set[bytes]()
+        for one in samples:
+            if len((places := one.find_assignments(self.family.bound, self._context)).interpretation):
+                rows.update(map(bytes, np.column_stack(one.evaluate(terms, places))))
+        table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
+        every, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
+        return every, [mask for column in columns for mask in (column, every ^ column)]
+
+    def _is_anchored(self, cube: Cube) -> bool:
+        """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
+        numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == f.INT}
+        return not numbers.difference(*(self._anchors[literal // 2] for literal in cube))
+
+    def _cost(self, cube: Cube) -> float:
+        return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
+
+    def find_excluding(
+        self, example: InterpretationBatch, excluded: Container[Conjunct]
+    ) -> Iterator[tuple[float, Conjunct]]:
+        """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
+        every, masks = self._truth_masks([example])
+        for cube in self.cubes if every else ():
+            if reduce(and_, map(masks.__getitem__, cube), every) and self._to_conjunct(cube) not in excluded:
+                yield self._cost(cube), self._to_conjunct(cube)
+
+    def _to_conjunct(self, cube: Cube) -> Conjunct:
+        if cube not in self._conjuncts:
+            bound, context, atoms, _ = self.family
+            given, wanted = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
+            wrong = f.and_(context.term, *(a.term for a in given), *(f.not_(a.term) for a in wanted))
+            first, second = " and ".join(a.text for a in (context, *given)), " or ".join(a.text for a in wanted)
+            text = f"if {first}, then {second}" if wanted else f"it never happens that {first}"
+            text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
+            self._conjuncts[cube] = Conjunct(SYSTEM, f.not_(f.exists(bound, wrong)), text)
+        return self._conjuncts[cube]
+
+
+def _arguments(term: f.Term) -> set[f.Term]:
+    return {x for read in f.find_applications(term, term.symbols) for x in read.args}
+
+
+def _find_unseen_cubes(every: int, masks: list[int], size: int) -> Iterator[Cube]:
+    """Yield the minimal combinations of at most `size` literals that occur in no sample."""
+    level: dict[Cube, int] = {(): every} if every else {}
+    yield from () if every else [()]
+    for length in range(1, size + 1):
+        larger = {}
+        for cube, mask in level.items() if len(level) < MAX_CUBES else ():
+            for literal in range((cube[-1] | 1) + 1 if cube else 0, len(masks)):
+                both = mask & masks[literal]
+                if both != mask and (length < size or not both):
+                    longer = (*cube, literal)
+                    if all(level.get(part, both) != both for part in combinations(longer, length - 1)):
+                        if both:
+                            larger[longer] = both
+                        else:
+                            yield longer
+        level = larger
+
+
+SCOPES = ((3, range(4)), (4, range(-1, 4)))
+"""The processes and integers of each scope. The second is used if conjuncts suffice only in the first."""
+MAX_COUNTEREXAMPLES = 60
+"""The maximum number of counterexamples to one condition that are excluded."""
+QUICK_RESOURCE_LIMIT = 40_000
+"""Z3's resource limit for a first attempt, with the conjuncts that are already in use."""
+TRIVIAL_CONJUNCT = Conjunct(SYSTEM, f.TRUE, "")
+
+
+class NetworkSearch(InvariantSearch):
+    """Proves goals about one protocol. Candidates about one state or copy are generated only when needed."""
+
+    def __init__(
+        self, conditions: NetworkConditions, samples: Sequence[InterpretationBatch], create_generators: Callable[[], list[CandidateGenerator]],
+        hints: Sequence[Conjunct], on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
+    ) -> None:  # fmt: skip
+        super().__init__(conditions, [], hints, on_progress, effort, deadline)
+
+        def occurs(formula: f.Term) -> bool:
+            return any(len(one.find_assignments((k, d, t), formula).interpretation) for one in samples)
+
+        self.clauses: list[ClauseCandidates] = []
+        families = (
+            queue_templates.generate_families
+            if queue_templates.has_entry_fields(conditions)
+            else templates.generate_families
+        )
+        for family in families(conditions, occurs):
+            on_progress("guessing facts about the whole system")
+            self.clauses.append(ClauseCandidates(family, samples, conditions.specialise))
+        self._create_generators: Callable[[], list[CandidateGenerator]] | None = create_generators
+        fixed = {ME: 1} if conditions.protocol.relays else {ME: 1, SENDER: 2}
+        self._scopes = [SmallScope(*size, fixed, deadline) for size in SCOPES]
+        self._costs: dict[Conjunct, float] = {}
+
+    def should_give_up(self) -> bool:
+        """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
+        unanswered = sum(
+            reply.follows is None and key[-1] >= ATTEMPTS[-1] for key, reply in self._solver_results.items()
+        )
+        return (
+            3 * unanswered + sum(1 if conjunct.holder == SYSTEM else 4 for conjunct in self.dropped) >= 30 * self.effort
+        )
+
+    def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
+        if condition.goal is f.TRUE:
+            return ()
+        if condition in self._proofs and self.dropped.keys().isdisjoint(self._proofs[condition]):
+            return self._proofs[condition]
+        self._proofs.pop(condition, None)
+        found = next(
+            (conjuncts for conjuncts in self._proof_attempts(condition, candidates) if conjuncts is not None), None
+        )
+        if found is not None:
+            self._proofs[condition] = found
+        return found
+
+    def _proof_attempts(
+        self, condition: Condition, candidates: list[Conjunct]
+    ) -> Iterator[tuple[Conjunct, ...] | None]:
+        """Yield the result of each way to prove the condition, cheapest first."""
+        preserved = condition.keeps
+        if preserved is None or preserved.holder == SYSTEM:
+            clauses = tuple(x for x in self._conjuncts_in_use(condition) if x.holder == SYSTEM)
+            for conjuncts in (tuple(x for x in clauses if x == preserved), clauses):
+                follows, used = self._solve(condition, conjuncts, 0, QUICK_RESOURCE_LIMIT)
+                yield tuple(conjuncts[i] for i in used) if follows else None
+            yield self._prove_with_clauses(condition, ())
+        if self._create_generators:
+            self.generators, self._create_generators = self._create_generators(), None
+        local = [x for x in dict.fromkeys([*self.candidates(), *candidates]) if x.holder in condition.holders]
+        if preserved is None:
+            yield self._prove_from(condition, local, ATTEMPTS[:1])
+        elif preserved.holder != SYSTEM:
+            yield self._prove_from(condition, local, ATTEMPTS)
+        if local or (preserved and preserved.holder != SYSTEM):
+            yield self._prove_with_clauses(condition, local)
+        if preserved is None:
+            yield self._prove_from(condition, local, ATTEMPTS)
+
+    def _conjuncts_in_use(self, condition: Condition) -> list[Conjunct]:
+        """Return the conjuncts that other proofs already use."""
+        used = dict.fromkeys(x for conjuncts in self._proofs.values() for x in conjuncts)
+        return [x for x in used if x not in self.dropped and x.holder in condition.holders]
+
+    def _prove_with_clauses(self, condition: Condition, local: Sequence[Conjunct]) -> tuple[Conjunct, ...] | None:
+        for size, scope in enumerate(self._scopes):
+            scope.clear_assertions()
+            try:
+                conjuncts = self._select_conjuncts(scope, condition, local)
+            except Undecided:
+                return None
+            if conjuncts is None:
+                return None
+            for seed, limit in enumerate(ATTEMPTS[: 3 + size]):
+                if (follows := self._solve(condition, conjuncts, seed, limit).follows) is not None:
+                    break
+            if follows:
+                return conjuncts
+        return None
+
+    def _select_conjuncts(
+        self, scope: SmallScope, condition: Condition, local: Sequence[Conjunct]
+    ) -> tuple[Conjunct, ...] | None:
+        """Return a few conjuncts that prove the condition in the small scope; None if all together do not."""
+        usable = SYSTEM in condition.holders
+
+        def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
+            self.on_progress(f"choosing facts for {condition.step}: {condition.text}")
+            given, goal, known = self.conditions.build_query(condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * usable])
+            conflict = scope.find_unsat_core([*given, f.not_(goal), *known])
+            return (
+                None if conflict is None else [x for x, term in zip(conjuncts, known, strict=False) if term in conflict]
+            )
+
+        old = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
+        conjuncts = list(dict.fromkeys([*old, *local]))
+        for _ in range(MAX_COUNTEREXAMPLES * self.effort):
+            if (used := find_core(conjuncts)) is not None:
+                break
+            example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
+            found = [
+                pair for one in self.clauses if usable for pair in islice(one.find_excluding(example, excluded), 3)
+            ]
+            if not found:
+                return None
+            for cost, conjunct in sorted(dict.fromkeys(found), key=lambda pair: pair[0])[:5]:
+                self._costs[conjunct] = cost
+                conjuncts.append(conjunct)
+        if used is None:
+            return None
+        for conjunct in sorted(conjuncts[len(old) :], key=lambda x: -self._costs.get(x, 3 + 9 * x.doubtful)):
+            others = [x for x in conjuncts if x is not conjunct]
+            if (fewer := find_core(others) if conjunct in used else used) is not None:
+                conjuncts, used = others, fewer
+        return tuple(used)

@@ -1,0 +1,75 @@
+"""Finds state fields that only duplicate data of a message: its destinations, or the metadata of its copy.
+
+The proof replaces such a field by the original, so every conjunct about a copy in transit also covers a buffered one.
+Likewise it replaces a counter by 0 if the chosen readings of the model never change it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from precede.models import Message
+from ...smt import terms as f
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term
+from ...symexec.algorithm import CONTROL, DEST, ME, STATE
+from ...symexec.protocol import SymbolicProtocol
+from ...symexec.shapes import Entries, Fields, Scalar, Shape
+from ..base.templates import find_slots
+from .axioms import global_symbol, to_global
+
+
+def find_collections(shape: Shape, path: str = STATE) -> Iterator[tuple[str, Entries]]:
+    """Yield the outermost sets and queues of a state, with their paths."""
+    if isinstance(shape, Entries) and shape.item is not None:
+        yield path, shape
+    for name, part in shape.with_paths(path) if isinstance(shape, Fields) else ():
+        yield from find_collections(part, name)
+
+
+def find_message_axis(shape: Entries) -> int | None:
+    """Return the key position of the sender of an entry's first Message (its number follows), or None."""
+    for axis, place in enumerate(shape.keys()):
+        part = shape.item
+        for i in place[:-1]:
+            assert isinstance(part, Fields)
+            part = part.parts[i]
+        if isinstance(part, Fields) and part.kind is Message and part.parts[:2] == (Scalar(PROCESS), Scalar(INT)):
+            return axis
+    return None
+
+
+def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
+    """Return a definition for each redundant field. Z3 has shown that every step preserves it in all entries."""
+    options = dict(_candidate_definitions(protocol))
+    while True:
+        chosen = {symbol: terms[0] for symbol, terms in options.items() if terms}
+        wrong = next(_find_unpreserved(protocol, chosen), None)
+        if wrong is None:
+            return chosen
+        del options[wrong][0]
+
+
+def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
+    for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
+        if slot.symbol.sort == INT and slot.present is f.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
+            yield slot.symbol, [f.ZERO]
+    sources = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
+    for path, shape in find_collections(protocol.state):
+        if (axis := find_message_axis(shape)) is not None:
+            for symbol in [slot.symbol for slot in find_slots(shape, path, path)][1:]:
+                message, rest = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
+                form = tuple(x.sort for x in rest), symbol.sort
+                found = [one(*message, ME, *rest) for one in sources if (one.takes[3:], one.sort) == form]
+                found += [f.ZERO] * (form == ((), INT))
+                yield symbol, [DEST(*message, *rest), *found] if form == ((PROCESS,), BOOL) else found
+
+
+def _find_unpreserved(protocol: SymbolicProtocol, chosen: dict[Symbol, Term]) -> Iterator[Symbol]:
+    for handler in protocol.handlers:
+        for move in handler.moves:
+            carried = (cell for one in move.transmissions for cell in one.cells)
+            for cell in (cell for cell in (*move.cells, *carried) if cell.symbol in chosen):
+                given = f.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
+                if not is_valid(to_global(f.expand(f.implies(given, f.eq(cell.value, chosen[cell.symbol])), chosen))):
+                    yield cell.symbol

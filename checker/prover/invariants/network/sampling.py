@@ -1,0 +1,509 @@
+"""Runs a model with buffers, relays or signals, to sample global states and to test its translation into formulas.
+
+The formulas of each call are evaluated on concrete values and compared with the steps that the Python model returns. In
+a model with loops, each Python step must equal one move of the formulas followed by loop iterations.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from copy import copy
+from dataclasses import replace
+from itertools import combinations, product
+from random import Random
+from types import SimpleNamespace
+from typing import Any, Self, TypeVar, cast
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.support.errors import ModelError
+from precede.models import Message, Packet, Signal, Step
+from ...smt import terms as f
+from ...smt.evaluation import Interpretation, Tables, compile_enumerator, compile_term
+from ...smt.groups import DEST
+from ...smt.terms import INT, PROCESS, Term
+from ...smt.vectorised import InterpretationBatch
+from ...symexec.algorithm import CONTROL, ME, STATE
+from ...symexec.concrete import ValueReader, entry_key, has_shape, integers_in, tabulate
+from ...symexec.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, SymbolicProtocol
+from ...symexec.shapes import Cell, Entries
+from ...symexec.statements import ONE_ITERATION
+from ...symexec.unsupported import Unsupported
+from ..base.axioms import CLOCK, COUNT_TO
+from ..base.sampling import (
+    Samples,
+    build_interpretation,
+    collect_integers,
+    count_by_sender,
+    mismatch_error,
+    sized_bounds,
+)
+from . import axioms
+from .axioms import OLDER, in_order
+from .conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE
+
+StepEffect = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
+"""A step without the order of its packets: the new state, each packet with its count, and the deliveries."""
+
+
+def bind_solutions(interpretation: Interpretation, bound: Sequence[Term], test: Term) -> Iterator[None]:
+    """Assign each solution of `test` to the `bound` variables of the interpretation, yielding after each."""
+    for values in compile_enumerator(tuple(bound), test, compile_term)(interpretation, interpretation.variables):
+        interpretation.variables.update(zip(bound, values, strict=True))
+        if interpretation.evaluate(test):
+            yield
+
+
+def bind_queue_heads(handler: Handler, interpretation: Interpretation) -> None:
+    """Assign values to the interpretation's variables that stand for the heads of queues."""
+    for choice in handler.choices:
+        interpretation.variables |= dict.fromkeys(choice.names, 1)
+        is_there = f.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
+        next(bind_solutions(interpretation, choice.names, f.and_(is_there, choice.formula)), None)
+
+
+def allows_packet_order(
+    handler: Handler, interpret_call: Callable[[], Interpretation], packets: Sequence[Packet | Signal]
+) -> bool:
+    """Return whether some enabled move agrees with the order of these copies on each channel."""
+    copies = (one for one in packets if isinstance(one, Packet))
+    wrong = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
+    if not wrong:
+        return True
+    bind_queue_heads(handler, interpretation := interpret_call())
+    return any(
+        not any(interpretation.evaluate(in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in wrong)
+        for move in handler.moves
+        for _ in bind_solutions(interpretation, move.bound, move.guard)
+    )
+
+
+def evaluate_steps(
+    protocol: SymbolicProtocol, handler: Handler, interpretation: Interpretation, samples: Samples
+) -> set[StepEffect]:
+    """Evaluate a handler's formulas in the interpretation of one call, and return the steps they allow."""
+    p, found = interpretation.variables[ME], set()
+    bind_queue_heads(handler, interpretation)
+
+    def read(cells: list[Cell], shape: Any, path: str) -> Any:
+        reader = ValueReader({cell.symbol: cell.value for cell in cells}, interpretation)
+        value = reader.read(shape, path)
+        samples.values += reader.count + 1
+        return value
+
+    def message(sender: Term, number: Term) -> Message:
+        k, t = interpretation.evaluate(sender), interpretation.evaluate(number)
+        return Message(
+            k, t, frozenset(d for d in interpretation.domains[PROCESS] if interpretation.tables[DEST].get((k, t, d)))
+        )
+
+    for move in handler.moves:
+        for _ in bind_solutions(interpretation, move.bound, move.guard):
+            packets = Counter(
+                Packet(
+                    p,
+                    interpretation.evaluate(x.to),
+                    message(x.origin, x.number),
+                    read(x.cells, protocol.control, CONTROL),
+                )
+                if x.kind is None
+                else Signal(p, interpretation.evaluate(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
+                for x in move.transmissions
+                for _ in bind_solutions(interpretation, *x.branch[:2])
+            )
+            delivered = tuple(
+                message(*x.item.items) for x in move.deliveries for _ in bind_solutions(interpretation, *x[:2])
+            )
+            found.add((read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
+    return found
+
+
+COMPARED_RUNS = ((2, 6), (3, 7), (4, 7), (3, 8), (5, 4), (6, 2))
+RUNS = (*COMPARED_RUNS, *((3, 9), (4, 10), (4, 8)) * 14)
+"""The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
+MAX_STEPS = 150
+ONE_BY_ONE = "let each step of `internal` handle one message, or use `precede check`"
+ADVICE = dict.fromkeys((ONE_DELIVERY, DELIVERS_OWN_PACKET, ONE_ITERATION), ONE_BY_ONE)
+
+
+class _OvertakingRun(Run):
+    """A run in which FIFO channels order only copies, not signals. A proof assumes no more than that."""
+
+    def _blocking_packet(self, transit: Transit) -> Transit | None:
+        copies = [one for one in self.on_channel(*transit.packet[:2]) if one.sent and one.number < transit.number]
+        return next((x for x in copies if transit.sent and (self.bounds.channel != "fifo" or self.offers(x))), None)
+
+
+class Observer:
+    """A run with the concrete tables of the network theory. `history` has the entries that never change again."""
+
+    between: tuple[Tables, ...] = ()
+    """The intermediate global states of the latest step, if a subclass splits it into parts."""
+
+    def __init__(
+        self, loaded: LoadedModel, protocol: SymbolicProtocol, bounds: Bounds, run_type: type[Run] = Run
+    ) -> None:
+        self.is_rendezvous = bounds.channel == "rendezvous"
+        """A rendezvous is taken in parts: first the send, then all receipts."""
+        bounds = replace(bounds, channel="unordered") if self.is_rendezvous else bounds
+        self.run, self.protocol, self.history = run_type(ModelCalls(loaded, bounds), bounds), protocol, Tables()
+
+    def fork(self) -> Self:
+        """Return a copy of this state that can be continued independently."""
+        other = copy(self)
+        other.run = self.run.branch()
+        return other
+
+    def is_in_rendezvous(self) -> bool:
+        """Return whether a rendezvous is under way, so that no process may send."""
+        return self.is_rendezvous and any(transit.sent for transit in self.run.in_transit.values())
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step. Raises Unsupported if the network theory does not describe it."""
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        p, old, new = event.process, self.history, defaultdict[f.Symbol, Any](dict)
+        known, taken = count_by_sender(self.run.pasts[p]), self.run.take(event)
+        handler = self.find_handler(event, taken.taken)
+        if handler.name == "send":
+            assert taken.message
+            for d, (_, t, dests) in product(self.run.processes, [taken.message]):
+                new[DEST][p, t, d], new[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
+                new[COUNT_TO][p, t, d] = old.get(COUNT_TO, {}).get((p, t - 1, d), 0) + (d in dests)
+        elif taken.message:
+            new[axioms.ARRIVED][*taken.message[:2], p] = True
+        _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
+        for message in taken.delivered:
+            _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
+            _require(
+                bool(taken.message) or (*message[:2], p) in old.get(axioms.ARRIVED, ()),
+                DELIVERS_ARRIVED,
+                handler.location,
+            )
+        for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
+            at = (*packet.message[:2], packet.to)
+            is_relayed = self.protocol.relays and (at[0] == p or packet.message == taken.message)
+            _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.location)
+            _require(
+                at not in old.get(axioms.TRANSMITTED, ()) and at not in new[axioms.TRANSMITTED],
+                TRANSMITTED_ONCE,
+                handler.location,
+            )
+            new[axioms.TRANSMITTED][at], new[axioms.TRANSMITTER][at] = True, p
+            if self.run.bounds.channel.startswith("fifo"):
+                earlier = [*old.get(axioms.TRANSMITTED, {}), *new[axioms.TRANSMITTED]][:-1]
+                new[axioms.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
+            tabulate(
+                self.protocol.control,
+                packet.control,
+                f"all {CONTROL}",
+                new,
+                tuple(zip(at, axioms.COPY_SORTS, strict=True)),
+            )
+        self.history = old | {symbol: old.get(symbol, {}) | table for symbol, table in new.items()}
+        return taken
+
+    def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
+        """Return the handler that receives this packet, or else that of a send or an internal step."""
+        if transit is None or transit.sent:
+            return self.protocol.handler(
+                "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
+            )
+        kinds = [
+            kind
+            for kind, shape in enumerate(self.protocol.signals)
+            if has_shape(shape, transit.packet.control, self.run.bounds.processes)
+        ]
+        _require(len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].location)
+        return self.protocol.handler(SIGNAL, kinds[0])
+
+    def tabulate_state(self) -> Tables:
+        """Return the tables of the global functions in the current state."""
+        run, found = self.run, dict(self.history)
+        found[f.FIRST_PROCESS.data] = {(): 1}
+        found[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
+        for p, state in run.states.items():
+            tabulate(self.protocol.state, state, f"all {STATE}", found, ((p, PROCESS),))
+        for transit in run.in_transit.values():
+            if (kind := self.find_handler(None, transit).kind) is not None:
+                numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
+                one, several = (found.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
+                key = (*transit.packet[:2], *(x for x, _ in numbers))
+                (several if key in one else one)[key] = True
+        return found
+
+    def interpret_call(self, p: int, about: Transit | Message | None, results: Any = ()) -> Interpretation:
+        """Build the interpretation of one call at process p; `about` is the offered packet or the message to send.
+
+        Quantifiers also range over the numbers in `results`.
+        """
+        run, sent, offered = self.run, about if isinstance(about, Message) else None, None
+        more: Tables = {}
+        if isinstance(about, Transit) and isinstance(about.packet, Packet) and about.sent:
+            offered = about.packet, about.sent.past
+        elif isinstance(about, Transit):
+            tabulate(
+                self.protocol.signals[self.find_handler(None, about).kind or 0], about.packet.control, SIGNAL, more
+            )
+        local = p, run.states[p], run.pasts[p]
+        interpretation = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
+        interpretation.tables |= more | {DEST: self.history.get(DEST, {}) | interpretation.tables[DEST]}
+        interpretation.domains[INT] = sorted(
+            {*interpretation.domains[INT], *collect_integers(interpretation.tables), *integers_in(results)}
+        )
+        interpretation.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
+        return interpretation
+
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+        """Return whether the formulas of a call give exactly the steps that Python gave."""
+        return evaluate_steps(self.protocol, handler, self.interpret_call(p, about, tuple(wanted)), samples) == wanted
+
+
+AnyObserver = TypeVar("AnyObserver", bound=Observer)
+
+
+def _require(holds: bool, text: str, location: tuple[str, int]) -> None:
+    if not holds:
+        raise Unsupported(f"it is not always so that {text}", ADVICE.get(text, "use `precede check`")).at(location)
+
+
+def batch_states(processes: int, states: Sequence[Tables]) -> InterpretationBatch:
+    """Batch global states for evaluation. Quantifiers range over all numbers in keys, and one more at each end."""
+    tables = {id(table): (symbol, table) for state in states for symbol, table in state.items()}.values()
+    keys = {0} | {at[i] for s, table in tables for i, sort in enumerate(s.takes) if sort == INT for at in table}
+    return InterpretationBatch(processes, [min(keys) - 1, *sorted(keys), max(keys) + 1], states)
+
+
+def explore_batches(start: Observer, on_progress: Callable[[str], None]) -> Iterator[InterpretationBatch]:
+    """Yield all global states within the bound, one batch per breadth-first level."""
+    for level in explore_levels(start, on_progress):
+        yield batch_states(start.run.bounds.processes, [one.tabulate_state() for one in level])
+
+
+def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> Iterator[list[AnyObserver]]:
+    """Yield a shortest run to each global state within the bound, one list per breadth-first level."""
+    level, seen = [start], {start.run.global_state()}
+    while level:
+        yield level
+        before, level = level, []
+        for one in before:
+            on_progress(f"judging the invariant: {len(seen):,} global states")
+            for event in one.run.enabled():
+                if not (isinstance(event, SendEvent) and one.is_in_rendezvous()):
+                    (other := one.fork()).take(event)
+                    if (state := other.run.global_state()) not in seen:
+                        seen.add(state)
+                        level.append(other)
+
+
+def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
+    """Yield the events of a random run, for the caller to take. Some channels and kinds of steps are made slow."""
+    run, rng, last = observer.run, Random(seed), 0
+    speed = defaultdict[Any, float](lambda: rng.choice((0.05, 1, 1, 3)))
+    send_weight, unicast_bias = rng.choice((0.3, 1, 3)), rng.choice((0, 2))
+    sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
+    for _ in range(MAX_STEPS):
+        others: list[Any] = [*run.enabled_receives(), *run.enabled_internals()]
+        weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in others]
+        if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observer.is_in_rendezvous():
+            send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last else 1) for e in sends]
+            for one in rng.choices(sends, send_weights, k=12):
+                if ways := run.ways_to_send(one.process, one.dests):
+                    others, weights = (
+                        [*others, SendEvent(one.process, one.dests, rng.randrange(ways))],
+                        [*weights, send_weight],
+                    )
+                    break
+        if not others:
+            return
+        yield (event := rng.choices(others, weights)[0])
+        last = event.process
+
+
+def checked_steps(
+    observed: Observer, seed: int, samples: Samples, tick: Callable[[str], None]
+) -> Iterator[tuple[Observer, StepTaken, int]]:
+    """Take a random run, and yield for each step the state before it, the step and its process.
+
+    The calls of the first runs (COMPARED) are compared with the formulas. A violation ends the run; `samples` keeps it.
+    """
+    run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED_RUNS)
+    for p in run.processes if compares else ():
+        compare_steps(observed, observed.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+    for event in random_events(observed, seed):
+        tick(f"comparing the formulas with Python: {samples.values:,} values")
+        before = observed.fork()
+        schedule.append(event)
+        if (taken := observed.take(event)).wrong:
+            for name in () if observed.is_rendezvous else taken.wrong:
+                samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
+            return
+        if compares:
+            compare_calls(before, taken, event.process, samples)
+        yield before, taken, event.process
+
+
+def sample_protocol(
+    loaded: LoadedModel,
+    protocol: SymbolicProtocol,
+    bounds: Bounds,
+    on_progress: Callable[[str], None],
+    runs: Sequence[tuple[int, int]] = RUNS,
+    observe: type[Observer] = Observer,
+) -> Samples:
+    """Sample a fixed set of seeded random runs, with the load and the channels of `bounds`.
+
+    Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
+    """
+    samples, states = Samples(), defaultdict[int, list[Tables]](list)
+    for seed, larger in enumerate(sized_bounds(bounds, runs)):
+        observer = observe(loaded, protocol, larger)
+        run, processes = observer.run, larger.processes
+        states[processes].append(observer.tabulate_state())
+        samples.interpretations[STATE].append(
+            build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1]))
+        )
+        for _, taken, p in checked_steps(observer, seed, samples, on_progress):
+            states[processes] += [*observer.between, observer.tabulate_state()]
+            if seed < len(RUNS) // 2:
+                samples.interpretations[STATE].append(
+                    build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p]))
+                )
+                for packet, sent, _ in taken.transmitted:
+                    if sent and isinstance(packet, Packet):
+                        samples.interpretations[CONTROL].append(
+                            build_interpretation(protocol, processes, copy=(packet, sent.past))
+                        )
+    for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
+        if protocol.signals and bounds.channel.startswith("fifo"):
+            on_progress("taking runs in which signals overtake")
+            observer = observe(loaded, protocol, larger, _OvertakingRun)
+            with suppress(ModelError, Unsupported):  # such a run is not real, so nothing in it is the model's fault
+                for event in random_events(observer, seed):
+                    if observer.take(event).wrong:
+                        break
+                    states[larger.processes].append(observer.tabulate_state())
+    samples.global_states = [batch_states(processes, some) for processes, some in states.items()]
+    return samples
+
+
+def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) -> None:
+    """Compare formulas and Python on the call that gave this step, and on the blocked calls of its process."""
+    run, state = before.run, before.run.states[p]
+    dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
+    message = Message(p, run.locals[p].sent + 1, dests)
+    calls: list[Any] = [
+        ("send", message, run.calls.send(state, message)),
+        ("internal", None, run.calls.internal(p, state)),
+    ]
+    for transit in (transit for transit in run.in_transit.values() if transit.packet.to == p):
+        packet = transit.packet
+        steps = run.calls.receive(state, packet) if isinstance(packet, Packet) else run.calls.signal(state, packet)
+        calls.append((None, transit, steps))
+    for name, about, steps in calls:
+        if not steps or about == (taken.taken or taken.message):
+            handler = before.protocol.handler(name) if name else before.find_handler(None, about)
+            compare_steps(before, handler, p, about, steps, samples)
+
+
+def diagnose_mismatch(observer: Observer, handler: Handler, p: int, about: Any, wanted: set[StepEffect]) -> Unsupported:
+    """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
+    bind_queue_heads(handler, interpretation := observer.interpret_call(p, about, tuple(wanted)))
+    for formula, text, location in handler.obligations:
+        _require(
+            interpretation.evaluate(f.forall([x for x in formula.free if x not in interpretation.variables], formula)),
+            text,
+            location,
+        )
+    return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
+
+
+def compare_steps(
+    observer: Observer, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples
+) -> None:
+    """Check that the formulas give the same steps as Python, ignoring the order of signals."""
+    wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
+    in_order = all(
+        allows_packet_order(handler, lambda: observer.interpret_call(p, about, tuple(wanted)), x.packets) for x in steps
+    )
+    if not in_order or not observer.agrees(handler, p, about, wanted, samples):
+        raise diagnose_mismatch(observer, handler, p, about, wanted)
+    samples.calls += 1
+    samples.values += 1
+
+
+MAX_ITERATIONS = 200
+"""The number of loop iterations that are tried to reproduce one step of the Python model."""
+
+
+class IteratingObserver(Observer):
+    """An observer that splits each Python step into a move and loop iterations, and records the states `between`."""
+
+    def _decompose(
+        self, handler: Handler, p: int, about: Any, wanted: StepEffect, samples: Samples, seen: set[Any]
+    ) -> Iterator[list[StepEffect]]:
+        """Yield the ways in which a call of the handler and the iterations after it produce the `wanted` step."""
+        final, packets, messages = wanted
+        interpretation = self.interpret_call(p, about, wanted)
+        for move in handler.moves:
+            for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), interpretation, samples):
+                (state, some, first), left = part, Counter(dict(packets))
+                left.subtract(dict(some))
+                rest = final, frozenset((+left).items()), messages[len(first) :]
+                if -left or messages[: len(first)] != first:
+                    continue
+                if not move.next_loop and rest == (state, frozenset(), ()):
+                    yield [part]
+                elif move.next_loop and (state, rest) not in seen and len(seen) < MAX_ITERATIONS:
+                    seen.add((state, rest))
+                    later = self.fork()
+                    later.run.locals[p] = later.run.locals[p]._replace(state=state)
+                    later.history = self.history | {DEST: interpretation.tables[DEST]}
+                    yield from (
+                        [part, *more] for more in later._decompose(move.next_loop, p, None, rest, samples, seen)
+                    )
+
+    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+        """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
+        if not wanted or not any(move.next_loop for move in handler.moves):
+            return super().agrees(handler, p, about, wanted, samples)
+        return all(any(self._decompose(handler, p, about, one, samples, set())) for one in wanted)
+
+    def take(self, event: Event) -> StepTaken:
+        """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""
+        if not self.protocol.loops:
+            return super().take(event)
+        assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
+        self.between, p, whole, slow = (), event.process, self.fork(), self.fork()
+        handler = self.find_handler(event, (taken := whole.run.take(event)).taken)
+        if not any(move.next_loop for move in handler.moves):
+            return super().take(event)
+        packets, about = [one.packet for one in taken.transmitted], taken.taken or taken.message
+        wanted = whole.run.states[p], frozenset(Counter(packets).items()), taken.delivered
+        parts = next(self._decompose(handler, p, about, wanted, Samples(), set()), [])
+        steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
+        if not steps or _copies_by_receiver([one for step in steps for one in step.packets]) != _copies_by_receiver(
+            packets
+        ):
+            raise diagnose_mismatch(self, handler, p, about, {wanted})
+        for i, step in enumerate(steps):
+            self.between += (slow.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
+            slow.run.calls = _stub_model((step,) * (event.alternative + 1))
+            Observer.take(slow, InternalEvent(p, 0) if i else event)
+        self.history = slow.history
+        return self.run.take(event)
+
+
+def _copies_by_receiver(packets: list[Any]) -> list[Packet]:
+    return sorted((one for one in packets if isinstance(one, Packet)), key=lambda one: one.to)
+
+
+def _stub_model(steps: tuple[Step, ...]) -> ModelCalls:
+    """Return a stand-in for a model that returns these steps from every call."""
+    methods = dict.fromkeys(("send", "receive", "signal", "internal"), lambda *_: steps)
+    return cast(ModelCalls, SimpleNamespace(channel_rule="unordered", **methods))

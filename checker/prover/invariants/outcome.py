@@ -1,0 +1,267 @@
+"""The result of `precede prove MODEL`, and its rendering as text and as JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import property_name
+from precede.checker.core.report import (
+    CHANNEL_TEXT,
+    describe_bounds,
+    format_table,
+    unchecked_order_suffix,
+    warning_lines,
+)
+from precede.checker.core.result import SendingReport
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.text import format_run
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
+from precede.checker.support.formats import THEOREM
+from ..long_runs import LongRuns
+from ..smtlib import Query
+from ..symexec.algorithm import CONTROL, STATE
+from ..symexec.protocol import SIGNAL
+from ..symexec.values import Unsupported
+from .base.candidates import Conjunct
+from .base.conditions import SYSTEM, Condition
+from .ghost_counters.strategy import TERMINATION_HYPOTHESIS
+
+HEADINGS = {
+    STATE: 'at every process ("known" messages are those in its causal past)',
+    CONTROL: 'on every copy ("earlier" messages are those in the causal past of its send)',
+    SIGNAL: 'on every signal ("earlier" messages are those in the causal past of its sender when it left)',
+    SYSTEM: "in the whole system (q and e are processes, _ is some value; k and d differ unless they are compared)",
+}
+INTERNAL_ERROR = "this is a fault of precede: please report it"
+FINITE_PAST_LEMMA = "a causal past is finite"
+FAIR_RECEIPTS = "a copy that stays ready is received in the end (weak fairness)"
+FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is taken in the end (weak fairness)"
+
+
+@dataclass
+class Outcome:
+    """The result of a proof attempt; see `formats.THEOREM`. `guessed` are the candidates that held in the samples."""
+
+    question: Problem
+    seeds: int
+    proved: list[str] = field(default_factory=list)
+    violated: list[str] = field(default_factory=list)
+    reasons: dict[str, str] = field(default_factory=dict)
+    invariant: list[Conjunct] = field(default_factory=list)
+    guessed: list[Conjunct] = field(default_factory=list)
+    lost: dict[Conjunct, Condition] = field(default_factory=dict)
+    uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
+    """Each proved condition, with the conjuncts that its proof uses."""
+    notes: dict[str, str] = field(default_factory=dict)
+    """An explanation of each special term that conjuncts may use."""
+    lemmas: list[str] = field(default_factory=list)
+    """Further arguments that are not mechanised."""
+    queries: list[Query] = field(default_factory=list)
+    """The verification conditions that `--smt2` writes."""
+    long_runs: LongRuns | None = None
+    trace: Trace | None = None
+    violation_code: int = VIOLATED
+    outside: Unsupported | None = None
+    stopped: str | None = None
+    holds_within_bound: bool = False
+    calls: int = 0
+    values: int = 0
+    conditions: int = 0
+    hard: int = 0
+    explored: int = 0
+    global_states: int = 0
+    seconds: float = 0.0
+    sending: SendingReport | None = None
+
+    @property
+    def warnings(self) -> list[str]:
+        """Blocked senders and unreached sends, found within the bound or in a long run."""
+        return self.sending.warnings if self.sending else []
+
+    @property
+    def names(self) -> list[str]:
+        """The properties that were to be proved."""
+        return [property_name(p) for p in self.question.properties]
+
+    @property
+    def global_sends(self) -> int:
+        """The bound on sends for rechecking global conjuncts. It is lower, because plain Python explores these runs."""
+        return max(1, self.question.bounds.sends - 1)
+
+    @property
+    def verdict(self) -> str:
+        """`proved`, `violated`, `open` or `outside the subset`."""
+        if self.violated or self.outside:
+            return "violated" if self.violated else "outside the subset"
+        return "proved" if self.proved == self.names else "open"
+
+    @property
+    def exit_code(self) -> int:
+        """0 proved; 11, 12 or 13 violated, as for `precede check`; 3 open; 150 outside the subset."""
+        codes = {"proved": HOLDS, "violated": self.violation_code, "open": INCOMPLETE}
+        return codes.get(self.verdict, Unsupported.exit_code)
+
+    @property
+    def verdicts(self) -> dict[str, str]:
+        """The verdict on each property, and on a hint that is violated."""
+        found = {name: "proved" if name in self.proved else "open" for name in self.names}
+        return found | dict.fromkeys(self.violated, "violated")
+
+    @property
+    def on_paper(self) -> list[str]:
+        """Everything that Z3 does not check: the arguments that are not mechanised, and the hypotheses."""
+        fair = FAIR_RECEIPTS if self.question.calls.model.direct else FAIR_STEPS
+        return [FINITE_PAST_LEMMA, *self.lemmas, *[fair] * ("Delivery" in self.proved)] if self.proved else []
+
+    @property
+    def hypotheses(self) -> list[str]:
+        """The theorem's assumptions about a run, besides its load and its channels."""
+        return [text for text in self.on_paper if text in (FAIR_RECEIPTS, FAIR_STEPS, TERMINATION_HYPOTHESIS)]
+
+    @property
+    def explanation(self) -> str | None:
+        """The description of the violation at the end of the counterexample, if there is one."""
+        if self.long_runs and self.long_runs.violation:
+            return str(self.long_runs.violation)
+        return self.trace.violation.explanation if self.trace and self.trace.violation else None
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the report for the terminal."""
+        loaded, bounds = self.question.calls.loaded, self.question.bounds
+        chosen = [f"{id}{letter}" for id, letter in loaded.readings.items()]
+        about = [loaded.model.title, chosen and f"readings {' '.join(chosen)}"]
+        about += [f"{name}={value}" for name, value in loaded.settings.items()]
+        yield f"{loaded.name}: {', '.join(str(part) for part in about if part)}".removesuffix(": ")
+        scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
+        if self.long_runs and self.long_runs.violation:
+            run = self.long_runs.runs[-1]
+            yield f"violated: {self.violated[0]}; in a long run ({run.workload}) of {run}"
+            yield f"\n{self.explanation}"
+            yield "--trace FILE writes the run" if self.trace else "the run is too large for a trace"
+            yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
+            return
+        if self.violated:
+            runs = describe_bounds(self.trace.bounds if self.trace else bounds)
+            yield f"violated: {', '.join(self.violated)}; in a run of {runs}"
+            yield from warning_lines(self.warnings)
+            if self.trace is not None and (violation := self.trace.violation) is not None:
+                yield f"\na counterexample to {violation.property}: {violation.explanation}\n"
+                yield format_run(self.trace, differences=True)
+            return
+        if self.outside:
+            yield str(self.outside)
+            yield from warning_lines(self.warnings)
+        else:
+            word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
+            order = ", ordering only messages that depend on each other" * loaded.model.semantic
+            yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order_suffix(self.names)}"
+            yield from warning_lines(self.warnings)
+            yield ""
+            yield from format_table(
+                [name, verdict, self._why_unproved(name) or ""] for name, verdict in self.verdicts.items()
+            )
+        if self.stopped:
+            yield f"\nincomplete: {self.stopped}"
+        if self.proved:
+            if self.hypotheses:
+                yield "\nhypotheses (assumed, not proved)"
+                yield from (
+                    f"  {'for Delivery: ' * (text != TERMINATION_HYPOTHESIS)}{text}" for text in self.hypotheses
+                )
+            yield from _format_conjuncts("the invariant", self.invariant, self.notes)
+            yield from self._format_trusted_base()
+        if self.verdict != "proved" and self.holds_within_bound:
+            yield from self._format_advice()
+
+    def _why_unproved(self, name: str) -> str | None:
+        depends = "CausalOrder" in self.reasons and name not in self.violated
+        return self.reasons.get(name, "its proof needs CausalOrder" if depends else None)
+
+    def _format_trusted_base(self) -> Iterator[str]:
+        bounds = self.question.bounds
+        yield "\nwhat the proof rests on"
+        but = f"; for {self.hard}, other seeds ran out of work" if self.hard else ""
+        shown = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
+        yield f"  Z3 proved {shown} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
+        yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
+        yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
+        for count, what, sends in (
+            (self.explored, "process states and copies", bounds.sends),
+            (self.global_states, "global states", self.global_sends),
+        ):
+            runs = f"runs of {bounds.processes} processes with at most {sends} send{'s' * (sends > 1)}"
+            yield from [f"  checked without Z3: the invariant holds of all {count:,} {what} in {runs}"] * bool(count)
+        yield f"  not mechanised: {'; '.join(text for text in self.on_paper if text not in self.hypotheses)}"
+        if self.long_runs:
+            yield "\nlong runs of the Python model, without Z3, found no violation"
+            yield from (f"  {line}" for line in self.long_runs.lines())
+
+    def _format_advice(self) -> Iterator[str]:
+        if self.lost:
+            yield "\nfacts that a step was not shown to keep; the first often points to a bug"
+            yield from (f"  lost at {step.where}: {conjunct.text}" for conjunct, step in list(self.lost.items())[:3])
+            if len(self.lost) > 3:
+                yield f"  and {len(self.lost) - 3} more, which --json lists"
+        elif self.reasons and not self.proved:
+            yield from _format_conjuncts(
+                "true in the sampled runs, and not enough for a proof", self.guessed, self.notes
+            )
+        yield f"\nnothing is violated in the runs of {describe_bounds(self.question.bounds)}"
+        if self.reasons:
+            yield (
+                "next: look for a larger counterexample with `precede check --search directed`; or say what a variable "
+                "means with --hint file.py:function; or try --effort 5"
+            )
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object of `precede prove MODEL --json`."""
+        loaded, outside, trace = self.question.calls.loaded, self.outside, self.trace
+        return THEOREM.document(
+            model=loaded.name,
+            readings=loaded.readings,
+            settings={n: x if isinstance(x, int) else list(map(sorted, x)) for n, x in loaded.settings.items()},
+            bounds=self.question.bounds.as_json(),
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            stopped=self.stopped,
+            warnings=self.warnings,
+            sending=self.sending and self.sending._asdict(),
+            properties={
+                name: {"verdict": found, "reason": self._why_unproved(name)} for name, found in self.verdicts.items()
+            },
+            invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
+            lost=[
+                {"text": conjunct.text, "step": step.step, **_location_json(step.place)}
+                for conjunct, step in self.lost.items()
+            ],
+            outside=outside and {"what": outside.what, "instead": outside.instead, **_location_json(outside.place)},
+            trace_length=len(trace.steps) if trace else None,
+            explanation=self.explanation,
+            hypotheses=self.hypotheses,
+            long_runs=self.long_runs and self.long_runs.as_json(),
+            on_paper=self.on_paper,
+            global_states=self.global_states,
+            **{name: getattr(self, name) for name in ("seeds", "conditions", "hard", "calls", "values", "explored")},
+            seconds=round(self.seconds, 3),
+        )
+
+
+def _location_json(location: tuple[str, int] | None) -> dict[str, Any]:
+    return dict(zip(("file", "line"), location or (None, None), strict=True))
+
+
+def _format_conjuncts(title: str, conjuncts: Sequence[Conjunct], notes: dict[str, str]) -> Iterator[str]:
+    if not conjuncts:
+        return
+    yield f"\n{title} (k and d are any processes, V[k] is the item of k, k.t is message t of k)"
+    for holder, heading in HEADINGS.items():
+        if texts := [f"    {conjunct.text}" for conjunct in conjuncts if conjunct.holder == holder]:
+            yield from (f"  {heading}", *texts)
+    yield from (f"  {note}" for word, note in notes.items() if any(word in conjunct.text for conjunct in conjuncts))
+    if any("required" in conjunct.text for conjunct in conjuncts):
+        yield '  a message to d is "required" until its delivery at d, or a later message to d, is in the causal past'

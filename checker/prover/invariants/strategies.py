@@ -1,0 +1,210 @@
+"""Chooses the proof strategies to try for a model, in order, and defines the main ones.
+
+A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import UserProperty
+from precede.checker.support.errors import UsageError
+from precede.proofs.framework.solver import defer_signals
+from ..smt.evaluation import Interpretation
+from ..symexec.algorithm import STATE, SymbolicAlgorithm, translate_direct
+from ..symexec.buffer_loops import translate_with_loops
+from ..symexec.delta_encoding import DecodingModel
+from ..symexec.protocol import SymbolicProtocol, translate_protocol
+from ..symexec.shapes import has_groups
+from ..symexec.values import Unsupported
+from .base import incremental_templates, user_properties
+from .base.candidates import Conjunct
+from .base.conditions import DirectConditions
+from .base.event_clocks import EventClockStrategy, counts_events
+from .base.houdini import InvariantSearch
+from .base.sampling import Samples, sample_direct
+from .base.strategy import Strategy
+from .ghost_counters.strategy import create_ghost_strategy
+from .network import delta_templates
+from .network.axioms import basic_invariants
+from .network.conditions import NetworkConditions
+from .network.houdini import NetworkSearch
+from .network.redundant_fields import find_collections, find_message_axis
+from .network.sampling import IteratingObserver, explore_batches, sample_protocol
+from .weak_order.houdini import WeakSearch
+from .weak_order.sampling import WeakSamples, sample_weak
+from .weak_order.user_properties import WeakPropertyInterpreter
+
+
+def approaches(
+    problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None]
+) -> Iterator[Strategy[Any] | Unsupported]:
+    """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
+
+    Raises UsageError for a channel that no theory covers.
+    """
+    is_weak = problem.calls.model.semantic or "CausalOrder" not in problem.properties
+    if not is_weak and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
+        yield ghost_strategy
+    try:
+        encoding = _translate_model(problem)
+    except Unsupported as error:
+        yield error
+        return
+    if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.channel == "rendezvous":
+        raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
+    if not is_weak and all(isinstance(p, str) and p != "Minimality" for p in (*problem.properties, *hints)):
+        # These two strategies redefine states and pasts, so they cannot express the user's properties.
+        if found := delta_templates.extend_problem(problem, encoding, on_progress):
+            yield DeltaStrategy(*found, on_progress)
+            if isinstance(encoding, SymbolicProtocol):
+                return
+        if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.dests != "broadcast" and counts_events(encoding):
+            yield EventClockStrategy(problem, encoding, on_progress)
+    if isinstance(encoding, SymbolicProtocol):
+        yield NetworkStrategy(problem, encoding, on_progress)
+    else:
+        yield (WeakOrderStrategy if is_weak else CausalPastStrategy)(problem, encoding, on_progress)
+
+
+def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
+    model = problem.calls.loaded.model
+    with defer_signals():
+        if model.direct:
+            return translate_direct(model)
+        with suppress(Unsupported):
+            return translate_protocol(model, problem.bounds.dests)
+        return translate_with_loops(model, problem.bounds.dests)
+
+
+class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
+    """The strategy for a direct model that guarantees causal order."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs."""
+        return sample_direct(self.loaded, self.encoding, self.bounds, self.on_progress)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the base theory of causal pasts."""
+        hints = [
+            *hints,
+            *incremental_templates.find_candidates(self.encoding.state, self.encoding.control, samples.interpretations),
+        ]
+        return InvariantSearch(
+            DirectConditions(self.encoding, self.bounds),
+            self.create_generators(samples),
+            hints,
+            self.on_progress,
+            effort,
+            deadline,
+        )
+
+
+class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
+    """The strategy for a direct model that guarantees an order weaker than causal order."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs, which may violate causal order."""
+        return sample_weak(self.loaded, self.encoding, self.bounds, self.on_progress)
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the weak-order theory."""
+        assert isinstance(samples, WeakSamples)
+        self.weak_search = WeakSearch(
+            self.problem, self.encoding, samples, list(hints), self.on_progress, effort, deadline
+        )
+        self.notes, self.lemmas = self.weak_search.notes(), self.weak_search.lemmas()
+        return self.weak_search
+
+    def translate_property(self, user_property: UserProperty) -> Conjunct:
+        """Translate a user's property into a conjunct of the weak-order theory."""
+        return user_properties.translate_property(
+            user_property, self.loaded.model, self.encoding, WeakPropertyInterpreter(self.loaded.model)
+        )
+
+    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+        """Build the interpretations under the proof plan that the search has chosen."""
+        return list(self.weak_search.build_interpretations(**about))
+
+
+class NetworkStrategy(Strategy[SymbolicProtocol]):
+    """The strategy for a model with signals, buffers or relays."""
+
+    skipped_paths: Sequence[str] = ()
+    """The paths of further fields for which no candidates are generated."""
+
+    def sample_runs(self) -> Samples:
+        """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
+        protocol = self.encoding
+        if has_groups(protocol.state, protocol.control, *protocol.signals):
+            what = "a set of processes is the key of an entry, and the model is not direct"
+            raise Unsupported(what, "use a process, or (sender, number), as the key").at(protocol.handlers[1].location)
+        try:
+            return sample_protocol(self.loaded, protocol, self.bounds, self.on_progress, observe=IteratingObserver)
+        except Unsupported:
+            with defer_signals():
+                if protocol.loops or not (protocol := translate_with_loops(self.loaded.model, self.bounds.dests)).loops:
+                    raise
+        self.encoding = protocol
+        return self.sample_runs()
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search in the network theory."""
+        skipped = [
+            path for path, shape in find_collections(self.encoding.state) if find_message_axis(shape) is not None
+        ]
+        skipped += self.skipped_paths
+        with defer_signals():
+            conditions = NetworkConditions(self.encoding, self.bounds)
+        return NetworkSearch(
+            conditions,
+            samples.global_states,
+            lambda: self.create_generators(samples, skipped),
+            hints,
+            self.on_progress,
+            effort,
+            deadline,
+        )
+
+    def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
+        """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
+        formulas = [
+            *basic_invariants(self.encoding).values(),
+            *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
+        ]
+        bounds = replace(self.bounds, sends=sends, sends_per_process=None)
+        for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
+            yield from [all(map(level.holds, formulas))] * len(level.tables)
+
+
+class DeltaStrategy(NetworkStrategy):
+    """The strategy for a model that transmits differences. Its problem is about the `DecodingModel` wrapper."""
+
+    def __init__(
+        self, problem: Problem, encoding: SymbolicProtocol, samples: Samples, on_progress: Callable[[str], None]
+    ) -> None:
+        super().__init__(problem, encoding, on_progress)
+        self._samples, self.notes, self.lemmas = samples, {"rebuilt": delta_templates.NOTE}, [delta_templates.LEMMA]
+
+    def sample_runs(self) -> Samples:
+        """Return the samples that were taken to decide that this strategy applies."""
+        return self._samples
+
+    def create_search(
+        self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
+    ) -> InvariantSearch:
+        """Create the search, with additional candidates about the decoded values."""
+        model = self.loaded.model
+        assert isinstance(model, DecodingModel)
+        more, self.skipped_paths = delta_templates.find_candidates(model, self.encoding, samples.interpretations[STATE])
+        return super().create_search(samples, [*hints, *more], effort, deadline)

@@ -1,0 +1,300 @@
+"""Drives the proof of a model for any number of processes. The verdict is proved, violated, open or unsupported.
+
+It model-checks a small bound, then tries each strategy: sample runs, infer an invariant, recheck it without Z3, and
+test the result in long runs. If no proof is found, it searches larger runs for a counterexample.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from copy import copy
+from dataclasses import replace
+from itertools import tee
+from typing import Any
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import UserProperty, property_name, select_properties
+from precede.checker.core.report import explain_incomplete
+from precede.checker.search.directed.blocked_senders import find_blocked_sender
+from precede.checker.search.directed.driver import find_violations
+from precede.checker.search.directed.minimization import record_found_run
+from precede.checker.search.directed.shrinking import Shrinker
+from precede.checker.search.dispatch import CheckOutcome, check_problem
+from precede.checker.search.explicit import Limits
+from precede.checker.support.errors import STUCK, VIOLATED, UsageError
+from precede.checker.support.progress import format_progress
+from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason
+from precede.proofs.framework.solver import defer_signals
+from ..long_runs import run_long
+from ..smtlib import Query, render_terms
+from ..symexec.algorithm import CONTROL, STATE
+from ..symexec.values import Unsupported
+from .base import user_properties
+from .base.candidates import Conjunct
+from .base.conditions import Condition, Theory
+from .base.sampling import Samples
+from .base.strategy import Strategy
+from .outcome import INTERNAL_ERROR, Outcome
+from .strategies import approaches
+from .weak_order.houdini import needs_causal_order
+
+PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
+SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
+"""The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
+SOUGHT_RUNS = 60
+INITIAL_STATE_LIMIT = 100_000
+"""Signals can blow up the state space. More states are explored only if the model can be translated."""
+
+
+def load_hints(problem: Problem, hints: Sequence[Any]) -> list[UserProperty]:
+    """Load hints given as functions or as names such as file.py:function. Raises UsageError for other names."""
+    found = []
+    calls = problem.calls
+    for hint in select_properties(hints, calls.model, calls.loaded.name, beside=problem.properties) if hints else ():
+        if isinstance(hint, str):
+            raise UsageError(f"--hint {hint}: give path/to/file.py:function, or write --property {hint}")
+        found.append(hint)
+    return found
+
+
+def prove_model(
+    problem: Problem, hints: Sequence[UserProperty] = (), *, seeds: int = 3, effort: int = 1,
+    seconds: float | None = None, on_text: Callable[[str], None] = lambda text: None,
+) -> Outcome:  # fmt: skip
+    """Prove CausalOrder and the problem's properties for any number of processes and messages.
+
+    CausalOrder is left out if the model does not claim it and the problem names other properties. The problem's bound
+    applies to the explorations before and after the proof. `hints` are further candidates for the invariant. `effort`
+    multiplies Z3's resource limits. After `seconds`, or at Ctrl-C, the outcome is open. Raises UsageError for
+    assumptions or properties that no proof covers, and the errors of a model or a property.
+    """
+    bounds = problem.bounds
+    if any(bounds.faults) or bounds.self_addressed != "forbidden" or bounds.groups or problem.scenario:
+        raise UsageError("a proof covers no faults, groups, scenarios or messages to oneself: use `precede check`")
+    for name in problem.properties:
+        if isinstance(name, str) and name not in PROVABLE:
+            raise UsageError(f"{name} cannot be proved: choose among {', '.join(PROVABLE)} with --property")
+    if problem.calls.model.semantic and "Minimality" in problem.properties:
+        raise UsageError("Minimality cannot be proved under semantic order: name other properties with --property")
+    if needs_causal_order(problem):
+        problem = replace(problem, properties=tuple(dict.fromkeys(("CausalOrder", *problem.properties))))
+    outcome, started = Outcome(problem, seeds), time.monotonic()
+    try:
+        _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
+    except (TimeoutError, KeyboardInterrupt) as stop:
+        outcome.stopped = (
+            Stopped("the time limit was reached", StopReason.TIME_LIMIT)
+            if isinstance(stop, TimeoutError)
+            else INTERRUPTED
+        )
+        outcome.outside = None  # one theory may have refused the model, but another was still being tried
+    except Unsupported as error:
+        outcome.outside = error
+    outcome.seconds = time.monotonic() - started
+    return outcome
+
+
+def _build_export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
+    usable = [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
+    name = f"{condition.step}: {condition.text}"
+    return Query(name, verdict, lambda: render_terms(*theory.build_query(condition, usable)))
+
+
+class _ProofAttempt:
+    """Fills in an outcome. Nothing counts as proved before the last check has passed."""
+
+    def __init__(
+        self, outcome: Outcome, hints: Sequence[UserProperty], effort: int, deadline: float | None,
+        on_text: Callable[[str], None],
+    ) -> None:  # fmt: skip
+        self.outcome, self.problem, self.hints = outcome, outcome.question, hints
+        self.effort, self.deadline, self.on_text = effort, deadline, on_text
+        self.loaded, self.bounds = self.problem.calls.loaded, self.problem.bounds
+
+    def _report_progress(self, text: str) -> None:
+        self.on_text(text)
+        self._seconds_left()
+
+    def _seconds_left(self) -> float | None:
+        left = None if self.deadline is None else self.deadline - time.monotonic()
+        if left is not None and left <= 0:
+            raise TimeoutError
+        return left
+
+    def _model_check(
+        self, problem: Problem, properties: Sequence[str | UserProperty], max_states: int | None = None
+    ) -> CheckOutcome:
+        asked = replace(problem, properties=tuple(properties), limits=Limits(max_states, self._seconds_left()))
+        return check_problem(asked, lambda progress: self.on_text(format_progress(progress)))
+
+    def run(self) -> None:
+        outcome, problem = self.outcome, self.problem
+        properties = [*problem.properties, *(h for h in self.hints if h.name not in outcome.names)]
+        strategies, lookahead = tee(approaches(problem, self.hints, self._report_progress))
+        first = self._model_check(problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
+        if first.result.verdict == "incomplete" and first.result.stop_reason is StopReason.STATE_LIMIT:
+            if all(isinstance(strategy, Unsupported) for strategy in lookahead):
+                self._try_strategy(next(strategies))
+                return
+            first = self._model_check(problem, properties)
+        outcome.sending = first.result.sending
+        if first.result.verdict == "violated":
+            outcome.violated = [p.name for p in first.result.properties if p.verdict == "violated"]
+            outcome.trace, outcome.violation_code = first.trace, first.result.exit_code
+            return
+        if first.result.verdict != "holds":
+            outcome.stopped = explain_incomplete(first.result)
+            return
+        outcome.holds_within_bound = True
+        untried = copy(outcome)
+        self._try_strategy(next(strategies))
+        while (
+            outcome.verdict not in ("proved", "violated")
+            and not outcome.stopped
+            and (strategy := next(strategies, None))
+        ):
+            other = replace(untried, reasons={}, uses={})
+            _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
+            if not other.outside and (outcome.outside or other.violated or len(other.proved) > len(outcome.proved)):
+                vars(outcome).update(vars(other))
+            outcome.stopped = other.stopped
+        if outcome.verdict == "open" and not outcome.stopped:
+            self._search_counterexample()
+        if outcome.proved and not outcome.violated and not outcome.stopped:
+            self._search_blocked_sender()
+
+    def _search_blocked_sender(self) -> None:
+        """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
+        sending = self.outcome.sending
+        if (
+            sending
+            and not sending.blocked
+            and (explanation := find_blocked_sender(self.problem.calls, self._report_progress))
+        ):
+            self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
+
+    def _try_strategy(self, strategy: Strategy[Any] | Unsupported) -> None:
+        """Sample runs, search for an invariant, and check it again."""
+        try:
+            if isinstance(strategy, Unsupported):
+                raise strategy
+            if self._check_samples(samples := strategy.sample_runs()):
+                proved, conjuncts = self._induction(strategy, samples)
+                if proved and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
+                    self.outcome.proved, self.outcome.invariant = proved, conjuncts
+        except Unsupported as error:
+            self.outcome.outside = error
+
+    def _check_samples(self, samples: Samples) -> bool:
+        """Record the statistics of the random runs; return False if one of them violates a property."""
+        outcome = self.outcome
+        outcome.calls, outcome.values = samples.calls, samples.values
+        for name, (bounds, schedule) in samples.violations.items():
+            if name in outcome.names:
+                shrinking = Shrinker(self.loaded, name, lambda: False, self.on_text)
+                small = shrinking.shrink(shrinking.replay(bounds, schedule))
+                outcome.violated, outcome.trace = [name], record_found_run(self.loaded, small, name, "precede prove")
+                return False
+        return True
+
+    def _induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
+        """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
+        outcome, model = self.outcome, self.loaded.model
+        own = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
+        wanted = {p.name: [strategy.translate_property(p)] for p in own}
+        hints = [conjunct for (conjunct,) in wanted.values()]
+        if "Minimality" in outcome.names and self.problem.calls.has_facts():
+            wanted["Minimality"] = user_properties.minimality_conjuncts(model, strategy.encoding)
+        search = strategy.create_search(samples, hints, self.effort, self.deadline)
+        outcome.notes, outcome.lemmas = strategy.notes, strategy.lemmas
+        outcome.lost, outcome.guessed, goals = search.dropped, search.candidates(), search.conditions.goals
+        proved, conjuncts, decided = [], list[Conjunct](), outcome.uses
+        queries: dict[Condition, Query] = {}
+        with defer_signals():
+            for name in outcome.names:
+                if name not in goals and name not in wanted:
+                    outcome.reasons[name] = "the model does not say what it asserts (state_facts, packet_facts)"
+                    continue
+                proof = search.find_invariant(goals.get(name, ()), wanted.get(name, ()))
+                if failed := proof.failed or search.recheck(proof, goals.get(name, ()), outcome.seeds):
+                    outcome.reasons[name] = f"not shown at {failed.where}: {failed.text}"
+                    queries.setdefault(
+                        failed, _build_export_query(search.conditions, failed, search.candidates(), "open")
+                    )
+                    if name == "CausalOrder":
+                        break
+                else:
+                    proved.append(name)
+                    conjuncts += proof.conjuncts
+                    decided |= proof.uses
+                    queries |= {
+                        c: _build_export_query(search.conditions, c, search.confirmed[c], "proved") for c in proof.uses
+                    }
+            if proved and search.is_vacuous(conjuncts):
+                outcome.stopped, proved = f"the hypotheses of the proof contradict each other; {INTERNAL_ERROR}", []
+        outcome.conditions, outcome.hard = len(decided), len(decided.keys() & search.hard)
+        outcome.queries = list(queries.values())
+        order = [*search.candidates(), *conjuncts]
+        return proved, sorted(set(conjuncts), key=order.index)
+
+    def _recheck_by_exploration(self, strategy: Strategy[Any], conjuncts: list[Conjunct]) -> bool:
+        """Evaluate the invariant on the Python model in every run within the bound, without Z3 or the translation."""
+
+        def holds(holder: str, **about: Any) -> bool:
+            interpretations = strategy.build_interpretations(**about)
+            self.outcome.explored += 1
+            return all(
+                interpretation.evaluate(conjunct.formula)
+                for interpretation in interpretations
+                for conjunct in conjuncts
+                if conjunct.holder == holder
+            )
+
+        wrong = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
+        for is_true in strategy.check_global_states(conjuncts, self.outcome.global_sends):
+            self.outcome.global_states += 1
+            if not is_true:
+                self.outcome.stopped = wrong
+                return False
+        if not any(map(strategy.is_local, conjuncts)):
+            return True
+        result = self._model_check(strategy.problem, [
+            UserProperty("the invariant of states", "state", frozenset({"process", "state", "past"}),
+                         lambda process, state, past: holds(STATE, state=(process, state, past))),
+            UserProperty("the invariant of copies", "packet", frozenset({"packet", "past"}),
+                         lambda packet, past: holds(CONTROL, copy=(packet, past))),
+        ]).result  # fmt: skip
+        if result.verdict != "holds":
+            self.outcome.stopped = wrong if result.verdict == "violated" else explain_incomplete(result)
+        return result.verdict == "holds"
+
+    def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:
+        """Test the properties that Z3 proved on the Python model, far beyond the bound."""
+        outcome, calls = self.outcome, self.problem.calls
+        properties = [item for item in self.problem.properties if property_name(item) in proved]
+        outcome.long_runs = runs = run_long(calls, properties, self.effort, self._report_progress)
+        if runs.violation:
+            outcome.violated = [property_name(runs.violation.item)]
+            outcome.violation_code = STUCK if runs.violation.item == "Delivery" else VIOLATED
+            outcome.trace = runs.record_trace(calls)
+        return runs.violation is None
+
+    def _search_counterexample(self) -> None:
+        """Search larger runs for a violation of the properties that are still open."""
+        outcome = self.outcome
+        settled = [*outcome.proved, *([] if self.problem.calls.has_facts() else ["Minimality"])]
+        left = tuple(p for p, name in zip(self.problem.properties, outcome.names, strict=True) if name not in settled)
+        for processes, sends in SEARCH_BOUNDS if left else ():
+            bounds = replace(self.bounds, processes=processes, sends=sends, sends_per_process=None)
+            runs = SOUGHT_RUNS * self.effort
+            found = find_violations(
+                self.loaded, bounds, left, runs=runs, seconds=self._seconds_left(), on_text=self.on_text
+            )
+            if found.violations:
+                outcome.violated, outcome.trace = list(found.violations), found.shortest
+                outcome.violation_code = found.exit_code
+                return
+            if found.statistics.runs < runs:
+                outcome.stopped = found.statistics.stopped or None
+                return

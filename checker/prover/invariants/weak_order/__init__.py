@@ -1,0 +1,1 @@
+"""Invariant inference for orders weaker than causal order, such as semantic order."""

@@ -1,0 +1,306 @@
+"""Axioms of causal pasts for orders weaker than causal order. k.t is message number t of process k.
+
+Unlike the base theory, this one does not assume causal order: a process may know of a message to it that it has not
+delivered. It adds the events of semantic order, each of which names the event it depends on, and barriers.
+
+A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
+of a known barrier are "awaited". Barriers are auxiliary: the axioms hold whichever events are chosen.
+test_weak_pasts.py cross-checks every axiom and every step against random runs.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, NamedTuple
+
+from ...smt.terms import (  # fmt: skip
+    BOOL,
+    FALSE,
+    INT,
+    PROCESS,
+    ZERO,
+    Symbol,
+    Term,
+    and_,
+    arithmetic,
+    constant,
+    eq,
+    exists,
+    forall,
+    implies,
+    ite,
+    le,
+    lt,
+    not_,
+    or_,
+    plus,
+)
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
+from ..base import axioms as clock_axioms
+from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
+
+Function = Callable[..., Term]
+
+DEPENDS = Symbol("depends", (PROCESS, INT, PROCESS, INT), BOOL)
+"""depends(q, u, k, t): event u of q is the send of k.t, or depends on that send."""
+HIGHEST = Symbol("highest", (PROCESS, INT, PROCESS), INT)
+"""highest(q, u, k): the highest t with depends(q, u, k, t), or 0."""
+HIGHEST_TO = Symbol("highest to", (PROCESS, INT, PROCESS, PROCESS), INT)
+"""highest to(q, u, k, d): the same among the messages to d."""
+SEEN_BEFORE = Symbol("seen before", (PROCESS, INT, PROCESS, PROCESS), INT)
+DELIVERED_BEFORE = Symbol("delivered before", (PROCESS, INT, PROCESS, INT, PROCESS), BOOL)
+"""`seen` and `delivered` of the past of a send; the first two arguments are its message."""
+COPY_DEPENDS_ON = Symbol("the copy depends on", (), INT)()
+"""The `depends_on` of the copy's send."""
+IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
+
+
+class Barriers(NamedTuple):
+    """Predicates on the pre-state and DEPENDS_ON that say which sends and which internal events are barriers.
+
+    A barrier's own message becomes awaited at once if `at_sender`, and on delivery if `at_receiver`; otherwise only
+    with the next barrier.
+    """
+
+    send: Term = FALSE
+    internal: Term = FALSE
+    at_sender: bool = False
+    at_receiver: bool = False
+
+
+class PastCounters(NamedTuple):
+    """A causal past, or its awaited part. Each field is the number of a message of k, or 0."""
+
+    known: Function
+    """known(k): the latest message in this part."""
+    seen: Function
+    """seen(k, d): the latest message that d is known to have sent or delivered, but at most known(k)."""
+    covered: Function
+    """covered(k, d): the latest that a message to d in this part waits for, as awaited or from the same sender."""
+
+    def has_message_to(self, k: Term, t: Term, d: Term) -> Term:
+        """Return the formula "k.t is in this part and goes to d"."""
+        return and_(le(t, self.known(k)), DEST(k, t, d))
+
+    def outstanding(self, k: Term, t: Term, d: Term) -> Term:
+        """Return the formula "k.t is in this part and goes to d, and is neither seen nor covered there"."""
+        return and_(self.has_message_to(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
+
+
+def _combine(how: Callable[[Term, Term], Term], a: PastCounters, b: PastCounters) -> PastCounters:
+    def field(x: Function, y: Function) -> Function:
+        return lambda *at: how(x(*at), y(*at))
+
+    return PastCounters._make(map(field, a, b))
+
+
+class View(NamedTuple):
+    """The knowledge of a process; for a copy, that of its sender just before the send but after its barrier."""
+
+    past: PastCounters
+    awaited: PastCounters
+    events: Function
+    """events(k): how many events of k are in the past."""
+    delivered: Function
+    """delivered(k, t, d): the delivery of k.t at d is in the past."""
+
+    @property
+    def functions(self) -> tuple[Function, ...]:
+        """All fields as one flat tuple."""
+        return (*self.past, *self.awaited, self.events, self.delivered)
+
+    def after_barrier(self, test: Term) -> View:
+        """Return the view in which the whole past is awaited if the test holds."""
+        return self._replace(awaited=_combine(lambda a, b: ite(test, a, b), self.past, self.awaited))
+
+    def after_event(self, owner: Term) -> View:
+        """Return the view with one more event of this process."""
+        return self._replace(events=lambda k: ite(eq(k, owner), plus(self.events(k), 1), self.events(k)))
+
+    def after_send(self, sender: Term) -> View:
+        """Return the view after the sender has sent its message NUMBER."""
+        known, seen, covered = self.past
+
+        def waited(k: Term) -> Term:
+            return ite(eq(k, sender), known(k), self.awaited.known(k))
+
+        past = PastCounters(
+            lambda k: ite(eq(k, sender), NUMBER, known(k)),
+            lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
+            lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waited(k)), covered(k, d)),
+        )
+        return self._replace(past=past).after_event(sender)
+
+    def after_delivery(self, sent: View) -> View:
+        """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
+        past, awaited = _combine(maximum, self.past, sent.past), _combine(maximum, self.awaited, sent.awaited)
+
+        def here(k: Term) -> Term:
+            return ite(eq(k, SENDER), maximum(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
+
+        return View(
+            past._replace(seen=lambda k, d: ite(eq(d, ME), here(k), past.seen(k, d))),
+            awaited._replace(
+                seen=lambda k, d: ite(eq(d, ME), arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
+            ),
+            lambda k: maximum(self.events(k), sent.events(k)),
+            lambda k, t, d: or_(
+                self.delivered(k, t, d), sent.delivered(k, t, d), and_(_is_current_message(SENDER, k, t), eq(d, ME))
+            ),
+        ).after_event(ME)
+
+    def axioms(self) -> Iterator[Term]:
+        """Yield the axioms that hold of every view."""
+        known, seen, _ = self.past
+        for part in (self.past, self.awaited):
+            yield forall([k], and_(le(ZERO, part.known(k)), le(part.known(k), known(k))))
+            for count in (part.seen(k, d), part.covered(k, d)):
+                yield forall([k, d], and_(le(ZERO, count), le(count, part.known(k))))
+        is_message = or_(eq(seen(k, d), ZERO), DEST(k, seen(k, d), d))
+        yield forall([k, d], ite(eq(k, d), eq(seen(k, d), known(k)), is_message))
+        yield forall([k, d], le(self.awaited.seen(k, d), seen(k, d)))
+        yield forall([k], le(ZERO, self.events(k)))
+        yield forall([k, t, d], implies(self.delivered(k, t, d), self.past.has_message_to(k, t, d)))
+        happened = le(u, self.events(q))
+        yield forall([q, u, k, t], implies(and_(happened, DEPENDS(q, u, k, t)), le(t, known(k))))
+        yield forall([q, u, k], implies(happened, le(HIGHEST(q, u, k), known(k))))
+        yield forall([q, u, k, d], implies(happened, le(HIGHEST_TO(q, u, k, d), known(k))))
+        yield forall([q, u, k], implies(within(u, known(q)), le(CLOCK(q, u, k), known(k))))
+
+
+def _is_current_message(sender: Term, k: Term, t: Term) -> Term:
+    return and_(eq(k, sender), eq(t, NUMBER))
+
+
+def view_symbols(holder: str) -> list[Symbol]:
+    """Return the uninterpreted functions for the view of a state, or of a copy."""
+    sizes = {"known": 1, "last seen": 2, "waited for": 2}
+    sizes |= {f"awaited and {name}": size for name, size in sizes.items()} | {"events": 1}
+    counters = [Symbol(f"{name} of {holder}", (PROCESS,) * size, INT) for name, size in sizes.items()]
+    return [*counters, Symbol(f"delivered of {holder}", DEST.takes, BOOL)]
+
+
+def _build_view(functions: Sequence[Any]) -> View:
+    return View(PastCounters(*functions[:3]), PastCounters(*functions[3:6]), *functions[6:])
+
+
+STATE_VIEW, COPY_VIEW = _build_view(view_symbols(STATE)), _build_view(view_symbols(CONTROL))
+VIEWS = {STATE: STATE_VIEW, CONTROL: COPY_VIEW}
+
+
+def _define_view(holder: str, view: View) -> dict[Symbol, Term]:
+    return {symbol: field(*symbol.axes) for symbol, field in zip(view_symbols(holder), view.functions, strict=True)}
+
+
+def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
+    """Define the view of ME after a step, and that of a copy that it sends, in terms of the views before."""
+    if step == "start":
+        return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in view_symbols(STATE)}
+    if step == "internal":
+        return _define_view(STATE, STATE_VIEW.after_barrier(barriers.internal).after_event(ME))
+    if step == "receive":
+        sent = COPY_VIEW.after_send(SENDER).after_barrier(and_(IS_BARRIER, constant(barriers.at_receiver)))
+        return _define_view(STATE, STATE_VIEW.after_delivery(sent))
+    copy = STATE_VIEW.after_barrier(barriers.send)
+    state = copy.after_send(ME).after_barrier(and_(barriers.send, constant(barriers.at_sender)))
+    about_send = {COPY_DEPENDS_ON.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
+    return _define_view(STATE, state) | _define_view(CONTROL, copy) | about_send
+
+
+def dependency_axioms(step: str) -> list[Term]:
+    """Return axioms: the step's event depends on event DEPENDS_ON of ME and, for a delivery, on the copy's send."""
+    sender = {"send": ME, "receive": SENDER}.get(step)
+    sources = [(ME, DEPENDS_ON), *[(SENDER, COPY_DEPENDS_ON)] * (step == "receive")]
+    return _event_axioms((ME, plus(STATE_VIEW.events(ME), 1)), sources, sender)
+
+
+def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
+    own = eq(k, sender) if sender else FALSE
+    depends, top, top_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
+    if sender:
+        top_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
+    for source in sources:
+        depends = or_(depends, DEPENDS(*source, k, t))
+        top, top_to = maximum(top, HIGHEST(*source, k)), maximum(top_to, HIGHEST_TO(*source, k, d))
+    return [
+        forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
+        forall([k], eq(HIGHEST(*event, k), top)),
+        forall([k, d], eq(HIGHEST_TO(*event, k, d), top_to)),
+    ]
+
+
+def _up_to_seen(delivered: Symbol, seen: Function) -> Term:
+    *message, k, t, d = delivered.axes
+    return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
+
+
+FIFO_DEFINITIONS = {
+    DELIVERED_BEFORE: _up_to_seen(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
+    **{view_symbols(h)[-1]: _up_to_seen(view_symbols(h)[-1], view.past.seen) for h, view in VIEWS.items()},
+}
+"""Definitions of the delivered messages, valid while each process delivers each sender's messages in order."""
+IN_FIFO_ORDER = le(LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME), STATE_VIEW.past.seen(SENDER, ME))
+"""Under FIFO delivery: ME has delivered the sender's earlier messages to it."""
+
+
+def has_delivered_up_to(count: Function) -> Term:
+    """Under FIFO delivery: ME has delivered its messages among the first count(k) of each k but the sender."""
+    return forall([k], or_(eq(k, SENDER), le(LATEST(k, count(k), ME), STATE_VIEW.past.seen(k, ME))))
+
+
+def missing(k: Term, t: Term) -> Term:
+    """Return the formula "k.t goes to ME and is not delivered there"."""
+    return and_(DEST(k, t, ME), not_(STATE_VIEW.delivered(k, t, ME)))
+
+
+def last_missing(k: Term, t: Term) -> Term:
+    """Return the formula "k.t is missing, and outstanding among the awaited messages of the copy".
+
+    Such a message exists if an awaited message is missing and every copy so far has waited for its awaited messages and
+    for FIFO order: a past is finite, so some missing message is a last one.
+    """
+    return and_(
+        missing(k, t), COPY_VIEW.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY_VIEW.awaited.known(k), ME))
+    )
+
+
+def weak_axioms(step: str, load: str) -> list[Term]:
+    """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
+    delivered), or an `internal` event."""
+    top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
+    found = [
+        *clock_axioms.axioms("start", load),
+        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
+        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, top))),
+        forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, top_to))),
+        forall([q, u, k], or_(eq(top, ZERO), and_(lt(ZERO, u), lt(ZERO, top)))),
+        forall([q, u, k, d], or_(eq(top_to, ZERO), and_(lt(ZERO, u), DEST(k, top_to, d)))),
+        forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), plus(u, -1)))),
+        *(STATE_VIEW.axioms() if step != "start" else ()),
+    ]
+    if step not in ("send", "receive"):
+        return found
+    sender, before = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
+    earlier = COUNT_TO(sender, before.past.known(sender), d)
+    found += [
+        eq(NUMBER, plus(before.past.known(sender), 1)),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
+        forall([k], eq(CLOCK(sender, NUMBER, k), before.past.known(k))),
+        forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), before.past.seen(k, d))),
+        forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), before.delivered(k, t, d))),
+    ]
+    if step == "send":
+        return [*found, exists([d], DEST(ME, NUMBER, d))]
+    return [
+        *found,
+        *COPY_VIEW.axioms(),
+        *_event_axioms((SENDER, plus(COPY_VIEW.events(SENDER), 1)), [(SENDER, COPY_DEPENDS_ON)], SENDER),
+        DEST(SENDER, NUMBER, ME),
+        not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
+        and_(le(ZERO, COPY_DEPENDS_ON), le(COPY_DEPENDS_ON, COPY_VIEW.events(SENDER))),
+        le(COPY_VIEW.past.known(ME), STATE_VIEW.past.known(ME)),
+        le(COPY_VIEW.events(ME), STATE_VIEW.events(ME)),
+        forall([k], le(COPY_VIEW.past.seen(k, ME), STATE_VIEW.past.seen(k, ME))),
+        forall([k, t], implies(COPY_VIEW.delivered(k, t, ME), STATE_VIEW.delivered(k, t, ME))),
+        implies(IS_BARRIER, forall([k], eq(COPY_VIEW.awaited.known(k), COPY_VIEW.past.known(k)))),
+    ]

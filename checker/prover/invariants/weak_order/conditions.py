@@ -1,0 +1,148 @@
+"""Verification conditions for a direct model that guarantees an order weaker than causal order.
+
+The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import cache
+from typing import NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from ...smt import terms as f
+from ...smt.terms import Term
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
+from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
+from ..base.candidates import Conjunct
+from ..base.conditions import WAITS_NO_LONGER, Condition, Theory, at_step, instantiation_hints
+from . import axioms as w
+from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, IN_FIFO_ORDER, STATE_VIEW, Barriers
+
+AWAITED = "the awaited messages"
+WAIT_RULES: dict[str, w.Function] = {
+    "no message of a third process": lambda k: f.ZERO,
+    "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
+    AWAITED: COPY_VIEW.awaited.known,
+}
+"""For each rule, how many messages of k a copy waits for. No count falls from a sender's message to its next."""
+
+
+class Plan(NamedTuple):
+    """The structure of a proof. Random runs suggest it; a wrong plan only leaves a condition unproved.
+
+    `in_order` says what enforces FIFO delivery per sender: the `guard` or the `channel`; it is empty if messages may
+    overtake each other. `waits` is a key of WAIT_RULES or empty, and requires `in_order`.
+    """
+
+    in_order: str = ""
+    waits: str = ""
+    barriers: Barriers = Barriers()
+
+
+class WeakConditions(Theory):
+    """Generates the conditions for the properties `names`. The induction runs up to the first step that departs from
+    the plan, and the goals of every property show that there is no such step."""
+
+    def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds, plan: Plan, names: Sequence[str]) -> None:
+        super().__init__(bounds.dests)
+        assert plan.in_order or not plan.waits
+        self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
+        self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in w.weak_axioms(step, load)])
+        self._at_delivery = (
+            *[IN_FIFO_ORDER] * bool(plan.in_order),
+            *([w.has_delivered_up_to(WAIT_RULES[plan.waits])] if plan.waits else []),
+        )
+        tried = (f.substitute(receive.guard, {DEPENDS_ON: x}) for x in (f.ZERO, STATE_VIEW.events(ME)))
+        self._ready = f.or_(*tried, f.exists([DEPENDS_ON], receive.guard))
+        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        due: tuple[Term, ...] = (
+            f.forall([k, t], f.not_(f.and_(COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t)))),
+        )
+        due = (IN_FIFO_ORDER, w.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
+        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, WAITS_NO_LONGER))
+        if algorithm.semantic:
+            needed = f.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), w.missing(k, t))
+            early, text = (
+                (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t)),
+                "on which it depends",
+            )
+            own["CausalOrder"] = at_step(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
+            none = f.not_(f.exists([k, t], needed))
+            own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
+        assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
+        common = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
+        self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
+        self.vacuity_checks = [
+            [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
+            [at_step(receive, self._step_hypotheses(receive), f.FALSE, "no delivery happens")],
+        ]
+
+    def _plan_conditions(self, channel: str) -> Iterator[Condition]:
+        """Yield conditions which show that each delivery is in FIFO order and waits as the plan says.
+
+        The channel `fifo` offers the oldest copy that is ready. If a copy is ready exactly when the plan's messages are
+        delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
+        """
+        receive, (in_order, waits, _) = self.algorithm.receive, self.plan
+        offered, held = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), f.not_(receive.guard)
+        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        if waits:
+            last = [w.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
+            yield at_step(
+                receive,
+                (*offered, f.not_(w.has_delivered_up_to(WAIT_RULES[waits])), *last),
+                held,
+                f"a copy waits for {waits}",
+            )
+        if waits and in_order == "channel" and channel == "fifo":
+            yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
+        elif in_order and not offered:
+            previous = instantiation_hints(
+                receive.guard.symbols, SENDER, LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
+            )
+            yield at_step(
+                receive, (f.not_(IN_FIFO_ORDER), *previous), held, "a copy waits for the earlier ones of its sender"
+            )
+
+    def _side_conditions(self) -> Iterator[Condition]:
+        earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, STATE_VIEW.events(ME)))
+        for action in self.algorithm.actions:
+            for formula, text, location in dict.fromkeys(action.obligations):
+                yield Condition(action.name, location, (), formula, text)
+            if self.algorithm.semantic and action.name != "start":
+                yield at_step(action, (action.guard,), earlier, "depends_on is 0 or the number of an earlier event")
+
+    def _step_hypotheses(self, action: Action) -> tuple[Term, ...]:
+        """Return the formulas that hold when ME takes this step."""
+        return action.guard, *(self._at_delivery if action.name == "receive" else ())
+
+    def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        is_copy = conjunct.holder == CONTROL
+        formula = self._assume_fifo(f.substitute(conjunct.formula, {SENDER: ME}))
+        for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
+            after = w.views_after(action.name, self.plan.barriers) | {cell.symbol: cell.value for cell in action.cells}
+            assumed = [*self._step_hypotheses(action), *[DEST(ME, NUMBER, TO)] * is_copy]
+            if about := formula.symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO} if action.name != "start" else None:
+                assumed += [one for one in w.dependency_axioms(action.name) if one.symbols & about]
+            yield at_step(action, tuple(assumed), f.expand(formula, after), conjunct.text)
+
+    def _assume_fifo(self, term: Term) -> Term:
+        return f.expand(term, w.FIFO_DEFINITIONS) if self.plan.in_order else term
+
+    def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
+        """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
+        assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
+        known = [self._assume_fifo(f.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
+        goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
+        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, f.PROCESS_COUNT.data})
+        symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
+        if symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO}:
+            symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
+        given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
+        if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
+            given += [
+                f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols
+            ]
+            return given, goal, known
+        return list(map(self.specialise, given)), self.specialise(goal), list(map(self.specialise, known))

@@ -1,0 +1,129 @@
+"""The invariant search that does not assume causal order: under semantic order, or for a weaker property.
+
+It first picks a proof plan, which says for which messages a copy waits, and then runs the usual Houdini search.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from precede.checker.core.causal_past import Past
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import property_name
+from precede.models import Packet
+from ...smt import terms as f
+from ...smt.evaluation import Interpretation
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
+from ...tla_codegen.expressions import DefinitionWriter, state_variables
+from ..base.candidates import CandidateGenerator, Conjunct
+from ..base.conditions import Condition
+from ..base.houdini import InvariantSearch
+from ..base.templates import find_slots
+from .conditions import Plan, WeakConditions
+from .interpretations import EventGraph, InterpretationBuilder
+from .sampling import WeakSamples
+from .templates import WeakTemplates, dependency_candidates
+
+MAX_PLANS = 4
+"""The number of plans that fit the samples and are compared by their candidates."""
+FIFO_LEMMA = "an older copy of a channel waits for no more than a younger one, so FIFO channels deliver in order"
+OUTSTANDING_NOTE = (
+    'a message is "outstanding" at d until it is known to be delivered there, or a message to d waits for it'
+)
+
+
+def needs_causal_order(problem: Problem) -> bool:
+    """Return whether to prove CausalOrder too: not if a direct model does not claim it and others are requested."""
+    model = problem.calls.model
+    named = {*model.claims, *problem.properties}
+    return not model.direct or problem.properties == model.claims or bool(named & {"CausalOrder", "Minimality"})
+
+
+class WeakSearch(InvariantSearch):
+    """A search that follows the `plan` under which the most stored values match a template exactly."""
+
+    def __init__(
+        self, problem: Problem, algorithm: SymbolicAlgorithm, samples: WeakSamples, hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
+    ) -> None:  # fmt: skip
+        self.algorithm, self.bounds = algorithm, problem.bounds
+        stored = [*find_slots(algorithm.state, STATE, STATE), *find_slots(algorithm.control, CONTROL, CONTROL)]
+
+        def prepare(plan: Plan) -> tuple[Plan, dict[str, list[Interpretation]], list[CandidateGenerator]]:
+            interpretations, load = samples.interpret(plan.barriers), self.bounds.dests
+            found = [
+                CandidateGenerator(
+                    x, interpretations[x.holder], load, on_progress, WeakTemplates(x, plan, algorithm.semantic)
+                )
+                for x in stored
+            ]
+            return plan, interpretations, found
+
+        options = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
+        self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one[2]))
+        used, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
+        self._dependency_candidates = [
+            [
+                conjunct
+                for conjunct in conjuncts
+                if all(interpretation.evaluate(conjunct.formula) for interpretation in interpretations[conjunct.holder])
+            ]
+            for conjuncts in (dependency_candidates(algorithm, barriers, used) if algorithm.semantic else ())
+        ]
+        self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
+        conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
+        super().__init__(conditions, generators, hints, on_progress, effort, deadline)
+
+    def candidates(self) -> list[Conjunct]:
+        """Return the strongest candidates that hold in the samples and have not been dropped."""
+        ties = (
+            [conjunct for conjunct in conjuncts if conjunct not in self.dropped]
+            for conjuncts in self._dependency_candidates
+        )
+        return [*super().candidates(), *(conjuncts[0] for conjuncts in ties if conjuncts)]
+
+    def _prove_from(
+        self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
+    ) -> tuple[Conjunct, ...] | None:
+        """Try a few more seeds than usual: on two nested logs, Z3 answers quickly or not at all."""
+        return super()._prove_from(condition, candidates, (*limits, *list(limits[2:3]) * 3))
+
+    def build_interpretations(
+        self, state: tuple[int, Any, Past] | None = None, copy: tuple[Packet, Past] | None = None
+    ) -> list[Interpretation]:
+        """Build the interpretation of a process, or those of a copy, in a run within the bound."""
+        if state is not None:
+            return [self._builder.interpret_state(*state)]
+        assert copy is not None
+        return [self._builder.interpret_copy(copy[0], sent) for sent in self._builder.graph.find_sends(*copy)]
+
+    def lemmas(self) -> list[str]:
+        """Return the arguments of the plan that are not mechanised."""
+        return [FIFO_LEMMA] * (
+            self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits)
+        )
+
+    def notes(self) -> dict[str, str]:
+        """Return explanations of the special terms in the conjuncts."""
+        send, internal, at_sender, at_receiver = self.plan.barriers
+        roots = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
+        events = []
+        for name, test in (("send", send), ("internal event", internal)):
+            words = (
+                DefinitionWriter(roots, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
+                .format_definition("", test)
+                .split()[1:]
+            )
+            if test is not f.FALSE:
+                events.append(f"each {name}" + f" of a process i with {' '.join(words)}" * (test is not f.TRUE))
+        own = "; so is its own message" + ("" if at_receiver else ", at its sender")
+        awaited = f'the messages in the causal past of a known barrier are "awaited"{own * at_sender}'
+        return {"awaited": f"{awaited}\n  a barrier is {', and '.join(events)}", "outstanding": OUTSTANDING_NOTE}
+
+
+def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:
+    conjuncts = (one.select_strongest(()) for one in generators)
+    return sum(
+        all(conjunct.template and conjunct.template.op == "=" for conjunct in some) for some in conjuncts if some
+    )

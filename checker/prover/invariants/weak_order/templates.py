@@ -1,0 +1,171 @@
+"""Invariant templates for an algorithm that guarantees an order weaker than causal order.
+
+Each template proposes what a stored number or set entry (a slot) represents. A barrier is an event after which messages
+wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from itertools import permutations, product
+
+from ...smt import terms as f
+from ...smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
+from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
+from ..base.axioms import COUNT_TO, LATEST, within
+from ..base.candidates import Conjunct
+from ..base.templates import Slot, Template
+from .axioms import (
+    COPY_DEPENDS_ON,
+    COPY_VIEW,
+    DEPENDS,
+    HIGHEST,
+    HIGHEST_TO,
+    IS_BARRIER,
+    STATE_VIEW,
+    VIEWS,
+    Barriers,
+    PastCounters,
+)
+from .conditions import Plan
+from .sampling import find_predicates
+
+OWNERS = {STATE: ME, CONTROL: SENDER}
+
+
+class WeakTemplates:
+    """The templates for one slot, simplest first."""
+
+    def __init__(self, slot: Slot, plan: Plan, semantic: bool) -> None:
+        self.slot, self.plan, self.semantic = slot, plan, semantic
+        self.view, self.owner = VIEWS[slot.holder], OWNERS[slot.holder]
+        self.views = {"known": STATE_VIEW}
+        if slot.holder == CONTROL:
+            self.views = {"earlier": COPY_VIEW, "earlier or present": COPY_VIEW.after_send(SENDER)}
+        self.has_barriers = plan.barriers != Barriers()
+        self.parts: dict[str, PastCounters] = {word: view.past for word, view in self.views.items()}
+        self.parts |= {"awaited": self.view.awaited} if self.has_barriers else {}
+        self.pairs = list(permutations(slot.processes.items(), 2))
+
+    def __iter__(self) -> Iterator[Template]:
+        if self.slot.symbol.sort == PROCESS:
+            return (Template(p, name) for p, name in self.slot.processes.items())
+        return self._boolean_templates() if self.slot.symbol.sort == BOOL else self._integer_templates()
+
+    def _events(self) -> Iterator[tuple[Term, str]]:
+        """Yield the owner's events that the slot may refer to, each with a phrase for its dependencies."""
+        if self.semantic:
+            yield from ((u, f"event {U} sends or depends on") for u, U in self.slot.axes(INT).items())
+        if self.semantic and self.slot.holder == CONTROL:
+            yield COPY_DEPENDS_ON, "the copy depends on"
+            yield f.plus(COPY_VIEW.events(SENDER), 1), "the copy carries or depends on"
+
+    def _depends(self, u: Term, k: Term, t: Term) -> Term:
+        """Return the formula "the owner's event u sends or depends on k.t". An event in the slot must have happened."""
+        happened = le(u, self.view.events(self.owner)) if u.op == "var" else f.TRUE
+        return and_(happened, DEPENDS(self.owner, u, k, t))
+
+    def _count_templates(self) -> Iterator[Template]:
+        for (word, part), (k, K) in product(self.parts.items(), self.slot.processes.items()):
+            yield Template(part.known(k), f"the count of {word} messages of {K}")
+        for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
+            yield Template(view.events(k), f"the count of {word} events of {K}")
+        if self.semantic and self.slot.holder == STATE:
+            yield Template(f.plus(STATE_VIEW.events(ME), 1), "the number of the next event of this process")
+
+    def _integer_templates(self) -> Iterator[Template]:
+        seen = self.view.past.seen
+        yield Template(f.ZERO, "0")
+        for k, K in self.slot.axes(PROCESS).items() if self.plan.in_order and self.slot.holder == STATE else ():
+            yield from _prefix_templates(seen(k, ME), k, ME, f"of {K} delivered here")
+        yield from self._count_templates()
+        for (k, K), (d, D) in self.pairs:
+            for word, part in self.parts.items():
+                yield from _prefix_templates(part.known(k), k, d, f"of {K} to {D}", f"{word} ")
+            if self.plan.in_order:
+                heard = f"up to the last message of {K} that {self.slot.processes[self.owner]} has sent or delivered"
+                yield from _prefix_templates(seen(k, d), k, d, f"of {K} known to be delivered at {D}")
+                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {K} to {D}, {heard}")
+            for word, view in self.views.items() if self.has_barriers else ():
+                rest = f.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
+                yield Template(rest, f"the count of {word} messages of {K} to {D} that are not awaited")
+            for u, text in self._events():
+                yield Template(HIGHEST_TO(self.owner, u, k, d), f"the latest message of {K} to {D} that {text}")
+            yield Template(seen(k, d), f"the latest message of {K} that {D} is known to have sent or delivered")
+        for (u, text), (k, K) in product(self._events(), self.slot.processes.items()):
+            yield Template(HIGHEST(self.owner, u, k), f"the latest message of {K} that {text}")
+
+    def _boolean_templates(self) -> Iterator[Template]:
+        slot = self.slot
+        yield Template(f.FALSE, "never")
+        yield Template(f.TRUE, "always")
+        if self.has_barriers and slot.holder == CONTROL:
+            yield Template(IS_BARRIER, "the send is a barrier")
+        for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
+            yield Template(within(t, term), f"{T} is from 1 to {text}")
+            yield Template(and_(le(f.ZERO, t), le(t, term)), f"{T} is from 0 to {text}")
+            yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+        for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
+            if len(slot.axes(PROCESS)) > 1 and slot.present is f.TRUE:
+                yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+        for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
+            M, some = f"{K}.{T}", f.fresh(PROCESS)
+            yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._events() if u is not t)
+            for d, D in slot.processes.items():
+                yield from self._destination_templates(k, t, d, M, D) if d is not k else ()
+            for term, text, _ in (
+                self._destination_templates(k, t, some, M, "some process") if len(slot.axes(PROCESS)) < 2 else ()
+            ):
+                yield Template(f.exists([some], term), text)
+
+    def _destination_templates(self, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
+        yield Template(DEST(k, t, d), f"{M} goes to {D}")
+        yield Template(self.view.delivered(k, t, d), f"{M} is known to be delivered at {D}")
+        for word, part in self.parts.items():
+            yield Template(part.has_message_to(k, t, d), f"{M} is {word} and goes to {D}")
+            if self.has_barriers and self.plan.in_order:
+                yield Template(part.outstanding(k, t, d), f"{M} is outstanding at {D} among the {word} messages")
+            if self.has_barriers and part is not self.view.awaited:
+                later = and_(part.has_message_to(k, t, d), lt(self.view.awaited.known(k), t))
+                yield Template(later, f"{M} is {word}, goes to {D}, and is not awaited")
+        for u, text in self._events():
+            if u is not t:
+                yield Template(and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
+
+
+def _prefix_templates(top: Term, k: Term, d: Term, text: str, word: str = "") -> Iterator[Template]:
+    """Yield the latest number and the count of the messages to d among the first `top` messages of k."""
+    yield Template(LATEST(k, top, d), f"the number of the latest {word}message {text}")
+    yield Template(COUNT_TO(k, top, d), f"the count of {word}messages {text}")
+
+
+def dependency_candidates(
+    algorithm: SymbolicAlgorithm, barriers: Barriers, slots: Sequence[Slot]
+) -> Iterator[list[Conjunct]]:
+    """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list."""
+    u, k = f.fresh(INT), f.fresh(PROCESS)
+
+    def awaited(holder: str, bound: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:
+        view = VIEWS[holder]
+        if holder == CONTROL and bound and barriers.at_receiver:
+            view = view.after_send(SENDER).after_barrier(IS_BARRIER)
+        top = le(HIGHEST(q, u, k), view.awaited.known(k))
+        return [
+            Conjunct(holder, f.forall([*bound, u, k], f.implies(test, claim)), f"{text} only on awaited messages{more}")
+            for claim, more in ((top, ""), (f.or_(eq(k, q), top), ", and on messages of its own process"))
+        ]
+
+    yield [Conjunct(CONTROL, eq(COPY_DEPENDS_ON, f.ZERO), "the send depends on no event")]
+    if barriers == Barriers():
+        return
+    yield [Conjunct(CONTROL, IS_BARRIER, "the send is a barrier")]
+    yield awaited(CONTROL, (), SENDER, eq(u, COPY_DEPENDS_ON), "the send depends")
+    for slot in slots:
+        if slot.symbol.sort == INT and slot.symbol.takes == (PROCESS,):
+            (q,) = slot.symbol.axes
+            yield awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
+    plain = and_(le(u, STATE_VIEW.events(ME)), f.not_(f.substitute(barriers.send, {DEPENDS_ON: u})))
+    yield awaited(STATE, (), ME, plain, "a send that is no barrier would depend")
+    for test in find_predicates(algorithm.receive, CONTROL, [SENDER]) if barriers.at_receiver else ():
+        names = " and ".join(sorted(symbol.name for symbol in test.symbols))
+        yield [Conjunct(CONTROL, eq(test, IS_BARRIER), f"receive tells from {names} whether the send is a barrier")]

@@ -1,0 +1,65 @@
+"""Symbolic execution of the `past` argument of a user's property or hint, in proofs that do not assume causal order."""
+
+from __future__ import annotations
+
+from precede.checker.core.causal_past import Sent
+from precede.models import Model
+from ...smt import terms as f
+from ...smt.terms import INT, PROCESS
+from ...symexec import values as v
+from ...symexec.algorithm import DEST, symbolic_message
+from ...symexec.scopes import BoundMethod
+from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
+from ..base.axioms import CLOCK, within
+from ..base.user_properties import PropertyInterpreter, facts_where
+from .axioms import DELIVERED_BEFORE, VIEWS, Function
+
+
+class Past:
+    """The type tag of a symbolic causal past. Its items are its message counts, its deliveries, and `Events`."""
+
+
+class Events:
+    """A placeholder for the untranslated parts of a past or a Sent, so that comparing them is rejected."""
+
+
+def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
+    return SymTuple(Past, (v.vector(tuple, known), facts_where(delivered), Events))
+
+
+class WeakPropertyInterpreter(PropertyInterpreter):
+    """Supports `sent`, `delivered`, `to` and `delivered_at`, also on the past of each message in `sent`."""
+
+    def __init__(self, model: Model) -> None:
+        super().__init__()
+        self._depends_on = Events if model.semantic else None
+
+    def past(self, holder: str) -> SymTuple:
+        """Return the symbolic past of a state, or of a copy."""
+        return _symbolic_past(VIEWS[holder].past.known, VIEWS[holder].delivered)
+
+    def attribute(self, owner: Value, name: str) -> Value:
+        """Evaluate `owner.name`."""
+        if v.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
+            raise Unsupported("depends_on of a message is read", "judge this property with `precede check`")
+        if not v.is_a(owner, Past):
+            return super().attribute(owner, name)
+        counts, delivered, _ = owner.items
+        if name == "sent":
+            k, t = f.fresh(PROCESS), f.fresh(INT)
+            before = _symbolic_past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
+            sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, f.ZERO))
+            return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
+        if name in ("delivered", "to", "delivered_at"):
+            return delivered if name == "delivered" else BoundMethod(name, owner)
+        raise Unsupported(f"{name} of a past is read", "without causal order, use sent, delivered, to and delivered_at")
+
+    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `value.name(*args, **keywords)`."""
+        if not v.is_a(value, Past) or keywords or len(args) != 1:
+            return super().call_method(value, name, args, keywords)
+        counts, pairs, _ = value.items
+        if name == "to":
+            pairs = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
+        there = v.filter_branches(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))

@@ -1,0 +1,202 @@
+"""A runtime monitor for long runs. Sets of messages are bit masks, so a step stays cheap after thousands of sends."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from precede.checker.core.causal_past import LocalEvent, Past, Sent, required_on_copy
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.support.errors import ModelError
+from precede.models import Message, Packet, Step
+from .model_code import trace_with
+
+MAX_PAST = 1200
+"""Explicit causal pasts take quadratic memory. Properties that read them are checked up to this many messages."""
+
+
+class Violation(Exception):
+    """A run violates `item`; `str(error)` says how."""
+
+    def __init__(self, item: str | UserProperty, explanation: str) -> None:
+        super().__init__(explanation)
+        self.item = item
+
+
+class _Sent(Sent):
+    """A Sent with a constant-time hash. Under semantic order, the structural hash takes exponential time."""
+
+    def __hash__(self) -> int:
+        return hash(self.message)
+
+
+@dataclass(slots=True)
+class _Record:
+    """A message's bit, the mask of the messages that must precede it, and the destinations that still lack it."""
+
+    index: int
+    predecessors: int
+    lacking: set[int]
+    sent: Sent | None
+
+
+def reads_past(item: str | UserProperty) -> bool:
+    """Return whether a property needs explicit causal pasts. Such a property is checked at a sample of the steps."""
+    return item == "Minimality" if isinstance(item, str) else "past" in item.needs
+
+
+class Monitor:
+    """Checks properties along one run without faults; the methods raise Violation. `call` calls the model by name."""
+
+    def __init__(
+        self, model: Any, call: Callable[..., Any], processes: range, properties: Sequence[str | UserProperty]
+    ) -> None:
+        self._model, self._call = model, call
+        self._names = {item for item in properties if isinstance(item, str)}
+        self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
+        self._sampled = list(filter(reads_past, properties))
+        self._next_sample = 0.0
+        self.messages: list[Message] = []
+        self._records: dict[Message, _Record] = {}
+        self.undelivered = dict.fromkeys(processes, 0)
+        self._known = dict.fromkeys(processes, 0)
+        self._events = {p: [0] for p in processes}
+        """Under semantic order, the mask of the sends on which each event of a process depends."""
+        self._held: dict[int, set[Message]] = {p: set() for p in processes}
+        self._pasts = dict.fromkeys(processes, Past())
+
+    def on_send(self, message: Message, step: Step) -> None:
+        """Record a new message."""
+        p, index, sent = message.sender, len(self.messages), None
+        if index == MAX_PAST:
+            self._sampled = []
+        if self._sampled:
+            past = self._pasts[p]
+            sent = _Sent(message, past, step.depends_on)
+            event = () if step.depends_on is None else (LocalEvent("send", sent, step.depends_on),)
+            self._pasts[p] = past._replace(sent=past.sent | {sent}, events=past.events + event)
+        self.messages.append(message)
+        self._records[message] = _Record(index, self._add_event(p, step, 1 << index), set(message.dests), sent)
+        for d in message.dests:
+            self.undelivered[d] |= 1 << index
+
+    def on_internal(self, p: int, step: Step) -> None:
+        """Record an internal event."""
+        self._add_event(p, step, 0)
+        if self._sampled:
+            self._pasts[p] = self._pasts[p].after_internal(step.depends_on)
+
+    def _add_event(self, p: int, step: Step, learnt: int) -> int:
+        """Add an event that brings the messages `learnt`; return those that it inherits within its process."""
+        if step.depends_on is None:
+            before = self._known[p]
+            self._known[p] = before | learnt
+            return before
+        if not 0 <= step.depends_on < len(self._events[p]):
+            raise ModelError(f"process {p} depends on an event that has not happened there yet")
+        before = self._events[p][step.depends_on]
+        self._events[p].append(before | learnt)
+        return before
+
+    def on_arrival(self, packet: Packet) -> None:
+        """Record that a process accepted a packet."""
+        if packet.to in self._get_record(packet.message).lacking:
+            self._held[packet.to].add(packet.message)
+
+    def on_refusal(self, packet: Packet) -> None:
+        """Check that causal order justifies the wait of a packet."""
+        if "NoNeedlessDelay" in self._names and self._is_deliverable(packet.message, packet.to):
+            raise Violation(
+                "NoNeedlessDelay", f"{format_message_id(packet.message[:2])} waits needlessly at process {packet.to}"
+            )
+
+    def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
+        """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
+        if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_deliverable(m, p)}):
+            for message in sorted(due.difference(*(step.delivered for step in internal(p)))):
+                raise Violation(
+                    "NoNeedlessDelay", f"process {p} holds {format_message_id(message[:2])} back needlessly"
+                )
+
+    def on_step(self, p: int, step: Step) -> None:
+        """Check the deliveries, the new state and the packets of a step."""
+        for message in step.delivered:
+            self._deliver(p, message, step)
+        for item in self._checked_every_step:
+            self._check(item, p, step)
+        if self._sampled and time.thread_time() >= self._next_sample:
+            self.check_pasts(p, step)
+
+    def check_pasts(self, p: int, step: Step) -> None:
+        """Check the properties that read the past. They get a third of the processor time."""
+        started = time.thread_time()
+        with trace_with(None):
+            for item in self._sampled:
+                self._check(item, p, step)
+        self._next_sample = started + 3 * (time.thread_time() - started)
+
+    def on_quiescence(self) -> None:
+        """Check Delivery in a state in which only sends are possible."""
+        for p, mask in self.undelivered.items():
+            if mask and "Delivery" in self._names:
+                raise Violation("Delivery", f"process {p} never delivers {self._format_oldest(mask)}")
+
+    def _deliver(self, p: int, message: Message, step: Step) -> None:
+        record = self._get_record(message)
+        if p not in message.dests:
+            raise ModelError(f"process {p} delivers {format_message_id(message[:2])}, which is not addressed to it")
+        if p not in record.lacking:
+            if "Integrity" in self._names:
+                raise Violation("Integrity", f"process {p} delivers {format_message_id(message[:2])} twice")
+        elif "CausalOrder" in self._names and (missing := record.predecessors & self.undelivered[p]):
+            raise Violation(
+                "CausalOrder",
+                f"process {p} delivers {format_message_id(message[:2])} before {self._format_oldest(missing)}",
+            )
+        self._add_event(p, step, record.predecessors | 1 << record.index)
+        self.undelivered[p] &= ~(1 << record.index)
+        self._held[p].discard(message)
+        record.lacking.discard(p)
+        if not record.lacking:
+            record.predecessors = 0  # keeps memory linear
+        if self._sampled and record.sent:
+            self._pasts[p] = self._pasts[p].after_delivery(record.sent, p, step.depends_on)
+
+    def _check(self, item: str | UserProperty, p: int, step: Step) -> None:
+        copies = [(one, self._get_record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
+        if isinstance(item, str):
+            if frozenset(self._call("state_facts", step.state)) != self._pasts[p].required():
+                raise Violation(item, f"the facts of process {p} are not the required ones")
+            for packet, sent in copies:
+                if sent and frozenset(self._call("packet_facts", packet)) != required_on_copy(sent, packet.to):
+                    raise Violation(
+                        item, f"the facts on {format_message_id(sent.id)} to {packet.to} are not the required ones"
+                    )
+        elif item.kind == "state":
+            if not self._holds(item, process=p, state=step.state, past=self._pasts[p]):
+                raise Violation(item, f"{item.name} is false at process {p}")
+        else:
+            for packet, sent in copies:
+                if not self._holds(item, packet=packet, past=sent and sent.past):
+                    raise Violation(
+                        item, f"{item.name} is false of {format_message_id(packet.message[:2])} to {packet.to}"
+                    )
+
+    def _holds(self, item: UserProperty, **values: Any) -> bool:
+        values["model"] = self._model
+        return item.judge(**{key: values[key] for key in item.needs})
+
+    def _is_deliverable(self, message: Message, p: int) -> bool:
+        record = self._get_record(message)
+        return p in record.lacking and not record.predecessors & self.undelivered[p]
+
+    def _get_record(self, message: Message) -> _Record:
+        if not isinstance(message, Message) or message not in self._records:
+            raise ModelError(f"the model delivers or transmits {message!r}, which was never sent")
+        return self._records[message]
+
+    def _format_oldest(self, mask: int) -> str:
+        return format_message_id(self.messages[(mask & -mask).bit_length() - 1][:2])

@@ -1,0 +1,242 @@
+"""Simulates one long run of a model: its processes and channels, and the operations that a workload can use.
+
+The model is called directly, without purity checks. The search within the small bound has made those checks, and they
+would cost several times as much here.
+"""
+
+from __future__ import annotations
+
+import traceback
+from collections.abc import Callable, Iterable, Sequence
+from random import Random
+from typing import Any
+
+from precede.checker.core.loading.user_code import format_exception, raise_if_stop
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
+from precede.checker.support.errors import ModelError
+from precede.models import Message, Model, Packet, Signal, Step
+from .monitor import Monitor
+
+Channel = tuple[int, int]
+"""(sender, receiver)."""
+MAX_IDLE_ROUNDS = 50
+"""A protocol may never become quiescent, as when a token circulates. Waiting ends after so many rounds."""
+
+
+class Simulator:
+    """A seeded run. Its methods raise Violation, ModelError, PropertyError, and whatever `poll` raises.
+
+    `poll` is called regularly. The channels in `delayed` transport nothing, and the processes in `reversing` are
+    offered the newest packet first where the channel allows that.
+    """
+
+    def __init__(
+        self, calls: ModelCalls, processes: int, properties: Sequence[str | UserProperty], poll: Callable[[], None]
+    ) -> None:
+        self.model, self.load, self._channel_rule, self._poll = (
+            calls.model,
+            calls.bounds.dests,
+            calls.channel_rule,
+            poll,
+        )
+        self.processes, self.random = range(1, processes + 1), Random(processes)
+        self.monitor = Monitor(self.model, self._call, self.processes, properties)
+        self.schedule: list[Event] = []
+        self.delayed: set[Channel] = set()
+        self.reversing: set[int] = set()
+        self.backlog = 0
+        """The most packets that were in transit on one channel."""
+        self._states: dict[int, Any] = {}
+        self._inboxes: dict[int, dict[int, list[Packet | Signal]]] = {p: {} for p in self.processes}
+        self._refused: dict[int, dict[int, int]] = {p: {} for p in self.processes}
+        """For each receiver and sender, how many of the oldest packets the receiver's current state has refused."""
+        self._sent = dict.fromkeys(self.processes, 0)
+        self._has_internal = type(self.model).internal is not Model.internal
+        self._calls = 0
+
+    def start(self) -> None:
+        """Create and check the initial states."""
+        for p in self.processes:
+            self._apply(p, Step(self._call("start", p, len(self.processes))))
+
+    def send(self, p: int, wanted: Iterable[int]) -> bool:
+        """Send to the `wanted` processes, or as near as the load allows; return whether the model ever permits it.
+
+        While the sender is blocked, the system runs: at first without the delayed channels, then with them.
+        """
+        dests = [d for d in (self.processes if self.load == "broadcast" else wanted) if d != p]
+        message = Message(p, self._sent[p] + 1, frozenset(dests[:1] if self.load == "unicast" else dests))
+        if self._try_send(message):
+            return True
+        for delayed in (self.delayed, set[Channel]()):
+            for _ in range(3 if delayed else MAX_IDLE_ROUNDS):
+                steps = len(self.schedule)
+                for q in self.processes:
+                    while self._receive(q, delayed):
+                        if q == p and self._try_send(message):
+                            return True
+                    if self._take_internal(q) and q == p and self._try_send(message):
+                        return True
+                if self._try_send(message):
+                    return True
+                if steps == len(self.schedule):
+                    break
+        return False
+
+    def advance(self, processes: Iterable[int] | None = None) -> bool:
+        """Let each process receive all that it can and take one internal step; return whether any step was taken."""
+        steps = len(self.schedule)
+        for p in self.processes if processes is None else processes:
+            while self._receive(p, self.delayed):
+                pass
+            self._take_internal(p)
+        return len(self.schedule) > steps
+
+    def drain(self) -> bool:
+        """Release all channels, and run until quiescence or until deliveries cease; return whether all were made."""
+        self.delayed = set()
+        idle, undelivered = 0, self.monitor.undelivered
+        while idle < (MAX_IDLE_ROUNDS + len(self.monitor.messages) if any(undelivered.values()) else 2):
+            before = dict(undelivered)
+            if not self.advance():
+                self.monitor.on_quiescence()
+                break
+            idle = idle + 1 if before == undelivered else 0
+        return not any(undelivered.values())
+
+    def check_pasts(self) -> None:
+        """Check the sampled properties on the current states of the first and the last process."""
+        for p in (self.processes[0], self.processes[-1]):
+            self._poll()
+            self.monitor.check_pasts(p, Step(self._states[p]))
+
+    def _try_send(self, message: Message) -> bool:
+        p = message.sender
+        if not (steps := self._call_for_steps("send", self._states[p], message)):
+            return False
+        alternative = self._choose(steps)
+        step = steps[alternative]
+        receipts = self._rendezvous(p, step) if self._channel_rule == "rendezvous" else []
+        if receipts is None:
+            return False
+        self._sent[p] += 1
+        self.schedule.append(SendEvent(p, message.dests, alternative))
+        self.monitor.on_send(message, step)
+        self._apply(p, step)
+        for packet, receipt in receipts:
+            self._inboxes[packet.to][p].remove(packet)
+            self._apply(packet.to, receipt)
+        return True
+
+    def _rendezvous(self, p: int, step: Step) -> list[tuple[Packet, Step]] | None:
+        """Return the receipts that a rendezvous joins to a send, or None if a receiver refuses."""
+        states, receipts = self._states | {p: step.state}, []
+        for packet in sorted(step.packets, key=lambda packet: packet.to):
+            if isinstance(packet, Packet):
+                if not (steps := self._call_for_steps("receive", states[packet.to], packet)):
+                    return None
+                states[packet.to] = steps[0].state
+                receipts.append((packet, steps[0]))
+        return receipts
+
+    def _receive(self, p: int, delayed: set[Channel]) -> bool:
+        """Let a process take one packet; return False only if it can take none from the channels not delayed."""
+        inbox, refused = self._inboxes[p], self._refused[p]
+        senders = [q for q, queue in inbox.items() if len(queue) > refused.get(q, 0) and (q, p) not in delayed]
+        if len(senders) > 1:
+            self.random.shuffle(senders)
+        if p in self.reversing and not self._channel_rule.startswith("fifo"):
+            for q in senders:
+                # Offering the whole backlog after every delivery would take quadratic time.
+                size = len(inbox[q])
+                is_whole = size < 6 or size >= self.backlog or size % 32 == 0
+                probes = range(size - 1, 0, -1) if is_whole else (size - 1, self.random.randrange(size), 1)
+                if any(self._offer(q, p, index) for index in probes):
+                    return True
+        for q in senders:
+            if self._offer(q, p, 0):
+                return True
+        for q in senders if self._channel_rule != "fifo-delivery" else ():
+            if any(self._offer(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
+                return True
+            refused[q] = len(inbox[q])
+        return False
+
+    def _offer(self, q: int, p: int, index: int) -> bool:
+        packet = self._inboxes[p][q][index]
+        copy = packet if isinstance(packet, Packet) else None
+        if not (steps := self._call_for_steps("receive" if copy else "signal", self._states[p], packet)):
+            if copy:
+                self.monitor.on_refusal(copy)
+            return False
+        del self._inboxes[p][q][index]
+        alternative = self._choose(steps)
+        if copy:
+            self.monitor.on_arrival(copy)
+        where = (None, 0) if self.model.direct else (q, index)
+        self.schedule.append(ReceiveEvent(p, copy.message[:2] if copy else None, alternative, *where))
+        self._apply(p, steps[alternative])
+        return True
+
+    def _internal_steps(self, p: int) -> Sequence[Step]:
+        return self._call_for_steps("internal", self._states[p]) if self._has_internal else ()
+
+    def _take_internal(self, p: int) -> bool:
+        if not (steps := self._internal_steps(p)):
+            return False
+        alternative = self._choose(steps)
+        self.schedule.append(InternalEvent(p, alternative))
+        self.monitor.on_internal(p, steps[alternative])
+        self._apply(p, steps[alternative])
+        return True
+
+    def _choose(self, steps: Sequence[Step]) -> int:
+        """Choose an alternative. Under semantic order the last is preferred, which makes long dependency chains."""
+        if len(steps) == 1 or (self.model.semantic and self.random.random() < 0.5):
+            return len(steps) - 1
+        return self.random.randrange(len(steps))
+
+    def _apply(self, p: int, step: Step) -> None:
+        self._states[p] = step.state
+        self._refused[p].clear()
+        for packet in step.packets:
+            if not isinstance(packet, (Packet, Signal)) or packet.sender != p or packet.to not in self.processes:
+                raise ModelError(f"process {p} transmits something that is no packet from itself to a process")
+            queue = self._inboxes[packet.to].setdefault(p, [])
+            queue.append(packet)
+            self.backlog = max(self.backlog, len(queue))
+        self.monitor.on_step(p, step)
+        if self._channel_rule != "rendezvous":
+            self.monitor.check_held(p, self._internal_steps)
+
+    def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
+        self._calls += 1
+        if self._calls % 16 == 0:
+            self._poll()
+        try:
+            answer = getattr(self.model, method)(*arguments)
+            if answer is None:
+                return ()
+            if isinstance(answer, Step):
+                return (answer,)
+            steps = tuple(answer)
+        except BaseException as error:
+            raise self._model_error(method, error) from error
+        if not all(isinstance(step, Step) for step in steps):
+            raise ModelError(f"{type(self.model).__name__}.{method} must return a Step, several of them, or None")
+        return steps
+
+    def _call(self, method: str, *arguments: Any) -> Any:
+        try:
+            return getattr(self.model, method)(*arguments)
+        except BaseException as error:
+            raise self._model_error(method, error) from error
+
+    def _model_error(self, method: str, error: BaseException) -> ModelError:
+        raise_if_stop(error)
+        frames = traceback.extract_tb(error.__traceback__)
+        frame = [one for one in frames if one.filename == frames[:2][-1].filename][-1]
+        where = f"{frame.filename}, line {frame.lineno}"
+        return ModelError(f"{type(self.model).__name__}.{method} raised {format_exception(error)} ({where})")

@@ -1,0 +1,465 @@
+"""Checks that a model's control information is minimal, in every state and copy that is reachable within a bound.
+
+This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) fact by fact. A *fact* ((k, t), d) says that message t of
+k must still reach d; a *holder* is a process state or a copy (a message to one destination).
+
+Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimality.minimal_facts` finds the smallest
+sufficient set of facts for it by optimisation, without knowing the model or the definition of the required facts. That
+set is then compared with both.
+"""
+
+from __future__ import annotations
+
+import random
+import time
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
+from itertools import permutations
+from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import Past
+from precede.checker.core.limits import Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.report import describe_bounds, format_table
+from precede.checker.core.semantics.event_text import format_message_id
+from precede.checker.search.dispatch import model_check
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
+from precede.checker.support.formats.proofs import MINIMAL
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
+from precede.models import Fact, Packet, State
+from precede.proofs.minimality.minimal_cut import Cut, Move, SentMessage
+
+if TYPE_CHECKING:
+    from precede.proofs.minimality.minimal_cut import Cut, Move
+    from precede.proofs.minimality.minimal_facts import Optimum
+
+
+Permutation = tuple[int, ...]
+"""The new numbers of the processes 1 to n."""
+
+
+def cut_of_state(processes: int, at: int, past: Past) -> Cut:
+    """Convert the past of a state of process `at` to a run of its own."""
+    sends = (
+        (s.id, SentMessage(s.message.dests, frozenset(b.id for b in s.past.sent), s.past.delivered)) for s in past.sent
+    )
+    return Cut(processes, at, frozenset(sends), past.delivered)
+
+
+def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
+    """Convert the past of a copy, including its send, to a run; `past` is the past before the send."""
+    sender = packet.message.sender
+    number = 1 + max((s.message.number for s in past.sent if s.message.sender == sender), default=0)
+    message = packet.message._replace(number=number)
+    return replace(cut_of_state(processes, sender, past.after_send(message)), copy=((sender, number), packet.to))
+
+
+def is_causally_ordered(cut: Cut) -> bool:
+    """Return whether the deliveries of a past can be made in causal order."""
+    return all(
+        (before, d) in cut.delivered
+        for message, d in cut.delivered
+        for before in cut.sent[message].known
+        if d in cut.sent[before].dests
+    )
+
+
+def canonicalise(cut: Cut) -> tuple[Any, Permutation]:
+    """Return a key that is equal for pasts that differ only by a permutation, and the permutation that gives it."""
+    return min((_permute_cut(cut, permutation), permutation) for permutation in permutations(cut.process_ids))
+
+
+def _permute_cut(cut: Cut, permutation: Permutation) -> Any:
+    def copies(some: Iterable[Fact]) -> tuple[Fact, ...]:
+        return tuple(sorted(permute_fact(copy, permutation) for copy in some))
+
+    sent = tuple(
+        sorted(
+            (copies((m, d) for d in s.dests), copies((b, m[0]) for b in s.known), copies(s.delivered))
+            for m, s in cut.sends
+        )
+    )
+    return sent, copies(cut.delivered), permutation[cut.at - 1], copies([cut.copy] if cut.copy else [])
+
+
+def permute_fact(fact: Fact, permutation: Permutation) -> Fact:
+    """Apply a permutation of the processes to a fact or a copy."""
+    (sender, number), d = fact
+    return (permutation[sender - 1], number), permutation[d - 1]
+
+
+def describe_holder(cut: Cut) -> str:
+    """Describe the state or copy, with its past."""
+    sent = []
+    for message, sending in sorted(cut.sent.items()):
+        at = [str(d) for d in sorted(sending.dests) if (message, d) in cut.delivered]
+        got = f" (delivered at {', '.join(at)})" if at else ""
+        sent.append(f"{format_message_id(message)} to {','.join(map(str, sorted(sending.dests)))}{got}")
+    past = "; ".join(sent) or "nothing"
+    if cut.copy is None:
+        return f"process {cut.at}, in whose past are {past},"
+    return f"the copy of {format_message_id(cut.copy[0])} to {cut.copy[1]}, with {past},"
+
+
+def describe_continuation(cut: Cut, moves: Iterable[Move]) -> str:
+    """Describe a continuation in words."""
+    count = Counter(message[0] for message in cut.sent)
+    words = []
+    for move in moves:
+        if move.taken is None:
+            count[move.process] += 1
+            message = format_message_id((move.process, count[move.process]))
+            words.append(f"{move.process} sends {message} to {','.join(map(str, sorted(move.dests)))}")
+        else:
+            words.append(f"{move.process} delivers {format_message_id(move.taken)}")
+    return ", ".join(words) + ", against causal order"
+
+
+Facts = frozenset[Fact]
+MISSING, REDUNDANT = "missing", "redundant"
+KINDS = ("states", "copies")
+INTERRUPT = Stopped("an interrupt", StopReason.INTERRUPT)
+"""The value of `MinimalityResult.stopped` after Ctrl-C."""
+
+
+@dataclass(frozen=True)
+class HolderFacts:
+    """The facts that the model stores in one state or copy, with its causal past as a run of its own."""
+
+    cut: Cut
+    facts: Facts
+
+    @property
+    def kind(self) -> str:
+        """Either "states" or "copies"."""
+        return "states" if self.cut.copy is None else "copies"
+
+
+@dataclass(frozen=True)
+class WrongFact:
+    """A fact that is redundant or missing. For a missing fact, `continuation` is a run that violates causal order
+    without it; for a redundant one it is empty."""
+
+    held: HolderFacts
+    what: str
+    """Either "missing" or "redundant"."""
+    fact: Fact
+    continuation: tuple[Move, ...] = ()
+
+    @property
+    def explanation(self) -> str:
+        """A description in one sentence."""
+        message, d = self.fact
+        fact = f"that {format_message_id(message)} must still reach {d}"
+        if self.what == REDUNDANT:
+            return f"{describe_holder(self.held.cut)} holds the fact {fact}; without it nothing goes wrong"
+        return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {describe_continuation(self.held.cut, self.continuation)}"
+
+
+@dataclass
+class MinimalityResult:
+    """The result of `precede minimal`. It counts distinct states or copies with their pasts, in Counters by kind."""
+
+    calls: ModelCalls
+    bounds: Bounds
+    more: int
+    """The maximum number of sends in a continuation of a past."""
+    held: Counter[str] = field(default_factory=Counter)
+    disordered: int = 0
+    """The number of states and copies that were skipped because their past already violates causal order."""
+    decided: Counter[str] = field(default_factory=Counter)
+    pasts: int = 0
+    """The number of distinct pasts, up to permutations of the processes."""
+    pasts_decided: int = 0
+    needed: Counter[str] = field(default_factory=Counter)
+    """The number of facts in the smallest sets. Without any one of them, some continuation violates causal order."""
+    indistinguishable: Counter[str] = field(default_factory=Counter)
+    """The number of needed facts without which no algorithm at all can be correct."""
+    lengths: Counter[int] = field(default_factory=Counter)
+    """A histogram of the lengths of the shortest violating continuations."""
+    sizes: Counter[int] = field(default_factory=Counter)
+    """A histogram of the sizes of the smallest sets, over all states and copies."""
+    not_unique: int = 0
+    not_required: int = 0
+    """The number of smallest sets that differ from the set that the Propagation Constraints require."""
+    wrong: dict[str, WrongFact] = field(default_factory=dict)
+    """For "missing" and for "redundant", the example with the smallest past."""
+    wrong_holders: Counter[str] = field(default_factory=Counter)
+    questions: int = 0
+    stopped: str | None = None
+    seconds: float = 0.0
+    trace = None
+
+    @property
+    def verdict(self) -> str:
+        """`violated` if the model's facts differ from the smallest set or the theorem is false; else `holds` or
+        `incomplete`."""
+        if any(self.wrong_holders.values()) or self.not_unique or self.not_required:
+            return "violated"
+        return "incomplete" if self.stopped else "holds"
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code, with the same meaning as for `precede check`."""
+        return {"violated": VIOLATED, "incomplete": INCOMPLETE, "holds": HOLDS}[self.verdict]
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the model, the verdict, the table of facts and further figures."""
+        loaded = self.calls.loaded
+        readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
+        yield f"{loaded.name}: {self.calls.model.title}{', readings ' + readings if readings else ''}"
+        yield self._describe_verdict() + "\n"
+        counts = self.held, self.decided, self.needed, self.indistinguishable
+        rows = [[kind, *(f"{count[kind]:,}" for count in counts)] for kind in KINDS]
+        heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
+        yield from format_table([heading, *rows], right=(1, 2, 3, 4))
+        yield ""
+        yield from (f"  {line}" for line in self._describe_figures())
+
+    def _describe_verdict(self) -> str:
+        runs = f"runs of {describe_bounds(self.bounds)}, continued with at most {self.more} more"
+        if self.verdict == "violated":
+            ways = [what for what in (MISSING, REDUNDANT) if self.wrong_holders[what]]
+            what = f"facts are {' and '.join(ways)}" if ways else "the smallest sets are not those that are required"
+            return f"violated: {what}; in {runs}"
+        if self.verdict == "incomplete":
+            return f"incomplete: {self.stopped}; nothing missing or redundant so far, in {runs}"
+        holds = "the facts are the smallest set that is enough, and the only one"
+        return f"holds within the bound: {holds}; for all {runs}"
+
+    def _describe_figures(self) -> Iterator[str]:
+        yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} questions to Z3"
+        if self.lengths:
+            total, longest = sum(self.lengths.values()), max(self.lengths)
+            yield f"{total:,} continuations, one for each fact that is needed; the longest has {longest} steps"
+        if self.sizes:
+            sizes = ", ".join(f"{size} ({self.sizes[size]:,})" for size in sorted(self.sizes))
+            yield f"sizes of the smallest sets (and how often each occurs): {sizes}"
+        others = f"not the only one: {self.not_unique:,}; not the required set: {self.not_required:,}"
+        yield f"smallest sets that are {others}"
+        if self.disordered:
+            yield f"{self.disordered:,} states and copies after a violation of causal order were left out"
+        for what, wrong in self.wrong.items():
+            yield f"{what}, in {self.wrong_holders[what]:,} states and copies: {wrong.explanation}"
+        yield f"{self.seconds:.1f} s"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object that `--json` prints."""
+        return MINIMAL.document(
+            model=self.calls.loaded.name,
+            readings=self.calls.loaded.readings,
+            settings={key: str(value) for key, value in self.calls.loaded.settings.items()},
+            bounds=self.bounds.as_json(),
+            more_sends=self.more,
+            complete=self.stopped is None,
+            stopped=self.stopped,
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            pasts=self.pasts,
+            pasts_decided=self.pasts_decided,
+            disordered=self.disordered,
+            **{kind: {"count": self.held[kind], "decided": self.decided[kind], "facts": self.needed[kind],
+                      "indistinguishable": self.indistinguishable[kind]} for kind in KINDS},
+            sizes=histogram_json(self.sizes),
+            continuations=histogram_json(self.lengths),
+            not_unique=self.not_unique,
+            not_required=self.not_required,
+            **{what: {"count": self.wrong_holders[what],
+                      "explanation": self.wrong[what].explanation if what in self.wrong else None}
+               for what in (MISSING, REDUNDANT)},
+            questions=self.questions,
+            seconds=round(self.seconds, 3),
+        )  # fmt: skip
+
+
+def histogram_json(counts: Counter[int]) -> dict[str, int]:
+    """Convert a histogram to a JSON object with sorted keys."""
+    return {str(number): counts[number] for number in sorted(counts)}
+
+
+__all__ = [
+    "KINDS",
+    "MISSING",
+    "REDUNDANT",
+    "HolderFacts",
+    "MinimalityResult",
+    "Recorder",
+    "WrongFact",
+    "check_minimality",
+    "group_by_past",
+    "histogram_json",
+]
+
+
+class Recorder:
+    """Properties that always hold, and record every state and copy with its past."""
+
+    def __init__(self, calls: ModelCalls) -> None:
+        self.calls = calls
+        self.found: dict[HolderFacts, None] = {}
+        """The recorded states and copies, in the order in which they are reached."""
+        self.disordered = 0
+        state, packet = frozenset({"process", "state", "past"}), frozenset({"packet", "past"})
+        self.properties = (
+            UserProperty("every state", "state", state, self._record_state),
+            UserProperty("every copy", "packet", packet, self._record_copy),
+        )
+
+    def _record_state(self, process: int, state: State, past: Past) -> bool:
+        return self._record(cut_of_state(self.calls.bounds.processes, process, past), self.calls.facts_of_state(state))
+
+    def _record_copy(self, packet: Packet, past: Past) -> bool:
+        cut = cut_of_copy(self.calls.bounds.processes, packet, past)
+        return self._record(cut, self.calls.facts_of_packet(packet))
+
+    def _record(self, cut: Cut, facts: Facts | None) -> bool:
+        if not is_causally_ordered(cut):
+            self.disordered += 1
+        else:
+            self.found[HolderFacts(cut, facts or frozenset())] = None
+        return True
+
+
+def check_minimality(
+    calls: ModelCalls,
+    bounds: Bounds,
+    *,
+    more: int = 1,
+    sample: int | None = None,
+    seed: int = 0,
+    time_limit: float | None = None,
+    on_progress: Callable[[Progress], None] = lambda progress: None,
+    on_text: Callable[[str], None] = lambda text: None,
+) -> MinimalityResult:
+    """Check every state and copy of all runs within the bounds, or those of `sample` pasts selected by `seed`.
+
+    Raises UsageError if the model does not declare its facts, is not direct, or has a semantic order.
+    """
+    require_facts(calls)
+    started = time.monotonic()
+    deadline = None if time_limit is None else started + time_limit
+    recorder = Recorder(calls)
+    explored = model_check(
+        Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None)),
+        on_progress,
+    )
+    result = MinimalityResult(calls, bounds, more, disordered=recorder.disordered)
+    empty = next((p.note for p in explored.properties if p.empty), None)
+    result.stopped = empty if explored.complete else explored.stopped
+    result.held = Counter(held.kind for held in recorder.found)
+    groups = group_by_past(recorder.found)
+    result.pasts = len(groups)
+    if is_interrupt(result.stopped):
+        result.stopped = INTERRUPT
+        result.seconds = time.monotonic() - started
+        return result
+    chosen = list(groups)
+    if sample is not None and sample < len(groups):
+        indexes = random.Random(seed).sample(range(len(groups)), sample)
+        chosen = [chosen[index] for index in sorted(indexes)]
+        result.stopped = result.stopped or f"only {sample:,} of {len(groups):,} pasts were looked at"
+    _check_pasts(result, [groups[past] for past in chosen], deadline, on_text)
+    result.seconds = time.monotonic() - started
+    return result
+
+
+def require_facts(calls: ModelCalls) -> None:
+    """Raise UsageError unless the model declares its facts, is direct, and uses causal order."""
+    loaded = calls.loaded
+    if not calls.has_facts():
+        raise UsageError(f"{loaded.name} does not say what its control information asserts (state_facts, packet_facts)")
+    if not loaded.model.direct or loaded.model.semantic:
+        raise UsageError(f"{loaded.name}: only algorithms that carry each message straight to its destinations, in "
+                         "causal order, are looked at")  # fmt: skip
+
+
+def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, list[tuple[HolderFacts, Permutation]]]:
+    """Group the holders whose pasts are equal up to a permutation of the processes, each with its permutation. The
+    smallest past comes first."""
+    groups: dict[Any, list[tuple[HolderFacts, Permutation]]] = {}
+    for held in found:
+        past, permutation = canonicalise(held.cut)
+        groups.setdefault(past, []).append((held, permutation))
+    return dict(sorted(groups.items(), key=lambda item: (len(item[0][0]), len(item[0][1]), item[0])))
+
+
+def _check_pasts(
+    result: MinimalityResult,
+    groups: Sequence[list[tuple[HolderFacts, Permutation]]],
+    deadline: float | None,
+    on_text: Callable[[str], None],
+) -> None:
+    """Check the pasts one after the other, and record in the result why any stayed undecided."""
+    from precede.proofs.framework.solver import DeadlineExceeded, Undecided, defer_signals
+
+    undecided: list[str] = []
+    try:
+        with defer_signals():
+            for group in groups:
+                on_text(f"{result.pasts_decided:,} of {len(groups):,} pasts, {result.questions:,} questions")
+                try:
+                    _check_past(result, group, deadline)
+                except DeadlineExceeded:
+                    raise
+                except Undecided as reason:
+                    undecided.append(str(reason))
+    except DeadlineExceeded:
+        result.stopped = Stopped("the time limit", StopReason.TIME_LIMIT)
+    except KeyboardInterrupt:
+        result.stopped = INTERRUPT
+    if undecided and result.stopped is None:
+        result.stopped = f"Z3 gave no answer for {len(undecided):,} of {len(groups):,} pasts: {undecided[0]}"
+
+
+def _check_past(result: MinimalityResult, group: list[tuple[HolderFacts, Permutation]], deadline: float | None) -> None:
+    """Find the smallest set of facts for one past, and compare the model's sets with it. Raises Undecided."""
+    from precede.proofs.framework.solver import Undecided
+    from precede.proofs.minimality.minimal_facts import FactMinimiser
+
+    first, permutation = group[0]
+    optimum: Optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
+    result.questions += optimum.questions
+    result.pasts_decided += 1
+    size = len(group)
+    result.decided[first.kind] += size
+    result.sizes[len(optimum.facts)] += size
+    result.needed[first.kind] += size * len(optimum.facts)
+    result.not_unique += size * (not optimum.is_unique)
+    for dropped in optimum.dropped:
+        result.lengths[len(dropped.continuation)] += size
+        result.indistinguishable[first.kind] += size * dropped.indistinguishable
+    smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
+    for held, permutation in group:
+        expected = frozenset(fact for fact in held.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
+        result.not_required += expected != held.cut.required
+        for what, some in ((MISSING, expected - held.facts), (REDUNDANT, held.facts - expected)):
+            result.wrong_holders[what] += bool(some)
+            if some and what not in result.wrong:
+                with suppress(Undecided):  # still counted; another example may be shown
+                    result.wrong[what] = _confirm_wrong_fact(result, held, what, min(some), deadline)
+
+
+def _confirm_wrong_fact(
+    result: MinimalityResult, held: HolderFacts, what: str, fact: Fact, deadline: float | None
+) -> WrongFact:
+    """Confirm with Z3, on the model's own facts, that causal order fails without the missing fact, or still holds
+    without the redundant one."""
+    from precede.proofs.minimality.minimal_facts import FactMinimiser
+
+    holder, own = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
+    if what == REDUNDANT:
+        if holder.find_violation((own | held.cut.required) - {fact}) is not None:
+            raise AssertionError(f"{fact} is not redundant in {held}")
+        return WrongFact(held, what, fact)
+    continuation = holder.find_violation((own | held.cut.required) - {fact}, shortest=True)
+    if continuation is None:
+        raise AssertionError(f"{fact} is not missed in {held}")
+    return WrongFact(held, what, fact, continuation)

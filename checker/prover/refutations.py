@@ -1,0 +1,145 @@
+"""Builds the traces that refute claims of the papers, by executing each refuting run on the Python model.
+
+If Z3's model of a refutation in `precede.proofs` is itself a run of the algorithm, that run is used. Otherwise the
+trace is the shortest counterexample that `precede check` finds with the arguments of the refutation.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from precede.checker.core.problem import STATE_SEARCH
+from precede.checker.core.properties import UserProperty, select_properties
+from precede.checker.core.result import Counterexample, Event, InternalEvent, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.local_steps import LocalState
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.replay import load_trace_model, replay
+from precede.models import Packet
+
+if TYPE_CHECKING:
+    from precede.checker.core.problem import Problem
+    from precede.proofs.framework.refuting_runs import Step
+    from precede.proofs.framework.theorem import Theorem
+
+Z3_TRACE_SOURCE = "precede prove"
+"""The `source` of a trace that is built from Z3's model."""
+
+
+def find_stored_trace(id: str) -> Path | None:
+    """Return the trace file that ships with the proofs for this claim, or None."""
+    import precede.proofs
+
+    file = Path(precede.proofs.__file__).parent / "refutations" / f"{id}.json"
+    return file if file.is_file() else None
+
+
+def build_refutation_trace(claim: Theorem, problem: Problem) -> Trace:
+    """Return the run that refutes a claim; `problem` is the one that the refutation's `check` describes. Raises
+    AssertionError if the run does not violate the claim on the Python model."""
+    from precede.proofs.framework.refuting_runs import extract_run
+
+    assert claim.refutation is not None
+    steps = extract_run(claim.refutation)
+    trace = _search_counterexample(problem) if steps is None else _execute_z3_run(problem, steps)
+    if not replays_violation(trace):
+        raise AssertionError(f"{claim.id}: the run does not violate {trace.violation} of the model")
+    return trace
+
+
+def _search_counterexample(problem: Problem) -> Trace:
+    """Return the shortest counterexample that the model checker finds."""
+    from precede.checker.search.dispatch import check_problem
+
+    trace = check_problem(replace(problem, search=STATE_SEARCH)).trace
+    if trace is None:
+        raise AssertionError(f"{problem.calls.loaded.name}: no counterexample")
+    return trace
+
+
+def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
+    """Execute the run from Z3's model on the Python model, and record it."""
+    from precede.checker.core.semantics.explanations import explain_violation
+
+    run, schedule = Run(problem.calls, problem.bounds), to_schedule(problem, steps)
+    for event in schedule:
+        run.apply(event)
+    property = problem.properties[0]
+    if isinstance(property, UserProperty):
+        witness = Counterexample(schedule, f"{property.name} does not hold at the end of the run that Z3 finds")
+        return record_trace(
+            problem.calls, problem.bounds, schedule, property=property.name, witness=witness, source=Z3_TRACE_SOURCE
+        )
+    witness = explain_violation(run, property, schedule)
+    return record_trace(
+        problem.calls, problem.bounds, schedule, property=property, witness=witness, source=Z3_TRACE_SOURCE
+    )
+
+
+def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
+    """Convert Z3's steps to events. Under semantic order, an alternative is the number of the event depended on."""
+    numbers: dict[str, tuple[int, int]] = {}
+    schedule: list[Event] = []
+    by_choice = problem.calls.loaded.readings.get("GK-9") == "b"
+    for step in steps:
+        if step.kind == "send":
+            number = 1 + sum(sender == step.process for sender, _ in numbers.values())
+            numbers[step.message] = step.process, number
+            schedule.append(SendEvent(step.process, step.dests, step.depends_on))
+        elif step.kind == "delivery":
+            schedule.append(ReceiveEvent(step.process, numbers[step.message], step.depends_on if by_choice else 0))
+        else:
+            schedule.append(InternalEvent(step.process, step.depends_on))
+    return tuple(schedule)
+
+
+def replays_violation(trace: Trace) -> bool:
+    """Return whether replaying the trace reproduces it and ends in its violation, of a built-in property or of a
+    claim."""
+    answer = replay(trace)
+    if not answer.same or trace.violation is None:
+        return False
+    return answer.violation == "there" or (answer.violation == "not judged" and not claim_holds(trace))
+
+
+def claim_holds(trace: Trace) -> bool:
+    """Return whether the claim that a trace names holds at its end: of all states, of all copies in transit, or of its
+    last step."""
+    from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.core.scenario import parse_scenario
+
+    assert trace.violation is not None
+    calls = ModelCalls(load_trace_model(trace), trace.bounds)
+    (claim,) = select_properties([trace.violation.property], calls.model, trace.model)
+    assert isinstance(claim, UserProperty)
+    scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], trace.scenario[0])
+    run = Run(calls, trace.bounds, scenario)
+    before, last = dict(run.locals), None
+    for step in trace.steps:
+        before, last = dict(run.locals), run.apply(step.event)
+    return holds_at_end(claim, run, before, last)
+
+
+def holds_at_end(claim: UserProperty, run: Run, before: dict[int, LocalState], last: StepTaken | None) -> bool:
+    """Return whether a claim holds in the state that a run has reached. `before` has the processes before the last
+    step, and `last` is that step, or None in the initial state."""
+
+    def evaluate(**values: object) -> bool:
+        return claim.judge(**{name: value for name, value in values.items() if name in claim.needs})
+
+    model = run.calls.model
+    if claim.kind == "state":
+        locals_ = run.locals.items()
+        return all(evaluate(model=model, process=p, state=local.state, past=local.past) for p, local in locals_)
+    if claim.kind == "packet":
+        sent = [(t.packet, t.sent) for t in run.in_transit.values() if t.sent is not None]
+        return all(
+            evaluate(model=model, packet=packet, past=s.past) for packet, s in sent if isinstance(packet, Packet)
+        )
+    if last is None:
+        return True
+    ((p, after),) = last.states
+    event = last.taken.packet if last.taken else last.message
+    return evaluate(model=model, process=p, before=before[p].state, event=event, after=after, past=run.locals[p].past)

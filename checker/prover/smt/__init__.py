@@ -1,0 +1,1 @@
+"""First-order terms, their translation to Z3, and their evaluation in finite interpretations."""

@@ -1,0 +1,208 @@
+"""Evaluates terms in one finite interpretation, by compiling them to Python closures.
+
+To evaluate a quantifier, candidate values for its variables are read from equations and from the interpretation's
+tables, as in a database join, instead of trying all combinations.
+"""
+
+from __future__ import annotations
+
+import operator
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
+from itertools import product
+from typing import Any
+
+from . import terms as t
+from .groups import MEMBER, to_bitmask
+from .terms import (
+    BOOL,
+    FIRST_PROCESS,
+    GROUP,
+    INT,
+    PROCESS,
+    PROCESS_COUNT,
+    PROCESS_OF,
+    RANK,
+    TRUE,
+    Binder,
+    Symbol,
+    Term,
+    maximum_candidates,
+    with_args,
+)
+
+Assignment = dict[Term, int]
+Finder = Callable[[Any, Assignment], Iterable[Assignment]]
+"""A function from an interpretation and a partial assignment to the extensions of that assignment."""
+
+
+def compile_enumerator(
+    bound: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
+) -> Callable[[Any, Assignment], Any]:
+    """Return a function that lists, ascending and without repeats, a superset of the solutions of `test`."""
+    if len(bound) < 3:
+        return lambda interpretation, values: product(*(interpretation.domains[x.sort] for x in bound))
+    find = _plan_search(frozenset(bound), bound, test, compiler)
+
+    def candidates(interpretation: Any, values: Assignment) -> list[tuple[int, ...]]:
+        found = {tuple([one[x] for x in bound]) for one in find(interpretation, values)}
+        return sorted(
+            at for at in found if all(y in interpretation.domains[x.sort] for x, y in zip(bound, at, strict=True))
+        )
+
+    return candidates
+
+
+@lru_cache(maxsize=10_000)
+def _plan_search(
+    unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
+) -> Finder:
+    """Build a finder for the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
+    left = [x for x in wanted if x in unknown]
+    parts = [part for part in t.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
+
+    def rest(known: Iterable[Term]) -> Finder:
+        return _plan_search(unknown.difference(known), wanted, test, compiler)
+
+    def instead(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
+        return _plan_search(unknown.union(more), wanted, t.and_(other, *(x for x in parts if x is not part)), compiler)
+
+    for x, value in (sides for part in parts if part.op == "=" for sides in (part.args, part.args[::-1])):
+        if x in unknown and unknown.isdisjoint(value.free):
+            return _by_equation(x, compiler(value), rest([x]))
+    for part in parts:
+        if part.op == "apply" and part.data != MEMBER and not unknown.isdisjoint(part.args):  # MEMBER has no table
+            return _by_table(part, unknown, rest(part.args))
+    for part in parts:
+        if part.op == "exists":
+            more, body = t.open_binder(part)
+            return instead(part, body, more)
+    for part in [part for part in parts if part.op == "or"][:1]:
+        parts = [x for x in parts if x.op != "or"]
+        return _by_cases([instead(part, case) for case in part.args])
+    return lambda w, v: (v | dict(zip(left, at, strict=True)) for at in product(*(w.domains[x.sort] for x in left)))
+
+
+def _by_equation(x: Term, value: Any, rest: Finder) -> Finder:
+    return lambda interpretation, values: rest(interpretation, {**values, x: value(interpretation, values)})
+
+
+def _by_cases(cases: list[Finder]) -> Finder:
+    return lambda interpretation, values: (found for case in cases for found in case(interpretation, values))
+
+
+def _by_table(read: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
+    new = [(i, x) for i, x in enumerate(read.args) if x in unknown]
+    known = [(i, x) for i, x in enumerate(read.args) if x.op == "var" and x not in unknown]
+
+    def find(interpretation: Any, values: Assignment) -> Iterator[Assignment]:
+        for at, holds in interpretation.tables.get(read.data, {}).items():
+            if holds and all(at[i] == values[x] for i, x in known):
+                yield from rest(interpretation, values | {x: at[i] for i, x in new})
+
+    return find
+
+
+Tables = dict[Symbol, dict[tuple[int, ...], int]]
+"""The values of functions by their arguments; a missing value is 0 or False."""
+
+OPERATORS = {
+    "+": operator.add, "-": operator.sub, "*": operator.mul, "div": operator.floordiv, "mod": operator.mod,
+    "max": max, "min": min, "=": operator.eq, "<=": operator.le,
+}  # fmt: skip
+_REDUCERS: dict[str, Any] = {
+    "exists": any,
+    "sum": sum,
+    "group": to_bitmask,
+    "greatest": lambda items: max(items, default=0),
+}
+_EMPTY: dict[tuple[int, ...], int] = {}
+
+
+class Interpretation:
+    """A finite interpretation: values for functions and variables. Integer quantifiers range over `numbers`."""
+
+    def __init__(self, processes: int, numbers: Sequence[int], tables: Tables, variables: Mapping[Term, int]) -> None:
+        everyone = range(1, processes + 1)
+        self.domains: dict[str, Sequence[int]] = {PROCESS: everyone, INT: numbers, BOOL: (False, True)}
+        self.domains[GROUP] = range(2**processes)
+        self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, PROCESS_COUNT.data: {(): processes}}
+        self.tables[FIRST_PROCESS.data] = {(): 1}
+        self.variables = dict(variables)
+        self.cache: dict[Any, int] = {}
+
+    def evaluate(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
+        """Evaluate a term; `more` has values for further variables."""
+        return compile_term(term)(self, {**self.variables, **more} if more else self.variables)
+
+
+Compiled = Callable[[Interpretation, dict[Term, int]], Any]
+
+
+@lru_cache(maxsize=50_000)
+def compile_term(term: Term) -> Compiled:
+    """Compile a term to a function of an interpretation and of the values of its variables."""
+    op, data, parts = term.op, term.data, [compile_term(a) for a in term.args]
+    if op == "const":
+        return lambda w, v: data
+    if op == "var":
+        return lambda w, v: v[term]
+    if data == MEMBER:
+        return lambda w, v: bool(parts[0](w, v) >> (parts[1](w, v) - 1) & 1)
+    if data == PROCESS_OF:
+        return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
+    if op == "apply":
+        if len(parts) > 1 and all(a.op == "var" for a in term.args):
+            key = operator.itemgetter(*term.args)
+            return lambda w, v: w.tables.get(data, _EMPTY).get(key(v), 0)
+        return lambda w, v: w.tables.get(data, _EMPTY).get(tuple([p(w, v) for p in parts]), 0)
+    if isinstance(data, Binder):
+        return _compile_binder(term, parts)
+    if op in ("and", "or"):
+        return _compile_connective(op, parts)
+    a, b, c = (*parts, *parts, *parts)[:3]
+    if op == "not":
+        return lambda w, v: not a(w, v)
+    if op == "ite":
+        return lambda w, v: b(w, v) if a(w, v) else c(w, v)
+    function: Any = OPERATORS[op]
+    return lambda w, v: function(a(w, v), b(w, v))
+
+
+def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
+    if len(parts) == 1:
+        return parts[0]
+    a, b = parts[0], _compile_connective(op, parts[1:])
+    return (lambda w, v: a(w, v) and b(w, v)) if op == "and" else (lambda w, v: a(w, v) or b(w, v))
+
+
+def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
+    op, binder = term.op, term.data
+    whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
+    whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
+    found = maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [whole]
+    cases = [
+        (
+            (*binder.params, *bound),
+            compile_enumerator(bound, test, compile_term),
+            compile_term(test),
+            compile_term(item),
+        )
+        for bound, test, item in found
+    ]
+
+    def hits(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
+        for names, choices, test, item in cases:
+            for choice in choices(w, dict(zip(names, args, strict=False))):
+                inside = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
+                if test(w, inside):
+                    yield item(w, inside)
+
+    def value(w: Interpretation, v: dict[Term, int]) -> int:
+        args = tuple([p(w, v) for p in parts])
+        key = op, binder, args
+        if key not in w.cache:
+            w.cache[key] = _REDUCERS[op](hits(w, args))
+        return w.cache[key]
+
+    return value

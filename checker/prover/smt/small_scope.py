@@ -1,0 +1,209 @@
+"""Checks formulas for a few processes and small integers, by grounding them to propositional logic.
+
+A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
+"""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache, reduce
+from itertools import combinations, product
+from typing import Any
+
+import z3
+
+from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
+from . import terms as t
+from .evaluation import OPERATORS, Tables
+from .terms import BOOL, INT, PROCESS, Symbol, Term
+from .vectorised import InterpretationBatch
+
+TRUE_LITERAL, FALSE_LITERAL = 1, -1
+"""A literal is the number of a variable or a gate, negated by its sign. Number 1 is the constant true."""
+Cases = dict[int, int]
+"""The possible values of a term, each with the literal that is true when the term has that value."""
+MAX_GATES = 400_000
+MAX_CONFLICTS = 10_000
+_open_binder = lru_cache(maxsize=4096)(t.open_binder)
+
+
+class SmallScope:
+    """An incremental SAT solver for one scope. The variables in `fixed` have these values; all others are free."""
+
+    def __init__(self, processes: int, numbers: range, fixed: Mapping[Term, int], deadline: float | None) -> None:
+        self.domains: dict[str, Sequence[int]] = {PROCESS: range(1, processes + 1), INT: numbers, BOOL: (False, True)}
+        self.fixed, self.deadline = fixed, deadline
+        self._reset()
+
+    def _reset(self) -> None:
+        self._solver = z3.SolverFor("QF_FD", ctx=z3.Context())
+        self._solver.set(max_conflicts=MAX_CONFLICTS)
+        self._parser = z3.ParserContext(self._solver.ctx)
+        self._ranges: dict[Any, list[int]] = defaultdict(list)
+        self._asserted: set[int] = set()
+        self._lines, self._count = ["(define-fun g1 () Bool true)"], 1
+        self._gates: dict[frozenset[int], int] = {}
+        self._unknowns: dict[Any, Cases] = {}
+        self._cells: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}
+        self._encoded: dict[Any, Cases] = {}
+        self._selectors: dict[Term, z3.BoolRef] = {}
+
+    def clear_assertions(self) -> None:
+        """Make the solver forget the formulas of earlier queries, which would slow it down."""
+        if self._count > MAX_GATES // 2:
+            self._reset()
+        self._solver.reset()
+        self._selectors, self._asserted = {}, set()
+
+    def find_unsat_core(self, formulas: Sequence[Term]) -> set[Term] | None:
+        """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
+        switches = {self._selector(formula).get_id(): formula for formula in formulas}
+        names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
+        ranges = sorted({one for name in names for one in self._ranges[name]} - self._asserted)
+        self._asserted.update(ranges)
+        self._lines += [f"(assert (and true {' '.join(f'r{one}' for one in ranges)}))"] * bool(ranges)
+        self._solver.add(self._parser.from_string("\n".join(self._lines)))
+        self._lines = []
+        try:
+            if has_model(self._solver, self.deadline, [self._selectors[formula] for formula in formulas]):
+                return None
+        except DeadlineExceeded:
+            raise TimeoutError from None
+        return {switches[switch.get_id()] for switch in self._solver.unsat_core()}
+
+    def extract_model(self) -> InterpretationBatch:
+        """Return the interpretation that satisfies the formulas of the last query."""
+        tables: Tables = defaultdict(dict)
+        for number in map(int, re.findall(r"g(\d+) \(\) Bool\s+true", self._solver.model().sexpr())):
+            if number in self._cells:
+                symbol, at, value = self._cells[number]
+                tables[symbol][at] = value
+        return InterpretationBatch(len(self.domains[PROCESS]), self.domains[INT], [tables])
+
+    def _selector(self, formula: Term) -> z3.BoolRef:
+        if formula not in self._selectors:
+            literal, switch = self._encode(formula, {}).get(True, FALSE_LITERAL), self._new_variable()
+            self._lines.append(f"(assert (or {_format_literals((-switch, literal))}))")
+            self._selectors[formula] = z3.Bool(f"g{switch}", self._solver.ctx)
+        return self._selectors[formula]
+
+    def _new_variable(self) -> int:
+        self._count += 1
+        self._lines.append(f"(declare-const g{self._count} Bool)")
+        return self._count
+
+    def _and_gate(self, literals: Iterable[int]) -> int:
+        parts = set()
+        for literal in literals:
+            if literal == FALSE_LITERAL or -literal in parts:
+                return FALSE_LITERAL
+            parts.add(literal)
+        if len(key := frozenset(parts - {TRUE_LITERAL})) < 2:
+            return next(iter(key), TRUE_LITERAL)
+        if key not in self._gates:
+            if self._count > MAX_GATES:
+                raise Undecided("the question is too large")
+            self._count = self._gates[key] = self._count + 1
+            self._lines.append(f"(define-fun g{self._count} () Bool (and {_format_literals(key)}))")
+        return self._gates[key]
+
+    def _or_gate(self, literals: Iterable[int]) -> int:
+        return -self._and_gate(-literal for literal in literals)
+
+    def _encode_unknown(self, name: Symbol | Term, at: tuple[int, ...]) -> Cases:
+        if (name, at) not in self._unknowns:
+            found = {x: self._new_variable() for x in ((True,) if name.sort == BOOL else self.domains[name.sort])}
+            if isinstance(name, Symbol):
+                self._cells |= {literal: (name, at, value) for value, literal in found.items()}
+            if name.sort != BOOL:
+                clauses = [tuple(found.values()), *((-a, -b) for a, b in combinations(found.values(), 2))]
+                one_value = " ".join(f"(or {_format_literals(clause)})" for clause in clauses)
+                self._lines.append(f"(define-fun r{self._count} () Bool (and {one_value}))")
+                self._ranges[name].append(self._count)
+            self._unknowns[name, at] = _boolean_cases(found[True]) if name.sort == BOOL else found
+        return self._unknowns[name, at]
+
+    def _merge_cases(self, sort: str, options: Iterable[tuple[Iterable[int], Cases]]) -> Cases:
+        """Return the cases of a term, from options that are mutually exclusive and exhaustive."""
+        ways = defaultdict(list)
+        for when, cases in options:
+            for value, literal in cases.items():
+                if value or sort != BOOL:
+                    ways[value].append(self._and_gate((*when, literal)))
+        found = {value: literal for value, some in ways.items() if (literal := self._or_gate(some)) != FALSE_LITERAL}
+        return _boolean_cases(found.get(True, FALSE_LITERAL)) if sort == BOOL else found
+
+    def _encode(self, term: Term, values: dict[Term, int]) -> Cases:
+        key = term, *map(values.get, term.free)
+        if key not in self._encoded:
+            self._encoded[key] = self._encode_uncached(term, values)
+        return self._encoded[key]
+
+    def _encode_uncached(self, term: Term, values: dict[Term, int]) -> Cases:
+        if term.sort == t.GROUP or (isinstance(term.data, t.Binder) and t.GROUP in (x.sort for x in term.data.bound)):
+            raise Undecided("the question is about groups")
+        if term.op in ("and", "or", "not"):
+            parts = (self._encode(a, values).get(term.op != "not", FALSE_LITERAL) for a in term.args)
+            return _boolean_cases(self._or_gate(parts) if term.op == "or" else self._and_gate(parts))
+        if term.op == "const" or term is t.PROCESS_COUNT:
+            return {len(self.domains[PROCESS]) if term is t.PROCESS_COUNT else term.data: TRUE_LITERAL}
+        if term.op == "var":
+            value = values.get(term, self.fixed.get(term))
+            return self._encode_unknown(term, ()) if value is None else {value: TRUE_LITERAL}
+        if term.op == "ite":
+            tests = self._encode(term.args[0], values).items()
+            return self._merge_cases(
+                term.sort, (((when,), self._encode(term.args[2 - x], values)) for x, when in tests)
+            )
+        args = [self._encode(a, values) for a in term.args]
+        if term.op == "exists" and any(len(a) > 1 for a in args):  # or else the body is built for each value of them
+            bound, body = _open_binder(term)
+            choices = (dict(zip(bound, x, strict=True)) for x in product(*(self.domains[x.sort] for x in bound)))
+            return _boolean_cases(
+                self._or_gate(self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
+            )
+        options = [
+            ([a[x] for a, x in zip(args, at, strict=True)], self._encode_application(term, at)) for at in product(*args)
+        ]
+        return options[0][1] if len(options) == 1 else self._merge_cases(term.sort, options)
+
+    def _encode_application(self, term: Term, at: tuple[int, ...]) -> Cases:
+        if term.data == t.PROCESS_OF:
+            ranks = {p: self._encode_unknown(t.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
+            return self._last_true(PROCESS, ranks)
+        if term.op == "apply":
+            return self._encode_unknown(term.data, at)
+        if term.data is None:
+            function: Any = OPERATORS[term.op]
+            return {function(*at): TRUE_LITERAL}
+        if (key := (term.op, term.data, at)) not in self._encoded:
+            params, bound, body = term.data
+            choices = product(*(self.domains[x.sort] for x in bound))
+            items = [self._encode(body, dict(zip(params + bound, at + x, strict=True))) for x in choices]
+            hits = [item.get(True, FALSE_LITERAL) for item in items]
+            if term.op == "exists":
+                self._encoded[key] = _boolean_cases(self._or_gate(hits))
+            elif term.op == "sum":
+                self._encoded[key] = reduce(self._encode_sum, items)
+            else:
+                self._encoded[key] = self._last_true(INT, dict(zip(self.domains[INT], hits, strict=True)))
+        return self._encoded[key]
+
+    def _encode_sum(self, a: Cases, b: Cases) -> Cases:
+        return self._merge_cases(INT, (((a[x], b[y]), {x + y: TRUE_LITERAL}) for x, y in product(a, b)))
+
+    def _last_true(self, sort: str, candidates: Cases) -> Cases:
+        """Encode the last of the values whose literal is true, or else the first."""
+        hits = list(candidates.values())
+        tops = ([hits[i] if i else TRUE_LITERAL, *(-hit for hit in hits[i + 1 :])] for i in range(len(hits)))
+        return self._merge_cases(sort, zip(tops, ({x: TRUE_LITERAL} for x in candidates), strict=True))
+
+
+def _boolean_cases(literal: int) -> Cases:
+    return {literal == TRUE_LITERAL: TRUE_LITERAL} if abs(literal) == 1 else {True: literal, False: -literal}
+
+
+def _format_literals(literals: Iterable[int]) -> str:
+    return " ".join(f"g{x}" if x > 0 else f"(not g{-x})" for x in literals)

@@ -1,0 +1,192 @@
+"""Decides implications between terms with Z3, by way of SMT-LIB text.
+
+Z3 runs under its deterministic resource limit, so a busy machine gives the same results. Operators that Z3 does not
+know (maxima, sums, groups, process numbers) are axiomatised, and a query gets only the axioms of those that occur.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from threading import get_ident
+from typing import Any, NamedTuple
+
+import z3
+
+from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
+from . import terms
+from .groups import MEMBER
+from .terms import (
+    BOOL,
+    FALSE,
+    ONE,
+    PROCESS_COUNT,
+    PROCESS_OF,
+    RANK,
+    TRUE,
+    ZERO,
+    Binder,
+    Term,
+    and_,
+    eq,
+    forall,
+    implies,
+    le,
+    not_,
+)
+
+
+def operator_axioms(term: Term) -> Iterator[Term]:
+    """Yield the axioms of the term's outermost operator, which hold for all its arguments."""
+    if term.op == "greatest":
+        yield from _maximum_axioms(term)
+    elif term.op == "sum":
+        yield from _sum_axioms(term)
+    elif term.op == "group":
+        whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
+        (p,), test = terms.open_binder(whole)
+        yield forall([*whole.args, p], eq(MEMBER(whole, p), test))
+    elif term.data == PROCESS_OF:
+        p, x = terms.fresh(terms.PROCESS), terms.fresh(terms.INT)
+        yield forall([p], and_(le(ONE, RANK(p)), le(RANK(p), PROCESS_COUNT)))
+        yield forall([p, x], implies(and_(le(x, RANK(p)), le(RANK(p), x)), eq(PROCESS_OF(x), p)))
+        yield forall([x], implies(and_(le(ONE, x), le(x, PROCESS_COUNT)), eq(RANK(PROCESS_OF(x)), x)))
+
+
+def _maximum_axioms(greatest: Term) -> Iterator[Term]:
+    """Instantiate the axiom of a maximum for each item, as in max(f(k) for k in ...): Z3 would not try f(k)."""
+    top = terms.with_args(greatest, [terms.fresh(a.sort) for a in greatest.args])
+    (number,), body = terms.open_binder(top)
+    is_greatest = terms.and_(terms.le(number, top), terms.substitute(body, {number: top}))
+    for case in body.args if body.op == "or" else (body,):
+        bound, test = terms.open_binder(case) if case.op == "exists" else ((), case)
+        if terms.solve([number], test)[0]:
+            yield terms.forall([number, *top.args, *bound], terms.implies(test, is_greatest))
+
+
+def _sum_axioms(term: Term) -> Iterator[Term]:
+    """Yield axioms: a sum without positive items is not positive; one without negative items bounds each item."""
+    whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
+    bound, item = terms.open_binder(whole)
+    yield forall(whole.args, implies(forall(bound, le(item, ZERO)), le(whole, ZERO)))
+    yield forall(
+        whole.args, implies(forall(bound, le(ZERO, item)), and_(le(ZERO, whole), forall(bound, le(item, whole))))
+    )
+    if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:  # a size
+        q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
+        two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
+        yield forall(whole.args, and_(le(whole, PROCESS_COUNT), eq(terms.lt(ONE, whole), two)))
+
+
+PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)
+(define-fun max ((a Int) (b Int)) Int (ite (<= a b) b a))
+(define-fun min ((a Int) (b Int)) Int (ite (<= a b) a b))"""
+RETRY_THRESHOLD = 1_000_000
+"""A query that stays undecided at this resource limit gets a third more, with Z3's relevancy filter turned off. That is
+slower for most queries, but decides some about nested maxima."""
+
+
+class Script:
+    """The SMT-LIB text of one query. Names are numbered as they occur, so it does not depend on earlier queries."""
+
+    def __init__(self) -> None:
+        self.lines = [PRELUDE]
+        self._names: dict[Any, str] = {}
+
+    def render(self, term: Term, bound: Sequence[Term] = ()) -> str:
+        """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
+        done = {v: str(v.data) for v in bound}
+        lets: list[str] = []
+
+        def visit(t: Term) -> str:
+            if t.op == "const":
+                return str(t.data).lower() if t.sort == BOOL or t.data >= 0 else f"(- {-t.data})"
+            if t not in done:
+                done[t] = t.op if t.data is None else self._declare(t)
+                if t.args:
+                    call = f"({done[t]} {' '.join(map(visit, t.args))})"
+                    done[t] = f"s{len(lets)}"
+                    lets.append(f"(let (({done[t]} {call})) ")
+            return done[t]
+
+        last = visit(term)
+        return "".join(lets) + last + ")" * len(lets)
+
+    def _declare(self, term: Term) -> str:
+        key = term.op, term.sort, term.data
+        if key not in self._names:
+            name = self._names[key] = f"f{len(self._names)}"
+            if term.op != "exists":
+                self.lines.append(f"(declare-fun {name} ({' '.join(a.sort for a in term.args)}) {term.sort})")
+            if term.op in ("exists", "greatest"):
+                self.lines.append(self._define_binder(name, term.op, term.data))
+            for axiom in operator_axioms(term):
+                self.lines.append(f"(assert {self.render(axiom)})")
+        return self._names[key]
+
+    def _define_binder(self, name: str, op: str, binder: Binder) -> str:
+        params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in binder[:2])
+        body = self.render(binder.body, (*binder.params, *binder.bound))
+        if op == "exists":
+            return f"(define-fun {name} ({params}) Bool (exists ({bound}) {body}))"
+        number = binder.bound[0].data
+        top = f"({name} {' '.join(v.data for v in binder.params)})" if params else name
+        is_greatest = f"(and (<= {number} {top}) (let (({number} {top})) {body}))"
+        return f"(assert (forall ({params} {bound}) (=> {body} {is_greatest})))"
+
+
+class SolverResult(NamedTuple):
+    """`follows` is None if Z3 cannot decide. `used` has the indexes of the optional hypotheses in the unsat core."""
+
+    follows: bool | None
+    used: tuple[int, ...] = ()
+
+
+@lru_cache(maxsize=1)
+def _parse(formulas: tuple[Term, ...], thread: int) -> z3.AstVector:
+    """Parse the formulas in a new Z3 context. Only the same query, repeated with another seed, shares it."""
+    script = Script()
+    asserted = [f"(assert {script.render(term)})" for term in formulas]
+    return z3.parse_smt2_string("\n".join([*script.lines, *asserted]), ctx=z3.Context())
+
+
+def check_implication(
+    hypotheses: Sequence[Term], goal: Term, optional: Sequence[Term] = (), *, resource_limit: int, seed: int = 0,
+    deadline: float | None = None,
+) -> SolverResult:  # fmt: skip
+    """Check whether the hypotheses imply the goal for all values of the free variables, within a resource limit.
+
+    Raises TimeoutError after the `deadline`, a time of `time.monotonic()`, and KeyboardInterrupt at Ctrl-C.
+    """
+    if goal is TRUE:
+        return SolverResult(True)
+    formulas = (*optional, *hypotheses, not_(goal))
+    reply = _run_solver(formulas, len(optional), deadline, rlimit=resource_limit, random_seed=seed)
+    if reply.follows is None and resource_limit >= RETRY_THRESHOLD:
+        return _run_solver(formulas, len(optional), deadline, rlimit=resource_limit // 3, random_seed=seed, relevancy=0)
+    return reply
+
+
+def _run_solver(formulas: tuple[Term, ...], optional: int, deadline: float | None, **settings: int) -> SolverResult:
+    parsed = _parse(formulas, get_ident())
+    solver = z3.SimpleSolver(ctx=parsed.ctx)
+    solver.set(**settings)
+    for index, formula in enumerate(parsed, len(formulas) - len(parsed)):
+        if 0 <= index < optional:
+            solver.assert_and_track(formula, f"h{index}")
+        else:
+            solver.add(formula)
+    try:
+        if has_model(solver, deadline):
+            return SolverResult(False)
+    except DeadlineExceeded:
+        raise TimeoutError from None
+    except Undecided:
+        return SolverResult(None)
+    return SolverResult(True, tuple(sorted(int(name.decl().name()[1:]) for name in solver.unsat_core())))
+
+
+@lru_cache(maxsize=4096)
+def is_valid(formula: Term) -> bool:
+    """Return whether Z3 proves the formula valid within a small resource limit."""
+    return formula is not FALSE and check_implication((), formula, resource_limit=100_000).follows is True

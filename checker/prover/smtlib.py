@@ -1,0 +1,127 @@
+"""Exports verification conditions as SMT-LIB 2 files, so that another solver can check a proof."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
+from typing import NamedTuple
+
+import z3
+
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import require_writable, write_text
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.prover import Prover
+from .smt.solver import Script
+from .smt.terms import Symbol, Term, not_
+
+HEADER = "; A verification condition of precede: the hypotheses and the negated goal. It is valid if they are unsat.\n"
+STATUS = {"proved": "unsat", "refuted": "sat", "open": "unknown"}
+
+
+class Query(NamedTuple):
+    """A condition with Z3's `verdict` (proved, refuted or open). `render` returns its declarations and assertions."""
+
+    name: str
+    verdict: str
+    render: Callable[[], str]
+
+
+def prepare_folder(folder: str | Path) -> Path:
+    """Create the folder if necessary, and check that it can be written. Raises UsageError or EnvironmentProblem."""
+    if not isinstance(folder, str | Path) or not folder or "\0" in str(folder):
+        raise UsageError(f"--smt2 {folder!r}: name a folder")
+    try:
+        Path(folder).mkdir(parents=True, exist_ok=True)
+    except FileExistsError:
+        raise UsageError(f"--smt2 {folder}: this is a file; name a folder") from None
+    except OSError as error:
+        raise EnvironmentProblem(f"--smt2 {folder}: cannot be created: {error.strerror}") from None
+    require_writable(Path(folder, "0001.smt2"), "--smt2")
+    return Path(folder)
+
+
+def write_queries(queries: Iterable[Query], folder: Path) -> list[Path]:
+    """Write one file for each condition in place of an earlier export, and return the paths.
+
+    Other files of the folder stay. If writing fails or is interrupted, no partial set of conditions is left, which a
+    solver would confirm as if it were the proof. Raises EnvironmentProblem.
+    """
+    texts = {}
+    for number, query in enumerate(queries, 1):
+        slug = "-".join(re.findall("[a-z0-9]+", query.name.lower()))[:60].rstrip("-")
+        texts[folder / f"{number:04}-{slug}.smt2"] = (
+            f"{HEADER}{_comment(query.name)}\n(set-logic UFNIA)\n(set-info :status {STATUS[query.verdict]})\n"
+            f"{query.render()}\n(check-sat)\n"
+        )
+    try:
+        _remove_export(folder)
+        for path, text in texts.items():
+            write_text(path, text)
+    except BaseException:
+        _remove_export(folder)
+        raise
+    return list(texts)
+
+
+def _remove_export(folder: Path) -> None:
+    try:
+        for path in folder.glob("[0-9][0-9][0-9][0-9]*-*.smt2"):
+            if path.is_file() and path.read_bytes().startswith(HEADER.encode()):
+                path.unlink()
+    except OSError as error:
+        raise EnvironmentProblem(f"--smt2 {folder}: cannot replace the earlier files: {error.strerror}") from None
+
+
+def export_claims(ids: Sequence[str] | str, folder: str | Path) -> list[Path]:
+    """Decide claims of the papers (all, if `ids` is empty), write their conditions, and return the paths.
+
+    Raises UsageError for an unknown claim, and EnvironmentProblem if the folder cannot be written.
+    """
+    from precede.proofs.catalog import by_id
+
+    try:
+        claims = by_id((ids,) if isinstance(ids, str) else tuple(ids))
+    except KeyError as unknown:
+        raise UsageError(f"{unknown.args[0].upper()} is not among the claims: `precede prove` lists them") from None
+    path, prover = prepare_folder(folder), Prover()
+    for claim in claims:
+        prover.prove(claim)
+    return write_queries(claim_queries(prover.decided), path)
+
+
+def claim_queries(decided: Iterable[tuple[Condition, str]]) -> Iterator[Query]:
+    """Yield the queries for conditions of the papers' theorems, given each with its verdict."""
+    for condition, verdict in decided:
+        yield Query(condition.name, verdict, partial(_render_formulas, condition))
+
+
+def _render_formulas(condition: Condition) -> str:
+    solver = z3.Solver()
+    solver.add(*condition.hypotheses, z3.Not(condition.goal))
+    lines = solver.to_smt2().splitlines()
+    text = "\n".join(line for line in lines if not line.startswith((";", "(set-info", "(check-sat")))
+    # Z3 prints a name such as M' without the quotes that the standard requires.
+    return re.sub(r"\|[^|]*\||([^\s()|']+'[^\s()|]*)", lambda found: f"|{found[1]}|" if found[1] else found[0], text)
+
+
+class _AnnotatedScript(Script):
+    def legend(self) -> Iterator[str]:
+        """Yield a comment for each numbered name that stands for a symbol of the model or of the theory."""
+        for (_, _, data), name in self._names.items():
+            if isinstance(data, Symbol):
+                yield _comment(f"{name}: {data.name}")
+
+
+def render_terms(hypotheses: Sequence[Term], goal: Term, invariant: Sequence[Term]) -> str:
+    """Return the declarations and assertions of a condition about a model, as Z3 gets them."""
+    script, body = _AnnotatedScript(), list[str]()
+    for title, terms in (("invariant", invariant), ("axioms and step", hypotheses), ("negated goal", [not_(goal)])):
+        body += [_comment(title), *(f"(assert {script.render(term)})" for term in terms)]
+    return "\n".join([*script.legend(), *script.lines, *body])
+
+
+def _comment(text: str) -> str:
+    return "; " + " ".join(text.split())

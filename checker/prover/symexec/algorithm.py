@@ -1,0 +1,245 @@
+"""Translates a direct model into formulas: the initial state, the effect of a send, and when a copy is delivered.
+
+A direct model has no buffers, relays or signals. A copy is a message to one destination, with its control information.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from typing import Any
+
+from precede.models import Message, Model, Packet, Signal, Step
+from ..smt import terms as t
+from ..smt.groups import DEST as DEST
+from ..smt.solver import is_valid
+from ..smt.terms import INT, PROCESS, RANK, Term
+from . import shapes
+from . import values as v
+from .caches import forget_checked_caches
+from .classes import is_record
+from .interpreter import Interpreter
+from .operators import Obligation
+from .preconditions import are_confusable
+from .shapes import Cell, Shape
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
+
+ME, SENDER, TO = (t.variable(name, PROCESS) for name in ("me", "sender", "to"))
+NUMBER = t.variable("number", INT)
+"""ME takes the step. A copy is that of message NUMBER of SENDER to TO. ME is the sender, or else the destination."""
+DEPENDS_ON = t.variable("depends_on", INT)
+"""Under semantic order a step has one alternative for each value of this variable that passes its guard."""
+PROCESS_CONSTANTS = (RANK(ME), t.plus(RANK(ME), -1), t.PROCESS_COUNT)
+"""The numbers that a state may store without ever changing them."""
+STATE, CONTROL = "state", "control"
+METHODS = ("start", "send", "receive")
+
+
+@dataclass
+class Action:
+    """One translated method: its `guard`, the `state` after it, and the `control` information on the copy to TO.
+
+    `cells` has both values as functions. The translation is exact provided that the `obligations` hold.
+    """
+
+    name: str
+    location: tuple[str, int]
+    guard: Term = t.TRUE
+    state: Value = None
+    control: Value = None
+    cells: list[Cell] = field(default_factory=list)
+    obligations: list[Obligation] = field(default_factory=list)
+
+
+@dataclass(frozen=True)
+class SymbolicAlgorithm:
+    """A translated direct model, with the shapes of its state and of its control information."""
+
+    state: Shape
+    control: Shape
+    start: Action
+    send: Action
+    receive: Action
+    internal: Action | None = None
+    """The internal events of a `semantic` order, if the model has any."""
+    semantic: bool = False
+
+    @property
+    def actions(self) -> list[Action]:
+        """All translated methods."""
+        return [one for one in (self.start, self.send, self.receive, self.internal) if one]
+
+
+def symbolic_message(sender: Term, number: Term) -> SymTuple:
+    """Return the symbolic Message with this sender and number."""
+    d = t.fresh(PROCESS)
+    dests = SymCollection(frozenset, (Branch((d,), DEST(sender, number, d), RANK(d)),), distinct=True)
+    return SymTuple(Message, (RANK(sender), number, dests))
+
+
+def symbolic_packet(control: Shape, to: Term) -> SymTuple:
+    """Return an arbitrary symbolic copy to this process."""
+    return SymTuple(
+        Packet, (RANK(SENDER), RANK(to), symbolic_message(SENDER, NUMBER), shapes.arbitrary_value(control, CONTROL))
+    )
+
+
+def source_location(function: Any) -> tuple[str, int]:
+    """Return the file and the first line of a function."""
+    code = getattr(function, "__code__", None)
+    return (code.co_filename, code.co_firstlineno) if code else ("the model", 1)
+
+
+@contextmanager
+def locate_errors(location: tuple[str, int]) -> Iterator[None]:
+    """Attach this source location to any Unsupported error that the block raises without one."""
+    try:
+        yield
+    except Unsupported as error:
+        raise error.at(location) from None
+    except RecursionError:
+        raise Unsupported("the step is nested too deeply", "split or shorten it").at(location) from None
+
+
+def translate_direct(model: Model) -> SymbolicAlgorithm:
+    """Translate a direct model into formulas. Raises Unsupported, with the file and line of the offending code."""
+    assert model.direct
+    require_supported_model(model)
+    state: Any = None
+    control: Any = None
+    for _ in range(8):  # a set that is empty at first shows its shape only after some steps
+        before, actions = (state, control), []
+        for name in (*METHODS, *["internal"] * overrides(model, "internal")):
+            action, interpreter = Action(name, source_location(getattr(model, name))), Interpreter()
+            interpreter.location = action.location
+            with locate_errors(action.location):
+                _execute_method(interpreter, model, action, state, control)
+                state = shapes.widen(state, action.state, PROCESS_CONSTANTS)
+                control = shapes.widen(control, action.control) if name == "send" else control
+                if shapes.has_queue(state) or shapes.has_queue(control):
+                    raise Unsupported("a tuple of varying length is stored", shapes.STORABLE_ADVICE)
+            actions.append((action, interpreter))
+        if before == (state, control):
+            break
+    else:
+        raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(action.location)
+    for action, interpreter in actions:
+        with locate_errors(action.location), interpreter.assuming(action.guard):
+            action.cells = list(shapes.to_cells(state, action.state, STATE, interpreter.require))
+            if action.name == "send":
+                with interpreter.assuming(DEST(ME, NUMBER, TO)):
+                    action.cells += shapes.to_cells(control, action.control, CONTROL, interpreter.require)
+        action.obligations = interpreter.obligations
+    start, send, receive, *more = (action for action, _ in actions)
+    internal = next((one for one in more if one.guard is not t.FALSE), None)
+    return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic)
+
+
+def overrides(model: Model, name: str) -> bool:
+    """Return whether the model overrides the default method of this name."""
+    return getattr(getattr(model, name), "__func__", None) is not getattr(Model, name)
+
+
+def require_supported_model(model: Model) -> None:
+    """Raise Outside for the kinds of models that no proof covers. Each translation of a model begins here."""
+    forget_checked_caches()
+    with locate_errors(source_location(model.receive)):
+        for kind in (Message, Packet, Signal):  # the methods get these without calling their classes
+            is_record(kind)
+    has_internal = overrides(model, "internal")
+    for applies, name, what in (
+        (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
+        (overrides(model, "joint"), "joint", "all processes take a step together"),
+        (has_internal and model.direct and not model.semantic, "internal", "a direct model has internal steps"),
+    ):
+        if applies:
+            raise Unsupported(what, "use `precede check`").at(source_location(getattr(model, name)))
+
+
+def _execute_method(interpreter: Interpreter, model: Model, action: Action, state: Shape, control: Shape) -> None:
+    """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
+    method = interpreter.attribute(model, action.name)
+    if action.name == "start":
+        action.state = interpreter.call(method, [RANK(ME), t.PROCESS_COUNT], {})
+        return
+    argument = symbolic_message(ME, NUMBER) if action.name == "send" else symbolic_packet(control, ME)
+    result = interpreter.call(
+        method, [shapes.arbitrary_value(state, STATE), *[argument] * (action.name != "internal")], {}
+    )
+    if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
+        action.guard, action.state = t.FALSE, shapes.arbitrary_value(state, STATE)
+        return
+    action.guard, step = _extract_single_step(interpreter, result, model.semantic)
+    with interpreter.assuming(action.guard):
+        action.state, packets, delivered, depends_on, _ = map(interpreter.unwrap, step.items)
+        if (depends_on is not None) != model.semantic or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
+            raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
+        if action.name == "send":
+            interpreter.require(t.not_(v.to_bool(delivered)), "send delivers nothing")
+            action.control = _extract_control(interpreter, packets, argument)
+        elif action.name == "internal":
+            interpreter.require(
+                t.not_(t.or_(v.to_bool(packets), v.to_bool(delivered))), "internal transmits and delivers nothing"
+            )
+        else:
+            interpreter.require(t.not_(v.to_bool(packets)), "receive transmits nothing")
+            interpreter.require(
+                v.equal(delivered, v.tuple_of(argument.items[2])), "receive delivers the message of the packet"
+            )
+
+
+def _extract_single_step(interpreter: Interpreter, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
+    has_result, result = v.split_optional(result)
+    steps = (
+        []
+        if result is None
+        else list(v.branches(v.tuple_of(result) if v.is_a(result, Step) else interpreter.iterate(result)))
+    )
+    if not steps or not all(v.is_a(b.item, Step) for b in steps):
+        raise Unsupported("the method gives no Step", "return a Step, or None while it has to wait")
+    if semantic:
+        steps = [_select_by_dependency(b) for b in steps]
+        with interpreter.assuming(has_result):
+            interpreter.require(
+                t.not_(v.has_several(steps)), "there is at most one alternative for each value of depends_on"
+            )
+    elif any(
+        b.bound or not all(is_valid(t.not_(t.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
+    ):
+        raise Unsupported("the method gives several alternatives", "make each a reading, and prove them one by one")
+    return t.and_(has_result, t.or_(*(b.test for b in steps))), v.merge_cases([(b.test, b.item) for b in steps])
+
+
+def _select_by_dependency(steps: Branch) -> Branch:
+    """Select the alternative that depends on event DEPENDS_ON."""
+    solution, test = t.solve(steps.bound, t.and_(t.eq(v.to_int(steps.item.items[3]), DEPENDS_ON), steps.test))
+    if len(solution) < len(steps.bound):
+        raise Unsupported(
+            "depends_on does not tell the alternatives apart", "write Step(..., depends_on=p) for p in ..."
+        )
+    return Branch((), test, v.substitute(steps.item, solution))
+
+
+def _extract_control(interpreter: Interpreter, packets: Value, sent: SymTuple) -> Value:
+    """Return the control information of the copy to TO."""
+    text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
+    for bound, test, item, _ in v.branches(packets):
+        if not v.is_a(item, Packet):
+            raise Unsupported(f"send transmits {v.describe(item)}", "transmit one Packet for each destination")
+        sender, to, copy, control = item.items
+        if are_confusable(v.tuple_of(sender, to, copy), v.tuple_of(RANK(ME), RANK(TO), sent)):
+            raise Unsupported(
+                "a packet has a process or a message of another type", "pass the Message on as it was given"
+            )
+        fits = t.and_(v.equal(sender, RANK(ME)), v.contains(sent.items[2], to), v.equal(copy, sent))
+        interpreter.require(t.implies(test, fits), text)
+        solution, goes = t.solve(bound, t.and_(test, v.equal(to, RANK(TO))))
+        if len(solution) < len(bound):
+            raise Unsupported(
+                "the copies are not made by one loop over the destinations", "write `for d in message.dests`"
+            )
+        interpreter.require(t.not_(t.and_(goes, t.or_(*(other for other, _ in cases)))), text)
+        cases.append((goes, v.substitute(control, solution)))
+    interpreter.require(t.implies(DEST(ME, NUMBER, TO), t.or_(*(goes for goes, _ in cases))), text)
+    return v.merge_cases(cases) if cases else None

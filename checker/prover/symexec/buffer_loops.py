@@ -1,0 +1,440 @@
+"""Splits a method with a loop over a buffer into several steps: one that skips the loop, then one per iteration.
+
+Between two iterations, the process's state is the one that the method would return if the loop ended there. So each
+loop-carried variable must be stored in a field of that state, its *home*, or collect the step's results. An iteration
+then reads and changes only the state, like a step of `internal`, and the proof lets it happen at any time. Other
+numbers that it reads, such as the sender of the packet, count as arbitrary. Each distinct loop becomes a handler.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from functools import partial
+from itertools import product
+
+from precede.models import Model
+from ..smt import terms as t
+from ..smt.solver import is_valid
+from . import loop_variables, scopes, shapes
+from . import values as v
+from .algorithm import CONTROL, ME, NUMBER, PROCESS_CONSTANTS, SENDER, STATE, locate_errors
+from .interpreter import modified_names, mutated_names
+from .loop_iteration import ONE_ENTRY_ADVICE, Iteration
+from .loop_results import RESULT_PREFIX, VARIABLE_PREFIX, ResultLists
+from .loop_variables import PartPath, recast, split_parts, symbols_in, with_parts
+from .paths import PathInterpreter, explore_paths
+from .protocol import (
+    FROM,
+    ITERATION,
+    SIGNAL,
+    Handler,
+    MethodInterpreter,
+    Move,
+    SymbolicProtocol,
+    execute_method,
+    translate_protocol,
+    widen_shapes,
+)
+from .queues import HeadChoices
+from .statements import FALLS_THROUGH, Flow
+from .unsupported import Unsupported
+from .values import Branch, SymCollection, Value
+from .while_rewriting import body_with_test, normalise_loops
+
+Loop = ast.While | ast.For
+PRE_STATE = "before"
+OUTER_VARIABLES = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
+"""The names by which an iteration refers to the variables of the call in which its loop runs."""
+OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
+STATE_ADVICE = "let the loop use only what the method stores in the state afterwards"
+MAX_WIDENINGS = 8
+
+
+class _Widened(Exception):
+    """An iteration gives a variable a wider shape than was assumed, so the loop must be translated again."""
+
+
+class MethodPath(PathInterpreter):
+    """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
+
+    at_loop: Callable[[MethodPath, Loop], None]
+    moves: list[Move]
+    initial_parts: dict[PartPath, Value]
+    """The parts of variables that the loop may change, with their values before the first iteration."""
+    loop_location: tuple[str, int] | None = None
+    queue: PartPath | None = None
+    """For a `for` loop, the variable that holds the entries which are still to come."""
+
+    def forks_here(self) -> bool:
+        """Return whether an `if` forks here, as each one before the loop does."""
+        return self.is_certain and not self.loop_location
+
+    def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
+        """Normalise the loops among the statements, and execute them in sequence."""
+        return super().execute_block(normalise_loops(statements, self.scope))
+
+    def execute(self, node: ast.stmt) -> Flow:
+        """Execute one statement."""
+        if not isinstance(node, Loop) or node.orelse or not self.forks_here():
+            return super().execute(node)
+        if isinstance(node, ast.For):
+            stops = any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body))
+            items = self.evaluate(node.iter) if stops and isinstance(node.iter, ast.Name | ast.Attribute) else None
+            self.queue = next((at for at, part in self.loop_carried(node).items() if part is items), None)
+            if self.queue is None or not v.is_a(items, tuple) or not v.is_ordered(items):
+                return super().execute(node)
+        self.loop_location, self.initial_parts = self.location, self.loop_carried(node)
+        self.at_loop(self, node)
+        return FALLS_THROUGH
+
+
+class StepwiseInterpreter(MethodInterpreter):
+    """The interpreter with which `translate_protocol` makes each loop iteration a step."""
+
+    def path_class(self, handler: Handler) -> type[MethodPath]:
+        """Return the interpreter class for one path through the handler's method."""
+        return MethodPath
+
+    def handlers(
+        self, model: Model, handler: Handler, protocol: SymbolicProtocol
+    ) -> list[tuple[Handler, MethodInterpreter]]:
+        """Compute the handler's moves, and create a handler for each loop in its method. Raises Unsupported."""
+
+        def call(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
+            run = self.path_class(handler)(self.load, handler.location, decisions)
+            run.at_loop, run.choices = (at_loop, run.choices) if at_loop else (lambda *_: None, self.choices)
+            run.moves = list(execute_method(run, model, handler, protocol, PRE_STATE if at_loop else STATE))
+            return run
+
+        if handler.name == "start":
+            return super().handlers(model, handler, protocol)
+        protocol.state = loop_variables.key_by_messages(protocol.state)
+        paths, handlers = list(explore_paths(call)), self.split(handler, protocol)
+        shape = protocol.state
+        widen_shapes(protocol, [move for path in paths for move in path.moves])
+        for path in paths:
+            if path.loop_location and shape == protocol.state:
+                with locate_errors(path.loop_location):
+                    translator = _LoopTranslator(protocol, self.load, path.loop_location)
+                    handlers.append(translator.translate(partial(call, path.decisions)))
+                    translator.require_no_duplicates(path, path.initial_parts)
+                    if shape == protocol.state:
+                        translator.need_storable_start(path)
+            self.obligations += path.obligations
+            then = handlers[-1][0] if path.loop_location else None
+            handler.moves += [
+                replace(move, guard=t.and_(path.guard, move.guard), next_loop=then) for move in path.moves
+            ]
+        return handlers
+
+
+class _LoopTranslator:
+    """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
+
+    def __init__(self, protocol: SymbolicProtocol, load: str, location: tuple[str, int]) -> None:
+        self.protocol, self.handler, self.interpreter = (
+            protocol,
+            Handler(ITERATION, None, location),
+            MethodInterpreter(load, location),
+        )
+        self.interpreter.choices, self.state = HeadChoices([ME]), shapes.arbitrary_value(protocol.state, STATE)
+        self.probes: dict[PartPath, Value] = {}
+        """An arbitrary value for each part that may have a home, to trace where the method stores it."""
+        self.shapes: dict[PartPath, shapes.Shape] = {}
+        """The shapes of the probes. They are widened until they cover the result of every iteration."""
+        self.results = ResultLists()
+        self.lists: dict[PartPath, SymCollection] = {}
+        """Arbitrary earlier contents for each part that collects results."""
+        self.homes: dict[PartPath, PartPath] = {}
+        self.constants: dict[PartPath, Value] = {}
+        self.iterations: list[Iteration] = []
+        self.fills_set = False
+        """Whether an iteration adds to a set that was assumed to be always empty."""
+
+    def translate(
+        self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
+    ) -> tuple[Handler, MethodInterpreter]:
+        """Return a handler whose moves are the iterations, and the interpreter that has their obligations."""
+        self.fields = dict(split_parts(self.state))
+        for _ in range(MAX_WIDENINGS):
+            with suppress(_Widened):
+                return self._translate(call)
+        raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
+
+    def _translate(
+        self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
+    ) -> tuple[Handler, MethodInterpreter]:
+        self.homes, self.interpreter.choices = {}, HeadChoices([ME])
+        self._find_homes(_only_move(call(self._insert_probes)).state)
+        shape = self.protocol.state
+        try:
+            widen_shapes(self.protocol, [result := _only_move(last := call(self._execute_iterations))])
+        except (
+            Unsupported
+        ):  # what looks like a list of results may be a queue of the state that was always empty so far
+            self.lists = {at: replace(one, branches=()) for at, one in self.lists.items()}
+            with suppress(Unsupported):
+                widen_shapes(self.protocol, call(self._execute_iterations).moves)
+            if shape == self.protocol.state:
+                raise
+        if shape != self.protocol.state:
+            return self.handler, self.interpreter  # the caller starts again with the wider shape
+        if self.fills_set:
+            raise Unsupported("the loop fills a set that is not in the state", STATE_ADVICE)
+        if any(s.name.startswith(RESULT_PREFIX) for s in symbols_in(result.state)):
+            raise Unsupported("the state after the loop depends on its list of results", "change the state in the loop")
+        for formula, text, location in last.obligations:
+            if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
+                raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
+        packets, delivered = (
+            self.results.by_iteration(one, len(self.iterations)) for one in (result.packets, result.delivered)
+        )
+        self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
+        for choice in self.interpreter.choices.made.values() if self.interpreter.choices else ():
+            if _abstract_outer_values(choice.formula) is not choice.formula:
+                raise Unsupported("the loop reads a value that is not in the state", STATE_ADVICE)
+        return self.handler, self.interpreter
+
+    def require_no_duplicates(self, run: PathInterpreter, values: dict[PartPath, Value]) -> None:
+        """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
+        for at, home in self.homes.items():
+            if v.is_a(self.fields[home], *v.SETS) and v.is_a(values[at], list, tuple):
+                bag = replace(values[at], kind=tuple, ascending=True)
+                list(shapes.to_cells(shapes.infer_shape(bag), bag, VARIABLE_PREFIX, run.require))
+
+    def need_storable_start(self, call: MethodPath) -> None:
+        """Require that the variables enter the loop with values that the state can hold.
+
+        Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
+        """
+        stored, entering = list[tuple[t.Term, str]](), list[tuple[t.Term, str]]()
+        list(shapes.to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
+        list(
+            shapes.to_cells(
+                self.protocol.state, self._state_with(call, call.initial_parts), STATE, lambda *x: entering.append(x)
+            )
+        )
+        for condition, text in entering:
+            if (condition, text) not in stored:
+                call.require(condition, text)
+
+    def _state_with(self, run: PathInterpreter, values: dict[PartPath, Value]) -> Value:
+        """Return the state in which each home has the value of its variable."""
+        new = {}
+        for at, home in self.homes.items():
+            value, field = values[at], self.fields[home]
+            new[home] = recast(run.iterate(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
+        return with_parts(self.state, new)
+
+    def _insert_probes(self, call: MethodPath, node: Loop) -> None:
+        carried = call.initial_parts
+        self.constants = {
+            at: x for name, value in call.scope.variables.items() for at, x in split_parts(value, (name,))
+            if at not in carried and x not in PROCESS_CONSTANTS
+        }  # fmt: skip
+        for at, part in carried.items():
+            is_stored = isinstance(part, SymCollection) and (part.vector or any(map(_is_stored, part.branches)))
+            if v.is_a(part, tuple, list) and not is_stored:
+                self.lists[at] = loop_variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
+            elif part not in PROCESS_CONSTANTS:
+                with suppress(Unsupported):
+                    shape = self.shapes.setdefault(at, loop_variables.variable_shape(part))
+                    if symbols_in(probe := loop_variables.arbitrary_like(part, f"{VARIABLE_PREFIX}{at}", shape)):
+                        self.probes[at] = probe
+        call.set_parts(self.probes)
+
+    def _find_homes(self, state: Value) -> None:
+        constants, self.constants = self.constants, {}
+        for home, field in loop_variables.split_like(state, self.state, ()):
+            own = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
+            for at in (at for at, probe in self.probes.items() if own & symbols_in(probe)):
+                if at in self.homes or not _has_same_contents(field, self.probes[at]):
+                    raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
+                self.homes[at] = home
+            self.constants |= {
+                at: self.fields[home] for at, x in constants.items() if x == field and symbols_in(field) and not own
+            }
+
+    def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
+        scope, first = call.scope, call.initial_parts
+        before, owned = dict(scope.variables), dict(scope.owned)
+        persistent = {str(at[0]) for at in (*self.homes, *self.lists)}
+        numbers = {at: x for at, x in first.items() if at in self.probes and isinstance(x, t.Term) and len(at) == 1}
+        tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
+        flags = {at: x for at, x in numbers.items() if x in (t.TRUE, t.FALSE) and at[0] in set(tested) - persistent}
+        kept = {*persistent, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
+        gone = [name for name in modified_names(node) if name not in kept]
+        for iterator in call.iterators:
+            iterator.spent = True  # each iteration would read it from its beginning
+        unknown: dict[PartPath, Value] = {
+            (n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in gone
+        }
+        start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
+        any_values = {at: t.fresh(x.sort) if isinstance(x, t.Term) else x for at, x in self.probes.items()}
+        start = any_values | start | self.lists | flags
+
+        def take(decisions: list[bool]) -> Iteration:
+            scope.variables, scope.owned = dict(before), dict(owned)
+            call.set_parts(self.constants | start | unknown)
+            iteration = Iteration(
+                call, body_with_test(node) if isinstance(node, ast.While) else node.body, persistent, decisions
+            )
+            iteration.choices = self.interpreter.choices
+            queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
+            if queue is None or iteration.fork(v.to_bool(queue)):
+                if isinstance(node, ast.For):
+                    iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
+                iteration.run()
+            for name in (name for name in before if name in kept):
+                iteration.results |= loop_variables.split_like(iteration.look_up_name(name), before[name], (name,))
+                depth = min(owned.get(name, 0), scopes.mutable_depth(iteration.look_up_name(name)))
+                if name in mutated_names(node) and scope.owned.get(name, 0) < depth:
+                    raise Unsupported(f"{name} is changed in place, and another name may refer to it", "change a copy")
+            for at, value in iteration.results.items():
+                if at in self.probes and not loop_variables.has_type_of(value, start[at]):
+                    raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
+            if iteration.continues and isinstance(node, ast.While):
+                if not iteration.fork(t.and_(*(t.eq(iteration.results[at], x) for at, x in flags.items()))):
+                    iteration.require(
+                        t.not_(iteration.evaluate_test(node.test)), "the loop ends when its flag has changed"
+                    )
+                    iteration.continues = False
+            elif iteration.continues and not _has_same_contents(
+                iteration.results[call.queue], iteration.sliced(queue, t.ONE, None)
+            ):
+                raise Unsupported(
+                    "the result depends on where the loop stops", "remove the head of the queue in each turn"
+                )
+            return iteration
+
+        self.iterations = list(explore_paths(take))
+        self._widen_probes()
+        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in persistent) for n, depth in owned.items()}
+        call.set_parts(self.probes | self._abstract_results(first) | unknown)
+
+    def _widen_probes(self) -> None:
+        """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
+        before = dict(self.shapes)
+        for iteration, (at, probe) in product(self.iterations, self.probes.items()):
+            if at in iteration.results:
+                self.shapes[at] = shapes.join(
+                    self.shapes[at], loop_variables.variable_shape(recast(iteration.results[at], probe))
+                )
+        if self.shapes != before:
+            raise _Widened
+
+    def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
+        """Return the result lists after each path of the body has run twice, so that any reordering shows."""
+        found: dict[PartPath, Value] = {}
+        for at, start in self.lists.items():
+            added = [loop_variables.appended_items(start, iteration.results[at]) for iteration in self.iterations]
+            more = [self.results.abstract(b, i) for i, some in enumerate(added * 2) for b in some]
+            found[at] = SymCollection(start.kind, (*v.branches(first[at]), *more), ordered=True) if more else first[at]
+        for iteration, (at, part) in product(self.iterations, first.items()):
+            value: Value = iteration.results.get(at, part)
+            if at not in self.lists and at not in self.probes and value != part:
+                if not (_is_empty_set(part) and v.is_a(value, part.kind)):
+                    raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
+                if any(v.branches(value)):
+                    found[at], self.fills_set = value, True
+        return found
+
+    def _build_move(self, iteration: Iteration, packets: SymCollection, delivered: SymCollection) -> Move:
+        move = Move((), iteration.guard, self._state_with(iteration, iteration.results), packets, delivered)
+        widen_shapes(self.protocol, [move])
+        self.require_no_duplicates(iteration, iteration.results)
+        if iteration.offered:
+            self._require_others_stay(iteration, iteration.offered, move.state)
+        whole = v.map_terms(v.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
+        self.interpreter.obligations += [
+            one._replace(formula=_abstract_outer_values(one.formula)) for one in iteration.obligations
+        ]
+        heads = [x for choice in iteration.choices.made.values() for x in choice.names] if iteration.choices else []
+        bound = tuple(x for x in loop_variables.free_variables(whole) if x is not ME and x not in heads)
+        return replace(Move(bound, *whole.items), next_loop=self.handler if iteration.continues else None)
+
+    def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
+        if set(loop_variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
+            raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
+        after = {
+            cell.symbol: cell.value for cell in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)
+        }
+        other, later = offered.freshen(), partial(t.expand, definitions=after)
+        stays = t.and_(later(other.test), v.equal(other.item, v.map_terms(other.item, later)))
+        with iteration.assuming(t.and_(other.test, t.not_(t.all_equal(other.bound, offered.bound)))):
+            iteration.require(stays, OTHER_ENTRIES_STAY)
+
+
+def _is_empty_set(value: Value) -> bool:
+    return v.is_a(value, *v.SETS) and not value.branches
+
+
+def _is_stored(branch: Branch) -> bool:
+    return bool(branch.bound) and any(symbol.name.startswith(PRE_STATE) for symbol in branch.test.symbols)
+
+
+def _only_move(call: MethodPath) -> Move:
+    if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), t.TRUE)]:
+        raise Unsupported("the method does not always give one Step after its loop", "return one Step there")
+    return call.moves[0]
+
+
+def _has_same_contents(field: Value, value: Value) -> bool:
+    if (
+        isinstance(field, SymCollection)
+        and isinstance(value, SymCollection)
+        and len(field.branches) != len(value.branches)
+    ):
+        return False
+    both, shape = (field, recast(value, field)), shapes.infer_shape(field)
+    if shapes.infer_shape(both[1]) != shape:
+        return False
+    first, second = (shapes.to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in both)
+    return all(is_valid(t.implies(a.present, t.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
+
+
+def _abstract_outer_values(term: t.Term) -> t.Term:
+    """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
+    foreign = [
+        s for s in term.symbols if s.name.startswith((PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL))
+    ]
+    if any(s.name.startswith(RESULT_PREFIX) for s in foreign):
+        raise Unsupported("the loop reads the list in which it collects results", "only append to it")
+    if any(s.takes for s in foreign):
+        raise Unsupported("the loop reads a vector or a set that is not in the state", STATE_ADVICE)
+    term = t.expand(term, {s: t.variable(f"outer {s.name}", s.sort) for s in foreign})
+    return t.substitute(term, OUTER_VARIABLES)
+
+
+def translate_with_loops(
+    model: Model, load: str, interpreter: type[StepwiseInterpreter] = StepwiseInterpreter
+) -> SymbolicProtocol:
+    """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
+    protocol, distinct = translate_protocol(model, load, interpreter), dict[object, Handler]()
+    same = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
+    protocol.handlers = [one for one in protocol.handlers if same.get(one, one) is one]
+    for move in (move for handler in protocol.handlers for move in handler.moves):
+        move.next_loop = move.next_loop and same[move.next_loop]
+    protocol.is_stepwise = True
+    return protocol
+
+
+def _canonical_form(loop: Handler) -> object:
+    """Return a handler's formulas up to variable names, to detect a loop that methods share through a helper."""
+    found: list[object] = [loop.location, *(one.formula for one in loop.obligations)]
+    for choice in loop.choices:
+        found += ["head", *choice.names, choice.formula]
+    for move in loop.moves:
+        found += ["move", bool(move.next_loop), *move.bound, move.guard, *(cell.value for cell in move.cells)]
+        for x in move.transmissions:
+            found += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
+        for one in move.deliveries:
+            found += ["delivery", *one.bound, one.test, *one.item.items]
+    free = dict.fromkeys(
+        x for term in found if isinstance(term, t.Term) for x in term.free if x not in OUTER_VARIABLES.values()
+    )
+    names = {x: t.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
+    return tuple(t.substitute(x, names) if isinstance(x, t.Term) else x for x in found)

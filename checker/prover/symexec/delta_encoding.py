@@ -1,0 +1,265 @@
+"""Supports models with delta encoding: a copy carries only what has changed since the last copy on its channel.
+
+The receiver stores a value for each sender, and updates it from each copy. If copies arrive in FIFO order, that value
+depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
+to the model: each copy also carries the full value, so an invariant can describe single copies.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import lru_cache
+from typing import Any, NamedTuple
+
+from precede.models import Message, Model, Packet, Signal, Step, Steps
+from ..smt import terms as t
+from ..smt.evaluation import Interpretation, Tables
+from ..smt.solver import is_valid
+from ..smt.terms import RANK, Term
+from . import shapes
+from . import values as v
+from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, source_location
+from .concrete import ValueReader, integers_in, tabulate
+from .protocol import Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
+from .shapes import Entries, Fields, Shape, Vector
+from .values import Unsupported, Value
+
+
+def _ignore_obligation(condition: Term, text: str) -> None:
+    """Discard an obligation. `receive` computes the same value, and its own obligations cover it."""
+
+
+@dataclass(frozen=True, eq=False)
+class Decoder:
+    """Field number `index` of the state has a value for each sender; it has this `path` and `shape`.
+
+    `receive` replaces the sender's value by `value`, which the expression `node` computes from the old one and from
+    the copy's control information alone. No other step changes the field.
+    """
+
+    index: int
+    path: str
+    shape: Vector
+    control: Shape
+    node: ast.expr
+    value: Value
+
+    def decode_symbolically(self, before: Value, packet: v.SymTuple) -> Value:
+        """Compute the new value from a symbolic old value and a symbolic copy."""
+        sender, to, message, control = packet.items
+        names = {SENDER: t.process_of(sender), ME: t.process_of(to), NUMBER: message.items[1]}
+        given = (self.shape, v.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
+        definitions = {
+            cell.symbol: cell.value for s, x, path in given for cell in shapes.to_cells(s, x, path, _ignore_obligation)
+        }
+        return v.map_terms(v.substitute(self.value, names), lambda term: t.expand(term, definitions))
+
+
+@lru_cache(maxsize=4)
+def _definitions(decoder: Decoder) -> t.Definitions:
+    return {
+        cell.symbol: cell.value
+        for cell in shapes.to_cells(decoder.shape.item, decoder.value, "new", _ignore_obligation)
+    }
+
+
+@lru_cache(maxsize=1 << 14)
+def _decode(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
+    tables: Tables = {}
+    tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, t.PROCESS),))
+    tabulate(decoder.control, packet.control, CONTROL, tables)
+    names = {SENDER: packet.sender, ME: packet.to, NUMBER: packet.message.number}
+    interpretation = Interpretation(processes, sorted(integers_in((0, before, packet))), tables, names)
+    return ValueReader(_definitions(decoder), interpretation).read(decoder.shape.item, "new")
+
+
+class ExtendedState(NamedTuple):
+    """The model's state and, for each receiver, the value that it will decode from the last copy to it."""
+
+    state: Any
+    rebuilt_by: tuple[Any, ...]
+
+
+class ExtendedControl(NamedTuple):
+    """The control information as it is sent, and the value that the receiver decodes from it."""
+
+    sent: Any
+    rebuilt: Any
+
+
+def _alternatives(steps: Any) -> Iterator[Step]:
+    if steps is not None:
+        yield from _as_steps(steps)
+
+
+def _as_steps(steps: Any) -> Any:
+    return (steps,) if isinstance(steps, Step) else steps
+
+
+@dataclass(frozen=True)
+class DecodingModel(Model):
+    """A wrapper that takes exactly the steps of `inner`. The data that it adds to states and copies is ghost data."""
+
+    direct = False
+
+    inner: Model
+    decoder: Decoder
+    index: int
+
+    def decode(self, before: Any, packet: Packet, processes: int) -> Any:
+        """Return the value that the receiver decodes from a copy."""
+        return _decode(self.decoder, before, packet, processes)
+
+    def start(self, me: int, processes: int) -> ExtendedState:
+        """Return the inner state, with each receiver's initial value for this process."""
+        states: Any = [self.inner.start(d, processes) for d in range(1, processes + 1)]
+        return ExtendedState(self.inner.start(me, processes), tuple(state[self.index][me - 1] for state in states))
+
+    def send(self, state: ExtendedState, message: Message) -> Steps:
+        """Send as `inner` does, and add the decoded value to each copy."""
+        steps = _alternatives(self.inner.send(state.state, message))
+        return [self._add_decoded_values(step, state.rebuilt_by) for step in steps]
+
+    def _add_decoded_values(self, step: Any, old: tuple[Any, ...]) -> Step:
+        new = {p.to: self.decode(old[p.to - 1], p, len(old)) for p in step.packets}
+        packets = tuple(p._replace(control=ExtendedControl(p.control, new[p.to])) for p in step.packets)
+        return Step(
+            ExtendedState(step.state, tuple(new.get(d, x) for d, x in enumerate(old, 1))), packets, step.delivered
+        )
+
+    def _wrap_steps(self, state: ExtendedState, steps: Steps) -> Steps:
+        return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
+
+    def receive(self, state: ExtendedState, packet: Packet) -> Steps:
+        """Pass the copy to `inner` as it was originally sent."""
+        return self._wrap_steps(state, self.inner.receive(state.state, packet._replace(control=packet.control.sent)))
+
+    def signal(self, state: ExtendedState, signal: Signal) -> Steps:
+        """Pass the signal to `inner`."""
+        return self._wrap_steps(state, self.inner.signal(state.state, signal))
+
+    def internal(self, state: ExtendedState) -> Steps:
+        """Take the internal steps of `inner`."""
+        return self._wrap_steps(state, self.inner.internal(state.state))
+
+
+class _DecodingInterpreter(MethodInterpreter):
+    """Reads the decoded value from the copy where `receive` would compute it. Python still computes it, so each
+    comparison of the formulas with Python tests that the two are equal."""
+
+    _replaced: tuple[ast.expr, Value, Value] | None = None
+
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        if function is _as_steps:
+            args = [self.unwrap(args[0])]
+            return v.tuple_of(*args) if v.is_a(args[0], Step) else args[0]
+        if function is DecodingModel.decode:
+            return args[0].decoder.decode_symbolically(*args[1:3])
+        if function is DecodingModel.receive:
+            model, state, packet = args
+            *head, control = packet.items
+            before, (sent, rebuilt) = state.items[0].items[model.index].at(SENDER), control.items
+            self._replaced = (
+                model.decoder.node,
+                model.decoder.decode_symbolically(before, v.tuple_of(*head, sent)),
+                rebuilt,
+            )
+        return super().call(function, args, keywords)
+
+    def evaluate(self, node: ast.expr) -> Value:
+        found = super().evaluate(node)
+        if self._replaced and node is self._replaced[0] and is_valid(v.equal(found, self._replaced[1])):
+            return self._replaced[2]
+        return found
+
+
+def add_decoded_values(
+    model: Model, protocol: SymbolicProtocol, load: str, channel: str
+) -> tuple[DecodingModel, SymbolicProtocol] | None:
+    """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
+    in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
+    sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
+    prompt = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
+    if not (in_order and prompt and any(_per_sender_fields(protocol))):
+        return None
+    try:
+        for decoder in _find_decoders(model, load):
+            found = translate_protocol(
+                extended := DecodingModel(model, decoder, decoder.index), load, _DecodingInterpreter
+            )
+            for handler in found.handlers:
+                handler.location = source_location(getattr(model, handler.name))
+            return extended, found
+    except Unsupported:
+        return None
+    return None
+
+
+def _per_sender_fields(protocol: SymbolicProtocol) -> Iterator[tuple[int, str, Vector]]:
+    """Yield the state fields that have a collection for each process and that only `receive` changes."""
+    others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
+    is_tuple = isinstance(protocol.state, Fields) and v.is_sequence(shapes.arbitrary_value(protocol.state, STATE))
+    for index, (path, shape) in enumerate(protocol.state.with_paths(STATE) if is_tuple else ()):
+        if isinstance(shape, Vector) and isinstance(shape.item, Vector | Entries):
+            cells = [c for move in others for c in move.cells if _is_under(c.symbol, path)]
+            if all(is_valid(t.implies(c.present, t.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
+                yield index, path, shape
+
+
+def _is_under(symbol: t.Symbol, path: str) -> bool:
+    return f"{symbol.name}.".startswith(f"{path}.")
+
+
+def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
+    computed: dict[ast.expr, v.SymCollection] = {}
+
+    class Recording(MethodInterpreter):
+        def evaluate(self, node: ast.expr) -> Value:
+            found = super().evaluate(node)
+            if (
+                isinstance(found, v.SymCollection)
+                and found.kind in (tuple, frozenset)
+                and not isinstance(node, ast.Name)
+            ):
+                seen.setdefault(node, found)
+            return found
+
+        def split(self, handler: Handler, protocol: SymbolicProtocol) -> list[tuple[Handler, MethodInterpreter]]:
+            computed.update(seen if handler.name == "receive" else {})
+            seen.clear()
+            return super().split(handler, protocol)
+
+    seen: dict[ast.expr, v.SymCollection] = {}
+    protocol = translate_protocol(model, load, Recording)
+    for index, path, shape in _per_sender_fields(protocol):
+        old, p = shapes.arbitrary_value(shape, path), t.fresh(t.PROCESS)
+        for node, value in computed.items():
+            if _is_decoded(value, path, shape):
+                new = v.merge(t.eq(p, SENDER), value, old.at(p))
+                if all(
+                    is_valid(
+                        t.implies(move.guard, t.or_(t.eq(SENDER, ME), v.equal(move.state.items[index].at(p), new)))
+                    )
+                    for move in protocol.handler("receive").moves
+                ):
+                    yield Decoder(index, path, shape, protocol.control, node, value)
+
+
+def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
+    """Return whether the value fits the field, and depends only on the sender's old value and the copy."""
+    try:
+        if shapes.infer_shape(value) != shape.item:
+            return False
+        cells = list(shapes.to_cells(shape.item, value, "new", _ignore_obligation))
+    except Unsupported:
+        return False
+    symbols = frozenset().union(*(term.symbols for term in v.terms_of(value)))
+    own, carried = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
+    return (
+        bool(own and carried)
+        and symbols <= own | carried | {RANK, t.PROCESS_OF, t.PROCESS_COUNT.data, t.FIRST_PROCESS.data}
+        and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
+        and all(read.args[0] is SENDER for cell in cells for read in t.find_applications(cell.value, own))
+    )

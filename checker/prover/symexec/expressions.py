@@ -1,0 +1,328 @@
+"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls."""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import builtins
+import inspect
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
+from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType
+from typing import Any
+
+from precede.models import Model
+from ..smt import terms as t
+from ..smt.terms import Term
+from . import values as v
+from .classes import CACHED_FUNCTION, is_descriptor, is_plain_enum
+from .item_order import flatten
+from .library import EMPTY_TUPLE, Library
+from .operators import Slice
+from .preconditions import require_eager
+from .scopes import BoundMethod, Closure, Definition, Scope, StarArgument, assigned_names, mentioned_names, to_symbolic
+from .shapes import field_names
+from .values import SymCollection, SymTuple, Unsupported, Value
+
+MAX_NODES = 200_000
+"""The maximum number of expressions and statements that are executed for one method of a model."""
+
+
+class Expressions(Library):
+    """Evaluates expressions in `scope`. Only `:=` changes a variable, where the test of a statement always runs it."""
+
+    scope: Scope
+    _nodes = 0
+
+    @contextmanager
+    def at_node(self, node: ast.expr | ast.stmt) -> Iterator[None]:
+        """Attribute the errors and obligations of the block to the line of this node."""
+        before, self.location = self.location, (self.scope.function.__code__.co_filename, node.lineno)
+        self._nodes += 1
+        try:
+            if self._nodes > MAX_NODES:
+                raise Unsupported(f"the step has more than {MAX_NODES:,} operations", "nest fewer loops and calls")
+            yield
+        except Unsupported as error:
+            raise error.at(self.location) from None
+        finally:
+            self.location = before
+
+    @contextmanager
+    def in_scope(self, scope: Scope) -> Iterator[None]:
+        """Execute the block in another scope."""
+        before, self.scope = getattr(self, "scope", scope), scope
+        try:
+            yield
+        finally:
+            self.scope = before
+
+    def assign(self, target: ast.expr, value: Value) -> None:
+        """Execute `target = value`."""
+        raise NotImplementedError
+
+    def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate the call at this node."""
+        raise NotImplementedError
+
+    def evaluate_for_storing(self, source: ast.expr) -> Value:
+        """Evaluate an expression whose value will be stored."""
+        raise NotImplementedError
+
+    def evaluate(self, node: ast.expr) -> Value:
+        """Evaluate an expression. Raises Unsupported."""
+        with self.at_node(node):
+            require_eager(found := self._evaluate(node))
+            return found
+
+    def evaluate_test(self, node: ast.expr) -> Term:
+        """Return the formula "this expression is true"."""
+        with self.at_node(node):
+            if not isinstance(node, ast.BoolOp):
+                return v.to_bool(self._evaluate(node))
+            is_and = isinstance(node.op, ast.And)
+            so_far = t.constant(is_and)
+            for part in node.values:
+                if so_far is not t.constant(not is_and):
+                    with self.assuming(so_far if is_and else t.not_(so_far)):
+                        so_far = (t.and_ if is_and else t.or_)(so_far, self.evaluate_test(part))
+            return so_far
+
+    def _evaluate(self, node: ast.expr) -> Value:
+        match node:
+            case ast.Constant(constant):
+                return to_symbolic(constant)
+            case ast.Name(name):
+                return self.look_up_name(name)
+            case ast.Attribute(ast.Call(ast.Name("super"), [], []), name) if self.look_up_name("super") is super:
+                return self._super_attribute(name)
+            case ast.Attribute(owner, name):
+                return self.attribute(self.unwrap(self.evaluate(owner)), name)
+            case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
+                row = self.concatenate(
+                    list if isinstance(node, ast.List) else tuple, list(map(self._evaluate_element, parts))
+                )
+                return self.to_set(row, set) if isinstance(node, ast.Set) else row
+            case ast.Dict(keys, values) if not assigned_names([node]):
+                result = SymCollection(dict, ())
+                for key, item in zip(keys, map(self.evaluate, values), strict=True):
+                    if key is None and not v.is_a(item := self.unwrap(item), dict):
+                        raise Unsupported(f"** is applied to {v.describe(item)}", "put dict(...) around it")
+                    more = item if key is None else v.tuple_of(v.tuple_of(self.evaluate(key), item))
+                    result = self.merge_dicts(result, self.to_dict(more))
+                return result
+            case ast.Subscript(owner, ast.Slice(lower, upper, None)):
+                whole = self.unwrap(self.evaluate(owner))
+                start, stop = (v.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
+                return self.sliced(whole, start, stop)
+            case ast.Subscript(owner, index):
+                whole = self.unwrap(self.evaluate(owner))
+                if any(whole is kind for kind in (frozenset, set, tuple, list, dict)):
+                    self._check_annotation(index)
+                    return whole[Any]
+                return self.item(whole, self.evaluate(index))
+            case ast.BinOp(left, op, right):
+                return self.binary(type(op), self.evaluate(left), self.evaluate(right))
+            case ast.UnaryOp(ast.Not(), operand):
+                return t.not_(self.evaluate_test(operand))
+            case ast.UnaryOp(ast.USub(), operand):
+                return self.binary(ast.Sub, t.ZERO, self.evaluate(operand))
+            case ast.BoolOp(junction, parts):
+                return self._short_circuit(junction, parts)
+            case ast.Compare(left, ops, others) if not assigned_names(others[1:]):
+                sides = [self.evaluate(side) for side in (left, *others)]
+                return t.and_(*map(self.compare, map(type, ops), sides, sides[1:]))
+            case ast.IfExp(test, yes, no):
+                return self._conditional(
+                    self.evaluate_test(test), lambda: self.evaluate(yes), lambda: self.evaluate(no)
+                )
+            case ast.GeneratorExp(element, loops):
+                return self.make_iterator(self._comprehension(loops, lambda: self.evaluate(element)))
+            case ast.ListComp(element, loops):
+                return self.iterate(self._comprehension(loops, lambda: self.evaluate(element)), list)
+            case ast.SetComp(element, loops):
+                return self.to_set(self._comprehension(loops, lambda: self.evaluate(element)), set)
+            case ast.DictComp(left, right, loops):
+                return self.to_dict(
+                    self._comprehension(loops, lambda: v.tuple_of(self.evaluate(left), self.evaluate(right)))
+                )
+            case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
+                return self.format_values([self.evaluate(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
+            case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
+                self.assign(target, found := self.evaluate_for_storing(source))
+                return found
+            case ast.Lambda():
+                return self.make_closure(node)
+            case ast.Call(function, args, keywords) if all(k.arg for k in keywords):
+                callee, given = self.evaluate(function), self.evaluate_arguments(args)
+                return self.call_at(node, callee, given, {str(k.arg): self.evaluate(k.value) for k in keywords})
+        raise Unsupported(f"the expression `{ast.unparse(node)[:60]}` is not understood")
+
+    def _evaluate_element(self, node: ast.expr) -> Value:
+        if not isinstance(node, ast.Starred):
+            return v.tuple_of(self.evaluate(node))
+        value = self.evaluate(node.value)
+        return value if isinstance(value, Slice) else self.iterate(value)
+
+    def evaluate_arguments(self, nodes: Sequence[ast.expr]) -> list[Value]:
+        """Evaluate the positional arguments of a call."""
+        parts = (self.iterate(self._evaluate_element(node)) for node in nodes)
+        return [arg for part in parts for arg in (part.items if isinstance(part, SymTuple) else [StarArgument(part)])]
+
+    def make_closure(self, node: Definition) -> Closure:
+        """Create the value of a lambda or a local function, with its defaults."""
+        a = node.args
+        if not self.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
+            annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(a)]
+            for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
+                self._check_annotation(annotation)
+        defaults = [*zip(reversed([*a.posonlyargs, *a.args]), reversed(a.defaults), strict=False)]
+        defaults += [(arg, default) for arg, default in zip(a.kwonlyargs, a.kw_defaults, strict=True) if default]
+        return Closure(node, self.scope, {arg.arg: self.evaluate(default) for arg, default in defaults})
+
+    def _check_annotation(self, node: ast.expr) -> None:
+        """Raise Outside unless a type expression reads only global names, and Python evaluates it without an error."""
+        function = self.scope.function
+        local = {*function.__code__.co_varnames, *function.__code__.co_cellvars, *self.scope.local_names}
+        if local.isdisjoint(mentioned_names(node)) and not any(isinstance(x, ast.Call) for x in ast.walk(node)):
+            with suppress(Exception):
+                eval(ast.unparse(node), function.__globals__, {})
+                return
+        raise Unsupported(f"the type `{ast.unparse(node)[:60]}` cannot be evaluated", "correct it, or leave it out")
+
+    def _conditional(self, test: Term, yes: Callable[[], Value], no: Callable[[], Value]) -> Value:
+        if test.op == "const":
+            return yes() if test.data else no()
+        with self.assuming(test):
+            first = yes()
+        with self.assuming(t.not_(test)):
+            return v.merge(test, first, no())
+
+    def _short_circuit(self, op: ast.boolop, parts: Sequence[ast.expr]) -> Value:
+        first = self.evaluate(parts[0])
+        if len(parts) == 1:
+            return first
+        goes_on = v.to_bool(first) if isinstance(op, ast.And) else t.not_(v.to_bool(first))
+        if goes_on is t.FALSE:
+            return first
+        with self.assuming(goes_on):
+            rest = self._short_circuit(op, parts[1:])
+        if isinstance(first, Term) and first.sort == t.BOOL:
+            first = t.constant(isinstance(op, ast.Or))
+        elif isinstance(first, v.Maybe) and isinstance(op, ast.Or):
+            first = first.value
+        try:
+            return v.merge(goes_on, rest, first)
+        except Unsupported:
+            return v.TruthOnly(t.ite(goes_on, v.to_bool(rest), t.constant(isinstance(op, ast.Or))))
+
+    def _comprehension(self, loops: Sequence[ast.comprehension], element: Callable[[], Value]) -> Value:
+        def passing(level: int, tests: Sequence[ast.expr]) -> Value:
+            if tests:
+                return self._conditional(
+                    self.evaluate_test(tests[0]), lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE
+                )
+            if level + 1 < len(loops):
+                return loop(level + 1, self.evaluate(loops[level + 1].iter))
+            return v.tuple_of(v.substitute(element(), {}))  # refuses lambdas and iterators, which read variables later
+
+        def loop(level: int, iterable: Value) -> Value:
+            def iterate(item: Value) -> Value:
+                self.assign(loops[level].target, item)
+                return passing(level, loops[level].ifs)
+
+            before = dict(self.scope.variables)
+            found = flatten(self.map_items(self.iterate(iterable), iterate))
+            self.scope.variables = before
+            return found
+
+        if any(one.is_async for one in loops):
+            raise Unsupported("a comprehension is asynchronous", "remove `async`")
+        outermost, names = self.evaluate(loops[0].iter), frozenset(assigned_names(one.target for one in loops))
+        read = set(mentioned_names(*(node for one in loops for node in (one.iter, *one.ifs))))
+        for level, one in enumerate(loops):
+            if read & set(assigned_names([one.target])) & set(assigned_names(other.target for other in loops[:level])):
+                raise Unsupported("two loops of a comprehension have a variable of the same name", "rename one")
+        with self.in_scope(Scope(self.scope.function, {}, names, self.scope, iterators_before=len(self.iterators))):
+            return loop(0, outermost)
+
+    def look_up_name(self, name: str) -> Value:
+        """Return the value of a name, by Python's scoping rules."""
+        _require_unmangled(name)
+        scope: Scope | None = self.scope
+        while scope is not None:
+            if name in scope.local_names:
+                found = scope.variables.get(name, Unsupported(f"{name} may have no value here", "give it one before"))
+                if isinstance(found, Unsupported):
+                    raise found
+                return found
+            scope = scope.outer
+        function = self.scope.function
+        if name in function.__code__.co_freevars and function.__closure__:
+            try:
+                return to_symbolic(function.__closure__[function.__code__.co_freevars.index(name)].cell_contents)
+            except ValueError:
+                raise Unsupported(f"{name} has no value", "give it one before") from None
+        for names in (function.__globals__, vars(builtins)):
+            if name in names:
+                return to_symbolic(names[name])
+        raise Unsupported(f"{name} is not defined", "define or import it")
+
+    def attribute(self, owner: Value, name: str) -> Value:
+        """Evaluate `owner.name`."""
+        _require_unmangled(name)
+        if is_plain_enum(owner) and name in owner.__members__:
+            return to_symbolic(owner[name])
+        if type(owner) is str and name == "format":
+            return BoundMethod(name, owner)
+        if isinstance(owner, SymTuple) and name in field_names(owner.kind):
+            return owner.items[field_names(owner.kind).index(name)]
+        if isinstance(owner, SymTuple | SymCollection) and any(name in vars(base) for base in owner.kind.__mro__):
+            if name == "_replace" or owner.kind in (tuple, list, range, dict, *v.SETS):
+                return BoundMethod(name, owner)
+            return self._bind_member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
+        plain = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
+        if plain or type(owner) in (type, ModuleType):
+            member = inspect.getattr_static(owner, name, Unsupported)
+            if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
+                return to_symbolic(member)
+            if member is not Unsupported:
+                return (
+                    self._bind_member(member, owner, type(owner)) if plain else self._bind_member(member, None, owner)
+                )
+        raise Unsupported(f"the attribute {name} of {v.describe(owner)} is read")
+
+    def _bind_member(self, member: Any, instance: Value, kind: type) -> Value:
+        if type(member) is staticmethod:
+            return to_symbolic(member.__func__)
+        if type(member) is classmethod and isinstance(member.__func__, FunctionType):
+            return BoundMethod(member.__func__, kind)
+        if type(member) in (FunctionType, CACHED_FUNCTION):
+            return member if instance is None else BoundMethod(member, instance)
+        if type(member) is property and instance is not None:
+            return self.call(member.fget, [instance], {})
+        if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
+            return member
+        if is_descriptor(member):
+            raise Unsupported(f"a member of {kind.__name__} is a {type(member).__name__}", "use a method or a property")
+        return to_symbolic(member)
+
+    def _super_attribute(self, name: str) -> Value:
+        """Evaluate `super().name`."""
+        code = self.scope.function.__code__
+        instance = self.look_up_name(code.co_varnames[0]) if code.co_argcount else None
+        if (
+            isinstance(instance, Model)
+            and self.scope.outer is None
+            and isinstance(instance, self.look_up_name("__class__"))
+        ):
+            bases = type(instance).__mro__
+            for base in bases[bases.index(self.look_up_name("__class__")) + 1 :]:
+                if name in vars(base):
+                    return self._bind_member(vars(base)[name], instance, type(instance))
+        raise Unsupported(f"super().{name} is not found", "use super() directly in a method of the model")
+
+
+def _require_unmangled(name: str) -> None:
+    if name.startswith("__") and not name.endswith("__"):
+        raise Unsupported(f"the name {name} begins with two underscores", "use one")

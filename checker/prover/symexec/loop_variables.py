@@ -1,0 +1,177 @@
+"""Helpers for the variables that a loop changes: splitting them into parts, and tracking lists that collect results.
+
+A part is a leaf field of nested records or tuples. A `prototype` is a value whose structure and types others follow.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
+from precede.models import Message, Packet, Signal
+from ..smt import terms as t
+from ..smt.solver import is_valid
+from ..smt.terms import Symbol
+from . import shapes
+from . import values as v
+from .preconditions import are_confusable
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
+
+PartPath = tuple[str | int, ...]
+"""The name of a variable, followed by the indexes that lead to one of its parts."""
+OPAQUE_ITEM = v.Opaque("a result of an earlier turn")
+"""An item that no operation accepts."""
+
+
+def _has_parts(value: Value) -> bool:
+    if v.is_a(value, tuple) and isinstance(value, SymTuple):
+        return bool(value.items) and not v.is_a(value.items[0], Message, Packet, Signal)
+    return isinstance(value, SymTuple) and value.kind is not list
+
+
+def split_parts(value: Value, path: PartPath = ()) -> Iterator[tuple[PartPath, Value]]:
+    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part."""
+    if _has_parts(value):
+        for i, item in enumerate(value.items):
+            yield from split_parts(item, (*path, i))
+    else:
+        yield path, value
+
+
+def split_like(value: Value, prototype: Value, path: PartPath) -> Iterator[tuple[PartPath, Value]]:
+    """Split a value into parts as `prototype` is split. Raises Unsupported if its structure differs."""
+    if isinstance(value, Unsupported):
+        raise value
+    if not _has_parts(prototype):
+        yield path, value
+    elif isinstance(value, SymTuple) and (value.kind, len(value.items)) == (prototype.kind, len(prototype.items)):
+        for i, both in enumerate(zip(value.items, prototype.items, strict=True)):
+            yield from split_like(*both, (*path, i))
+    else:
+        raise Unsupported(
+            f"the loop turns {v.describe(prototype)} into {v.describe(value)}", "keep the type of each variable"
+        )
+
+
+def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ()) -> Value:
+    """Return the value with the parts at some paths replaced."""
+    if path in new or not _has_parts(value):
+        return new.get(path, value)
+    return SymTuple(value.kind, tuple(with_parts(item, new, (*path, i)) for i, item in enumerate(value.items)))
+
+
+def symbols_in(value: Value) -> frozenset[Symbol]:
+    """Return the functions that a value mentions."""
+    return frozenset().union(*(term.symbols for term in v.terms_of(value)))
+
+
+def recast(value: Value, prototype: Value) -> Value:
+    """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
+    if v.is_vector(value) and v.is_vector(prototype):
+        return v.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
+    if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
+        return value
+    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in v.SETS
+    found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
+    return SymCollection(
+        prototype.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=prototype.ascending
+    )
+
+
+def variable_shape(value: Value) -> shapes.Shape:
+    """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
+    if v.is_a(value, tuple, list) and isinstance(value, SymCollection) and not value.vector:
+        value = replace(value, kind=tuple if value.ordered else set, ascending=False)
+    return shapes.infer_shape(value)
+
+
+def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = None) -> Value:
+    """Return an arbitrary value like `prototype`, or of a wider `shape`, without duplicates. Raises Unsupported."""
+    return recast(shapes.arbitrary_value(shape or variable_shape(prototype), name), prototype)
+
+
+def has_type_of(value: Value, prototype: Value) -> bool:
+    """Return whether code that was executed for `prototype` is correct for the value too."""
+    if v.is_vector(prototype):
+        return (
+            v.is_vector(value)
+            and value.kind is prototype.kind
+            and has_type_of(value.at(t.FIRST_PROCESS), prototype.at(t.FIRST_PROCESS))
+        )
+    if isinstance(prototype, SymCollection):
+        fits = isinstance(value, SymCollection) and value.kind is prototype.kind
+        return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
+    return not isinstance(prototype, t.Term) or (isinstance(value, t.Term) and value.sort == prototype.sort)
+
+
+def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
+    """Make a Message and processes the whole key of an entry, so that an iteration may change its other scalars."""
+    if isinstance(shape, shapes.Entries) and shape.item and not beside_message and _has_message(shape.item):
+        return replace(shape, item=key_by_messages(shape.item, True))
+    if isinstance(shape, shapes.Fields) and shape.kind is not Message:
+        return replace(shape, parts=tuple(key_by_messages(part, beside_message) for part in shape.parts))
+    is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (t.INT, t.BOOL)
+    return replace(shape, is_key=False) if is_field and isinstance(shape, shapes.Scalar) else shape
+
+
+def _has_message(shape: shapes.Shape) -> bool:
+    return isinstance(shape, shapes.Fields) and (shape.kind is Message or any(map(_has_message, shape.parts)))
+
+
+def repeat_with_marker(branch: Branch, name: str) -> Branch:
+    """Repeat each item of the branch any number of times. The function `name` traces their use in later code."""
+    bound = (t.fresh(t.INT), *branch.bound)
+    ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, t.BOOL)
+    return Branch(bound, t.and_(Symbol(name, (t.INT,), t.BOOL)(bound[0]), branch.test), branch.item, ahead)
+
+
+def opaque_sequence(kind: type, name: str) -> SymCollection:
+    """Return a list or a tuple to which code may append, but whose items it cannot use."""
+    return SymCollection(kind, (repeat_with_marker(Branch((), t.TRUE, OPAQUE_ITEM), name),), ordered=True)
+
+
+def diff_sequence(before: SymCollection, after: Value) -> tuple[t.Term, list[Branch]]:
+    """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
+
+    Raises Unsupported if the sequence has changed in another way.
+    """
+    (own,), kept, added = before.branches, list[t.Term](), list[Branch]()
+    error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
+    if not v.is_a(after, before.kind):
+        raise error
+    for branch in v.branches(after):
+        if branch.ahead != own.ahead or len(branch.bound) != len(own.bound):
+            added.append(branch)
+            continue
+        test, item = v.substitute(v.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
+        earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
+        is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(v.equal(item, own.item)))
+        if not is_same or are_confusable(item, own.item) or not is_valid(t.not_(t.and_(earlier, test))):
+            raise error
+        kept.append(test)
+    return t.or_(*kept), added
+
+
+def appended_items(before: SymCollection, after: Value) -> list[Branch]:
+    """Return the items that code has appended to an `opaque_sequence`. Raises Unsupported for any other change."""
+    if not before.branches:
+        return list(v.branches(after))
+    kept, added = diff_sequence(before, after)
+    if not is_valid(t.eq(kept, before.branches[0].test)):
+        raise Unsupported("the loop removes or reorders results of earlier turns", "only append to the list of results")
+    return added
+
+
+def free_variables(value: Value) -> list[t.Term]:
+    """Return the variables of a value that none of its collections binds."""
+    if isinstance(value, SymCollection):
+        found = [x for b in value.branches for x in free_variables(v.tuple_of(b.test, b.item)) if x not in b.bound]
+    elif isinstance(value, SymTuple | v.Maybe):
+        found = [
+            x
+            for part in (value.items if isinstance(value, SymTuple) else vars(value).values())
+            for x in free_variables(part)
+        ]
+    else:
+        found = [x for term in v.terms_of(value) for x in term.free]
+    return list(dict.fromkeys(found))

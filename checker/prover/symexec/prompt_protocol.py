@@ -1,0 +1,134 @@
+"""Translates a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
+
+The proof shows that the protocol is prompt. So no process receives its own copy, and code for that case is skipped.
+"""
+
+from __future__ import annotations
+
+import ast
+from contextlib import suppress
+
+from precede.models import Model, Packet
+from ..smt import terms as t
+from ..smt.solver import is_valid
+from ..smt.terms import Term
+from . import scopes
+from . import values as v
+from .algorithm import DEST, ME, NUMBER, SENDER
+from .buffer_loops import MethodPath, StepwiseInterpreter, translate_with_loops
+from .protocol import FROM, Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
+from .recursion import RecursionInterpreter
+from .statements import ONE_ITERATION, Flow
+from .values import Unsupported, Value
+
+FROM_OTHER_PROCESS = "the signal comes from another process"
+ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
+_KNOWN_COMPARISONS = {
+    t.eq(SENDER, ME): t.FALSE, t.eq(ME, SENDER): t.FALSE,
+    DEST(ME, NUMBER, ME): t.FALSE, DEST(SENDER, NUMBER, ME): t.TRUE,
+}  # fmt: skip
+
+
+class _NoSelfSendInterpreter(MethodInterpreter):
+    """The interpreter for a method that receives no packet from its own process, and no copy to relay."""
+
+    guard = t.TRUE
+    """The condition of the current path, in subclasses that follow only one path."""
+
+    def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """Evaluate `a op b`, using the knowledge that packets come from other processes."""
+        if (found := super().compare(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
+            self.require(t.not_(found), FROM_OTHER_PROCESS)
+            return t.FALSE
+        return _KNOWN_COMPARISONS.get(found, found)
+
+    def evaluate(self, node: ast.expr) -> Value:
+        """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
+        found = super().evaluate(node)
+        is_there = isinstance(found, v.Maybe) and is_valid(t.implies(t.and_(self.guard, self.path), found.test))
+        return found.value if is_there else found
+
+
+class _WholeMethodInterpreter(_NoSelfSendInterpreter, RecursionInterpreter):
+    """Translates each method as one step, except for its recursive calls."""
+
+
+class _PromptPath(_NoSelfSendInterpreter, MethodPath):
+    """Executes one path through a method, up to its loop."""
+
+
+class _ReceivePath(_PromptPath):
+    """For a `receive` that buffers its packet and loops: the first iteration delivers it, as part of the step."""
+
+    _in_first_iteration = False
+    _packet: Value = None
+
+    def execute(self, node: ast.stmt) -> Flow:
+        if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.has_jump(node.body):
+            self._in_first_iteration = True
+            flow, self._in_first_iteration = self._if(self._condition(node.test), node.body, []), False
+            if flow != (t.TRUE, []):
+                raise Unsupported("the loop returns", "return after it")
+        return super().execute(node)
+
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        self._packet = self._packet or next((x for x in args if v.is_a(x, Packet)), None)
+        return super().call(function, args, keywords)
+
+    def _offers_packet(self, items: Value) -> bool:
+        """Return whether the first iteration chooses among packets. If so, require the received one alone."""
+        if not self._in_first_iteration or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
+            return False
+        self.require(t.and_(v.to_bool(items), v.subset(items, v.tuple_of(self._packet))), ONLY_PACKET_READY)
+        return True
+
+    def head(self, items: Value, alone: bool = False) -> Value:
+        return self._packet if not alone and self._offers_packet(items) else super().head(items, alone)
+
+    def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        if not self._offers_packet(items):
+            return super()._best_item(op, items, key)
+        if key is not None:
+            self.call(key, [self._packet], {})  # it must raise no error
+        return self._packet
+
+
+class _PromptLoops(StepwiseInterpreter):
+    def path_class(self, handler: Handler) -> type[MethodPath]:
+        return _PromptPath
+
+
+class _PromptLoopsAfterReceipt(StepwiseInterpreter):
+    def path_class(self, handler: Handler) -> type[MethodPath]:
+        return _ReceivePath if handler.name == "receive" else _PromptPath
+
+
+def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
+    """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
+    try:
+        found = translate_protocol(model, load, _WholeMethodInterpreter)
+    except Unsupported as error:
+        with suppress(*() if "`while" in error.what else (Unsupported,)):  # report the error that says more
+            return _translate_prompt_loops(model, load)
+        raise
+    return _translate_prompt_loops(model, load) if _has_obligation(found, ONE_ITERATION) else found
+
+
+def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
+    """Return the protocol for runs without messages to oneself. It is simpler if only those fill a buffer."""
+    if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
+        return protocol
+    simpler = translate_protocol(model, load, _NoSelfSendInterpreter)
+    return (
+        protocol if _has_obligation(simpler, ONE_ITERATION) or _has_obligation(simpler, FROM_OTHER_PROCESS) else simpler
+    )
+
+
+def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
+    return any(one.text == text for handler in protocol.handlers for one in handler.obligations)
+
+
+def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
+    found = translate_with_loops(model, load, _PromptLoops)
+    delivers = all(move.deliveries for move in found.handler("receive").moves)
+    return found if delivers else translate_with_loops(model, load, _PromptLoopsAfterReceipt)

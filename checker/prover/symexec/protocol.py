@@ -1,0 +1,335 @@
+"""Translates a model with buffers, relays or signals into formulas.
+
+Any step of such a model may transmit copies (a message to one destination) and signals (control messages), and deliver
+a message. Each method becomes a `Handler`, and each step that it can return becomes a `Move`.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from precede.models import Message, Model, Packet, Signal, Step
+from ..smt import terms as t
+from ..smt.terms import PROCESS, RANK, Term
+from . import shapes
+from . import values as v
+from .algorithm import (
+    CONTROL,
+    DEST,
+    ME,
+    NUMBER,
+    PROCESS_CONSTANTS,
+    SENDER,
+    STATE,
+    locate_errors,
+    overrides,
+    require_supported_model,
+    source_location,
+    symbolic_message,
+    symbolic_packet,
+)  # fmt: skip
+from .interpreter import Interpreter
+from .operators import Obligation
+from .preconditions import are_confusable
+from .queues import HeadChoice, HeadChoices
+from .shapes import Cell, Fields, Fixed, Shape
+from .statements import Flow
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
+
+SIGNAL, ITERATION = "signal", "a turn of the loop"
+FROM = t.variable("from", PROCESS)
+"""The process that transmitted the signal, or the relayed copy, that ME takes."""
+OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
+ONE_DELIVERY = "a step delivers at most one message"
+MAX_SIGNAL_KINDS = 12
+
+
+class Transmission(NamedTuple):
+    """One packet for each assignment to the variables of `branch` that satisfies its test; `cells` are its metadata.
+
+    It is a copy of message `number` of `origin`, or else a signal; `kind` then indexes `SymbolicProtocol.signals`.
+    """
+
+    branch: Branch
+    to: Term
+    cells: list[Cell]
+    number: Term = t.ZERO
+    origin: Term = ME
+    kind: int | None = None
+
+
+@dataclass
+class Move:
+    """One Step that a method returns, for each assignment to the `bound` variables that satisfies the `guard`.
+
+    `cells` are the new `state` as functions. The items of `deliveries` are pairs (sender, number).
+    """
+
+    bound: tuple[Term, ...]
+    guard: Term
+    state: Value
+    packets: Value = v.tuple_of()  # noqa: RUF009 (immutable)
+    delivered: Value = v.tuple_of()  # noqa: RUF009
+    cells: list[Cell] = field(default_factory=list)
+    transmissions: list[Transmission] = field(default_factory=list)
+    deliveries: list[Branch] = field(default_factory=list)
+    next_loop: Handler | None = None
+    """The loop with which the same call of the method continues (see `buffer_loops`)."""
+
+
+@dataclass(eq=False)
+class Handler:
+    """One translated method; `signal` has one for each `kind`. It is exact provided that the `obligations` hold."""
+
+    name: str
+    kind: int | None
+    location: tuple[str, int]
+    moves: list[Move] = field(default_factory=list)
+    choices: list[HeadChoice] = field(default_factory=list)
+    obligations: list[Obligation] = field(default_factory=list)
+
+    @property
+    def enabled(self) -> Term:
+        """The formula "the method returns a step"."""
+        return t.or_(*(t.exists(move.bound, move.guard) for move in self.moves))
+
+
+@dataclass
+class SymbolicProtocol:
+    """A translated model, with the shapes of its state, of the control information, and of each kind of signal.
+
+    Signals are of one kind if they have the same strings and the same layout, as ("ack", 1) and ("ack", 2) do.
+    """
+
+    state: Any = None
+    control: Any = None
+    signals: list[Shape] = field(default_factory=list)
+    handlers: list[Handler] = field(default_factory=list)
+    relays: bool = False
+    """Whether `receive` passes messages on. A copy may then go to a process that is no destination."""
+    is_stepwise: bool = False
+    """Whether loop iterations are separate steps, as `translate_with_loops` makes them."""
+
+    def handler(self, name: str, kind: int | None = None) -> Handler:
+        """Return the handler of a method."""
+        return next(one for one in self.handlers if (one.name, one.kind) == (name, kind))
+
+    @property
+    def loops(self) -> list[Handler]:
+        """The handlers whose moves are single iterations of a loop."""
+        return [one for one in self.handlers if one.name == ITERATION]
+
+    def register_signal(self, control: Value) -> int:
+        """Return the kind of a signal. Add a new kind, or widen the shape of a known one, as needed."""
+        shape = shapes.infer_shape(control)
+        for kind, known in enumerate(self.signals):
+            with suppress(Unsupported):
+                if not shapes.has_queue(both := shapes.join(known, shape)) and not shapes.has_optional(both):
+                    self.signals[kind] = both
+                    return kind
+        if shapes.has_queue(shape) or shapes.has_optional(shape) or len(self.signals) == MAX_SIGNAL_KINDS:
+            raise Unsupported("signals have a varying length or type, or too many forms", shapes.STORABLE_ADVICE)
+        self.signals.append(shape)
+        return len(self.signals) - 1
+
+
+class MethodInterpreter(Interpreter):
+    """The interpreter for one method of a model under a load (unicast, multicast or broadcast)."""
+
+    def __init__(self, load: str, location: tuple[str, int]) -> None:
+        super().__init__()
+        self.load, self.location, self.choices = load, location, HeadChoices((ME, SENDER, NUMBER, FROM))
+
+    def _len(self, value: Value, /) -> Value:
+        if self.load == "unicast" and isinstance(value, SymCollection) and len(value.branches) == 1:
+            bound, test, item, _ = value.branches[0]
+            if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
+                return t.ONE
+        return super()._len(value)
+
+    def execute(self, node: ast.stmt) -> Flow:
+        """Execute one statement. An assignment may contain `:=` in the parts that always run."""
+        self.scope.test_path = self.path if isinstance(node, ast.Assign) else None
+        return super().execute(node)
+
+    def handlers(
+        self, model: Model, handler: Handler, protocol: SymbolicProtocol
+    ) -> list[tuple[Handler, MethodInterpreter]]:
+        """Compute the handler's moves from its method, and `split` it."""
+        handler.moves = list(execute_method(self, model, handler, protocol))
+        return self.split(handler, protocol)
+
+    def split(self, handler: Handler, protocol: SymbolicProtocol) -> list[tuple[Handler, MethodInterpreter]]:
+        """Return the handler with this interpreter. A subclass may move parts of its steps into further handlers."""
+        return [(handler, self)]
+
+
+def translate_protocol(
+    model: Model, load: str, interpreter: type[MethodInterpreter] = MethodInterpreter
+) -> SymbolicProtocol:
+    """Translate a model under a load. Raises Unsupported, with the file and line of the offending code."""
+    require_supported_model(model)
+    protocol = SymbolicProtocol()
+    for _ in range(10):  # an empty queue shows its shape only after some steps, and cannot be read until then
+        before, runs, errors = (protocol.state, protocol.control, list(protocol.signals), protocol.relays), [], []
+        for name, kind in _methods_to_translate(protocol):
+            handler = Handler(name, kind, source_location(getattr(model, name)))
+            try:
+                with locate_errors(handler.location):
+                    for part in interpreter(load, handler.location).handlers(model, handler, protocol):
+                        runs.append(part)
+                        widen_shapes(protocol, part[0].moves)
+            except Unsupported as error:
+                if name == "start":
+                    raise
+                errors.append(error)
+        if before == (protocol.state, protocol.control, protocol.signals, protocol.relays):
+            break
+    else:
+        raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(handler.location)
+    if errors or protocol.control is None:
+        raise (
+            errors[0]
+            if errors
+            else Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
+        )
+    for handler, run in runs:
+        for move in handler.moves:
+            with locate_errors(handler.location), run.assuming(move.guard):
+                move.cells = list(shapes.to_cells(protocol.state, move.state, STATE, run.require))
+                move.transmissions = [_build_transmission(run, protocol, one) for one in v.branches(move.packets)]
+                move.deliveries = [_build_delivery(run, one) for one in v.branches(move.delivered)]
+                run.require(t.not_(v.has_several(move.deliveries)), ONE_DELIVERY)
+        handler.obligations, handler.choices = run.obligations, list(run.choices.made.values() if run.choices else ())
+        protocol.handlers.append(handler)
+    return protocol
+
+
+def _methods_to_translate(protocol: SymbolicProtocol) -> Iterator[tuple[str, int | None]]:
+    yield from (("start", None), ("send", None))
+    if protocol.control is not None:
+        yield "receive", None
+    yield from ((SIGNAL, kind) for kind in range(len(protocol.signals)))
+    yield "internal", None
+
+
+def execute_method(
+    run: Interpreter, model: Model, handler: Handler, protocol: SymbolicProtocol, path: str = STATE
+) -> Iterator[Move]:
+    """Execute a method on an arbitrary state, whose functions are named by `path`, and yield its moves."""
+    method = run.attribute(model, handler.name)
+    if handler.name == "start":
+        run.choices = None
+        yield Move((), t.TRUE, run.call(method, [RANK(ME), t.PROCESS_COUNT], {}))
+        return
+    arguments = [shapes.arbitrary_value(protocol.state, path)]
+    if handler.kind is not None:
+        if not overrides(model, SIGNAL):
+            raise Unsupported("the model transmits signals and takes none", "define `signal`").at(
+                source_location(model.receive)
+            )
+        control = _with_original_messages(shapes.arbitrary_value(protocol.signals[handler.kind], SIGNAL))
+        arguments.append(SymTuple(Signal, (RANK(FROM), RANK(ME), control)))
+    elif handler.name == "receive" and protocol.relays:
+        arguments.append(SymTuple(Packet, (RANK(FROM), *symbolic_packet(protocol.control, ME).items[1:])))
+    elif handler.name != "internal":
+        arguments.append(
+            symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
+        )
+    has_result, result = v.split_optional(run.call(method, arguments, {}))
+    with run.assuming(has_result):
+        steps = v.tuple_of() if result is None else v.tuple_of(result) if v.is_a(result, Step) else run.iterate(result)
+    for bound, test, step, _ in v.branches(steps):
+        with run.assuming(t.and_(has_result, test)):
+            if not v.is_a(step := run.unwrap(step), Step):
+                raise Unsupported(f"the method gives {v.describe(step)}", "return a Step, or None while it has to wait")
+            state, (packets, delivered, depends_on, _) = step.items[0], map(run.unwrap, step.items[1:])
+        if depends_on is not None or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
+            raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
+        yield Move(bound, t.and_(has_result, test), state, packets, delivered)
+
+
+def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
+    """Widen the protocol's shapes to cover everything that these moves store and transmit."""
+    for move in moves:
+        protocol.state = shapes.join(protocol.state, shapes.infer_shape(move.state, PROCESS_CONSTANTS))
+        for one in (branch.item for branch in v.branches(move.packets)):
+            if v.is_a(one, Signal):
+                protocol.register_signal(one.items[2])
+            elif v.is_a(one, Packet):
+                protocol.relays |= v.is_a(one.items[2], Message) and one.items[2].items[0] is RANK(SENDER)
+                protocol.control = shapes.join(protocol.control, shapes.infer_shape(one.items[3]))
+            else:
+                raise Unsupported(f"the step transmits {v.describe(one)}", "transmit Packets and Signals")
+    if shapes.has_queue(protocol.control):
+        raise Unsupported("a copy carries a tuple of varying length", shapes.STORABLE_ADVICE)
+
+
+def _as_process(value: Value, role: str) -> Term:
+    found = t.as_process(value) if isinstance(value, Term) else None
+    if found is None or found[1]:
+        raise Unsupported(f"{role} is a computed number", "take it from a message, a packet or a loop over all")
+    return found[0]
+
+
+def _message_id(value: Value) -> tuple[Term, Term]:
+    if not v.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
+        raise Unsupported(
+            f"{v.describe(value)} stands in the place of a message", "pass the Message on as it was given"
+        )
+    return _as_process(value.items[0], "the sender of a message"), v.to_int(value.items[1])
+
+
+def _with_original_messages(value: Value) -> Value:
+    """Return the value in which each Message outside collections has the destinations with which it was sent."""
+    if v.is_a(value, Message):
+        return symbolic_message(*_message_id(value))
+    return (
+        SymTuple(value.kind, tuple(map(_with_original_messages, value.items))) if isinstance(value, SymTuple) else value
+    )
+
+
+def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
+    with run.assuming(branch.test):
+        sender, to, *copy = map(run.unwrap, branch.item.items[:-1])
+        control, to = branch.item.items[-1], run.process(v.to_int(to), "the receiver of a packet is a process")
+        run.require(v.equal(sender, RANK(ME)), "a packet has this process as its sender")
+        if copy:
+            named, number = _message_id(copy[0])
+            origin = named if protocol.relays else ME
+            goes = t.TRUE if protocol.relays else DEST(ME, number, to)
+            run.require(t.and_(v.equal(copy[0], symbolic_message(origin, number)), goes), OWN_COPIES)
+            if named in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
+                branch = branch._replace(test=t.and_(branch.test, t.eq(named, origin)))
+            return Transmission(
+                branch, to, list(shapes.to_cells(protocol.control, control, CONTROL, run.require)), number, origin
+            )
+        run.require(v.equal(control, _with_original_messages(control)), "a message in a signal is unchanged")
+        kind = protocol.register_signal(control)
+        cells = list(shapes.to_cells(protocol.signals[kind], control, SIGNAL, run.require))
+        if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
+            raise Unsupported("a signal has a set whose entries have no numbers", "use a tuple, or truth values")
+        return Transmission(branch, to, cells, kind=kind)
+
+
+def _build_delivery(run: Interpreter, branch: Branch) -> Branch:
+    with run.assuming(branch.test):
+        identity = _message_id(item := run.unwrap(branch.item))
+        run.require(v.equal(item, symbolic_message(*identity)), "a delivered message is unchanged")
+    return branch._replace(item=v.tuple_of(*identity))
+
+
+def format_shape(shape: Shape, numbers: Iterator[str]) -> str:
+    """Format a kind of signal, such as ("ack", t), with these names for its numbers."""
+    if isinstance(shape, Fields):
+        parts = [format_shape(part, numbers) for part in shape.parts]
+        while parts[-2:] == ["...", "..."]:
+            parts.pop()
+        return ".".join(parts[:2]) if shape.kind is Message else f"({', '.join(parts)})"
+    if isinstance(shape, shapes.Scalar) and shape.is_key:
+        return next(numbers)
+    return repr(shape.value) if isinstance(shape, Fixed) else "..."

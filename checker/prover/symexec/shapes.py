@@ -1,0 +1,418 @@
+"""Shapes: the inferred types of stored values, and their encoding as uninterpreted functions of processes and integers.
+
+A matrix is one function of two processes. A set of pairs (k, t) is a membership predicate. If entries contain vectors
+or sets, as in ((k, t), Dests), their numbers are the key and the rest is a function of that key. A queue is the set of
+its entries, which must all differ, and a predicate that says which of two entries is ahead.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from dataclasses import dataclass, fields, is_dataclass
+from functools import reduce
+from itertools import combinations
+from typing import Any
+
+from ..smt import terms as t
+from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term
+from . import values as v
+from .item_order import begins_with_variables
+from .strings import SymString, Words, is_word, possible_words
+from .unsupported import Unsupported
+from .values import Branch, SymCollection, SymTuple, Value
+
+
+@dataclass(frozen=True)
+class Fixed:
+    """The shape of a constant: None, a string, the process's own number, or the number of processes."""
+
+    value: Value
+
+
+@dataclass(frozen=True)
+class Scalar:
+    """The shape of a Boolean, an integer, a group, or the number of a process plus `offset`."""
+
+    sort: str
+    offset: int = 0
+    is_key: bool = True
+    """Whether it is part of the key of the entry that contains it."""
+
+    def value(self, term: Term) -> Value:
+        """Return the symbolic Python value that a term of this sort stands for."""
+        if self.sort == t.GROUP:
+            return v.group_members(term)
+        return t.plus(t.RANK(term), self.offset) if self.sort == PROCESS else term
+
+
+@dataclass(frozen=True)
+class Fields:
+    """The shape of a tuple or record of known length. For `Maybe`, the parts are a presence flag and the value."""
+
+    kind: Any
+    parts: tuple[Shape, ...]
+
+    def with_paths(self, path: str) -> list[tuple[str, Shape]]:
+        """Return each part with its path."""
+        names = field_names(self.kind) or range(len(self.parts))
+        return [(f"{path}.{name}", part) for name, part in zip(names, self.parts, strict=True)]
+
+
+@dataclass(frozen=True)
+class Vector:
+    """The shape of a sequence with one item for each process."""
+
+    kind: Any
+    item: Shape
+
+
+@dataclass(frozen=True)
+class Entries:
+    """The shape of a set, a dict, a queue (`kind` is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
+
+    `item` is None while the collection has only been seen empty.
+    """
+
+    kind: Any
+    item: Shape | None
+
+    def __post_init__(self) -> None:
+        if has_optional(self.item):
+            raise Unsupported("a part of an entry is None at times, or a text that varies", "write numbers, 0 for none")
+
+    def keys(self) -> dict[tuple[int, ...], Scalar]:
+        """Return the scalars that identify an entry, by their index paths in it."""
+        return {
+            indexes: part for indexes, part in _key_scalars(self.item, ()) if self.kind is not dict or indexes[0] == 0
+        }
+
+
+class AnyOrder(tuple[Any, ...]):
+    """A tuple whose order the formulas do not track. It equals each tuple with the same items."""
+
+    __slots__ = ()
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, tuple) and Counter(self) == Counter(other)
+
+    def __hash__(self) -> int:
+        return hash(frozenset(self))
+
+
+Shape = Fixed | Scalar | Fields | Vector | Entries
+
+
+def field_names(kind: Any) -> tuple[str, ...]:
+    """Return the field names of a named tuple or a dataclass; none for a plain tuple."""
+    return tuple(f.name for f in fields(kind)) if is_dataclass(kind) else getattr(kind, "_fields", ())
+
+
+def has_optional(shape: Shape | None) -> bool:
+    """Return whether a value of this shape, or a part of it, is optional or a varying string."""
+    if isinstance(shape, Vector):
+        return has_optional(shape.item)
+    return isinstance(shape, Fields) and (
+        shape.kind is v.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
+    )
+
+
+def _key_scalars(shape: Shape | None, indexes: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
+    if isinstance(shape, Scalar) and shape.is_key:
+        yield indexes, shape
+    elif isinstance(shape, Fields):
+        for i, part in enumerate(shape.parts):
+            yield from _key_scalars(part, (*indexes, i))
+
+
+def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
+    """Yield the shapes and all shapes nested in them."""
+    for shape in filter(None, shapes):
+        yield shape
+        yield from walk_shapes(*shape.parts) if isinstance(shape, Fields) else walk_shapes(getattr(shape, "item", None))
+
+
+def has_groups(*shapes: Shape | None) -> bool:
+    """Return whether a set of processes is the key of an entry in one of the shapes."""
+    return Scalar(t.GROUP) in walk_shapes(*shapes)
+
+
+Require = Callable[[Term, str], None]
+"""A callback that records a proof obligation, with its description."""
+
+
+def _make_optional(shape: Shape) -> Fields:
+    if has_queue(shape):
+        raise Unsupported("a stored value is a queue or None", "write () for none")
+    return shape if isinstance(shape, Fields) and shape.kind is v.Maybe else Fields(v.Maybe, (Scalar(BOOL), shape))
+
+
+def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """Infer a value's shape; the terms `fixed` are expected never to change. Raises Unsupported if it has none."""
+    if value is None or isinstance(value, str) or value in fixed:
+        return Fixed(value)
+    if isinstance(value, Term):
+        process = t.as_process(value)
+        return Scalar(PROCESS, process[1]) if process else Scalar(value.sort)
+    if isinstance(value, v.Maybe):
+        return _make_optional(infer_shape(value.value))
+    if isinstance(value, SymString):
+        return Fields(Words(value.words), (Scalar(BOOL),) * len(value.tests))
+    if isinstance(value, SymTuple):
+        return Fields(value.kind, tuple(infer_shape(item, fixed) for item in value.items))
+    if v.is_vector(value) and value.kind in (tuple, list):
+        return Vector(value.kind, infer_shape(value.branches[0].item))
+    if v.is_a(value, dict, *v.SETS) or (v.is_a(value, tuple) and (value.ordered or value.ascending)):
+        item = None
+        for branch in value.branches:
+            item = join(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
+        return Entries(sorted if value.ascending else value.kind, item)
+    raise Unsupported(f"{v.describe(value)} is stored", STORABLE_ADVICE)
+
+
+def _entry_shape(item: Value) -> Shape:
+    """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
+    shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
+    if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
+        return group if shape == processes else shape
+    key, rest = shape.parts
+    if isinstance(key, Fields) and Scalar(INT) not in key.parts:
+        key = Fields(key.kind, tuple(group if part == processes else part for part in key.parts))
+    return Fields(shape.kind, (group if key == processes else key, rest))
+
+
+def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
+    """Widen a shape to cover this value, for a model without queues: tuples of varying length lose their order."""
+    if isinstance(value, SymTuple) and (known is None or (isinstance(known, Fields) and known.kind is value.kind)):
+        before = known.parts if known else (None,) * len(value.items)
+        if len(before) == len(value.items):
+            return Fields(value.kind, tuple(widen(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
+    if (
+        v.is_vector(value)
+        and value.kind is tuple
+        and (not known or (isinstance(known, Vector) and known.kind is tuple))
+    ):
+        return Vector(tuple, widen(getattr(known, "item", None), value.branches[0].item))
+    was_tuple = known is None or getattr(known, "kind", None) in (tuple, sorted, AnyOrder)
+    if not (was_tuple and v.is_a(value, tuple)) or isinstance(known, Vector):
+        return join(known, infer_shape(value, fixed))
+    with suppress(Unsupported):
+        if not has_queue(both := join(known, infer_shape(value))):
+            return both
+    items = (*v.branches(arbitrary_value(known, "") if known else v.tuple_of()), *v.branches(value))
+    return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
+
+
+STORABLE_ADVICE = "store numbers, tuples with one item for each process, frozensets, and tuple(sorted(...))"
+
+
+def join(a: Shape | None, b: Shape) -> Shape:
+    """Return a shape that covers the values of both. Raises Unsupported if there is none."""
+    if a is None or a == b or (isinstance(b, Scalar) and a == Scalar(b.sort, is_key=False)):
+        return a or b
+    a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))
+    if Fixed(None) in (a, b):
+        return _make_optional(b if a == Fixed(None) else a)
+    if any(isinstance(s, Fields) and s.kind is v.Maybe for s in (a, b)):
+        return _make_optional(join(_make_optional(a).parts[1], _make_optional(b).parts[1]))
+    texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
+    if all(isinstance(text, str | Words) for text in texts):
+        return Fields(Words(words := possible_words(*texts)), (Scalar(BOOL),) * (len(words) - 1))
+    if isinstance(a, Scalar) and isinstance(b, Scalar) and {a.sort, b.sort} <= {INT, PROCESS}:
+        return a if a == b else Scalar(INT)
+    if isinstance(a, Fields) and isinstance(b, Fields) and a.kind is b.kind and len(a.parts) == len(b.parts):
+        return Fields(a.kind, tuple(map(join, a.parts, b.parts)))
+    if isinstance(a, Vector) and isinstance(b, Vector) and a.kind is b.kind:
+        return Vector(a.kind, join(a.item, b.item))
+    if Fields(tuple, ()) in (a, b) and any(isinstance(s, Entries) and s.kind is sorted for s in (a, b)):
+        return a if isinstance(a, Entries) else b
+    if all(isinstance(s, Fields | Entries) and s.kind is tuple for s in (a, b)):
+        a, b = (
+            Entries(tuple, reduce(join, s.parts) if s.parts else None) if isinstance(s, Fields) else s for s in (a, b)
+        )
+    if isinstance(a, Entries) and isinstance(b, Entries) and a.kind is b.kind:
+        return a if b.item is None else Entries(a.kind, join(a.item, b.item))
+    first, second = (v.describe(arbitrary_value(s, "")) for s in (a, b))
+    raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
+
+
+def has_queue(shape: Shape | None) -> bool:
+    """Return whether a value of this shape is or contains a queue."""
+    if isinstance(shape, Fields):
+        return any(map(has_queue, shape.parts))
+    is_queue = isinstance(shape, Entries) and shape.kind is tuple
+    return is_queue or (isinstance(shape, Vector | Entries) and has_queue(shape.item))
+
+
+def order_symbol(shape: Entries, path: str) -> Symbol:
+    """Return the predicate on two keys of a queue that says whether the first entry is ahead of the second."""
+    return Symbol(f"{path}.ahead", tuple(key.sort for key in shape.keys().values()) * 2, BOOL)
+
+
+def get_part(value: Value, indexes: tuple[int, ...]) -> Value:
+    """Return the part of nested tuples at a path of indexes."""
+    return get_part(value.items[indexes[0]], indexes[1:]) if indexes else value
+
+
+def _with_parts(value: Value, parts: dict[tuple[int, ...], Term], indexes: tuple[int, ...] = ()) -> Value:
+    if isinstance(value, SymTuple):
+        return SymTuple(value.kind, tuple(_with_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items)))
+    return parts.get(indexes, value)
+
+
+def _apply_symbol(path: str, at: tuple[Term, ...], sort: str) -> Term:
+    return Symbol(path, tuple(a.sort for a in at), sort)(*at)
+
+
+def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value:
+    """Return an arbitrary value of this shape, made of uninterpreted functions whose names begin with `path`."""
+    if isinstance(shape, Fixed):
+        return shape.value
+    if isinstance(shape, Scalar):
+        return shape.value(_apply_symbol(path, at, shape.sort))
+    if isinstance(shape, Fields):
+        parts = tuple(arbitrary_value(part, name, at) for name, part in shape.with_paths(path))
+        if isinstance(shape.kind, Words):
+            return SymString(shape.kind, parts)
+        return v.Maybe(*parts) if shape.kind is v.Maybe else SymTuple(shape.kind, parts)
+    if isinstance(shape, Vector):
+        return v.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
+    if shape.kind is sorted:
+        found = arbitrary_value(Entries(set, shape.item), path, at).branches
+        return SymCollection(tuple, found, ascending=True, by_variables=begins_with_variables(found))
+    if shape.kind is AnyOrder:
+        return SymCollection(tuple, arbitrary_value(Entries(set, shape.item), path, at).branches)
+    if shape.item is None:
+        return SymCollection(shape.kind, (), ordered=shape.kind is tuple)
+    bound = tuple(t.fresh(key.sort) for key in shape.keys().values())
+    item = _with_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), _key_values(shape, bound))
+    branch = Branch(bound, _apply_symbol(path, (*at, *bound), BOOL), item)
+    if shape.kind is not tuple:
+        return SymCollection(shape.kind, (branch,), distinct=True)
+    if at:
+        raise Unsupported(
+            "a tuple of varying length is kept in a collection", "make it a field of the state, or a frozenset"
+        )
+    return SymCollection(tuple, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
+
+
+def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], Term]:
+    return {indexes: scalar.value(k) for (indexes, scalar), k in zip(shape.keys().items(), key, strict=True)}
+
+
+def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
+    """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
+    parts = _key_values(shape, key)
+    keyed = tuple(
+        Branch(bound, t.and_(test, *(v.equal(get_part(x, at), k) for at, k in parts.items())), _with_parts(x, parts))
+        for bound, test, x, _ in v.branches(value)
+    )
+    cases = v.find_by_key(
+        SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed)), lambda _: t.TRUE
+    )
+    for (one, a), (other, b) in combinations(cases, 2):
+        require(t.implies(t.and_(one, other), v.equal(a, b)), "two entries with the same key are equal")
+    return t.or_(*(test for test, _ in cases)), v.merge_cases(cases) if cases else None
+
+
+def _make_unique(branch: Branch, require: Require) -> Branch:
+    """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
+    solution, test = t.solve(branch.bound, branch.test)
+    item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in v.terms_of(item)):
+        return branch
+    only = t.greatest(left[0], test)
+    require(t.implies(test, t.eq(left[0], only)), "two entries with the same key are equal")
+    return Branch((), t.exists(left, test), v.substitute(item, {left[0]: only}))
+
+
+def deduplicate(value: SymCollection, require: Require) -> SymCollection:
+    """Rewrite a set or a dict as one branch that yields each entry once."""
+    if value.distinct or [b.bound for b in value.branches] in ([], [()]):
+        return value
+    shape = infer_shape(value)
+    assert isinstance(shape, Entries)
+    key = tuple(t.fresh(scalar.sort) for scalar in shape.keys().values())
+    test, item = _find_entry(shape, value, key, require)
+    return SymCollection(value.kind, () if test is t.FALSE else (Branch(key, test, item),), distinct=True)
+
+
+@dataclass(frozen=True)
+class Cell:
+    """The definition of one function of a stored value: its `value`, and when the enclosing entries are `present`."""
+
+    symbol: Symbol
+    value: Term
+    present: Term
+
+
+def to_cells(
+    shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = t.TRUE
+) -> Iterator[Cell]:
+    """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
+    if isinstance(shape, Scalar):
+        if value is None:
+            value = {BOOL: t.FALSE, INT: t.ZERO, PROCESS: t.variable("me", PROCESS)}[shape.sort]
+        elif shape.sort == PROCESS:
+            process = t.as_process(value)
+            assert process is not None and process[1] == shape.offset
+            value = process[0]
+        yield Cell(_apply_symbol(path, at, shape.sort).data, value, present)
+    elif isinstance(shape, Fields) and shape.kind is v.Maybe:
+        has, value = v.split_optional(value)
+        yield Cell(_apply_symbol(f"{path}.test", at, BOOL).data, has, present)
+        given, blank = (to_cells(shape.parts[1], x, f"{path}.value", require, at, present) for x in (value, None))
+        yield from (Cell(a.symbol, t.ite(has, a.value, b.value), a.present) for a, b in zip(given, blank, strict=True))
+    elif isinstance(shape, Fields):
+        if isinstance(shape.kind, Words) and value is not None:
+            value = v.tuple_of(*(is_word(value, word) for word in shape.kind))
+        for i, (name, part) in enumerate(shape.with_paths(path)):
+            yield from to_cells(part, value and value.items[i], name, require, at, present)
+    elif isinstance(shape, Vector):
+        axis = t.variable(f"axis{len(at)}", PROCESS)
+        yield from to_cells(shape.item, value and value.at(axis), path, require, (*at, axis), present)
+    elif isinstance(shape, Entries) and shape.item is not None:
+        key = tuple(t.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
+        test, item = _find_entry(
+            shape, value or SymCollection(set, ()), key, lambda c, text: require(t.implies(present, c), text)
+        )
+        yield Cell(_apply_symbol(path, (*at, *key), BOOL).data, test, present)
+        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), t.and_(present, test))
+        if shape.kind in (tuple, sorted, AnyOrder):
+            twice = v.has_several(_restrict_to_key(shape, value or v.tuple_of(), key))
+            require(t.not_(t.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
+        if shape.kind is tuple:
+            yield _order_cell(shape, value or v.tuple_of(), order_symbol(shape, path))
+
+
+def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
+    parts = _key_values(shape, key).items()
+    return [
+        b._replace(test=t.and_(b.test, *(v.equal(get_part(b.item, at), x) for at, x in parts)))
+        for b in v.branches(value)
+    ]
+
+
+def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
+    half = len(ahead.takes) // 2
+    firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
+    cases = [
+        t.exists(a.bound + b.bound, t.and_(a.test, b.test, order))
+        for i, a in enumerate(firsts)
+        for j, b in enumerate(seconds[i:])
+        for order in [t.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else t.FALSE]
+    ]
+    return Cell(ahead, t.or_(*cases), t.TRUE)
+
+
+def non_key_shape(shape: Entries) -> Shape:
+    """Return the shape of an entry with the parts of its key blanked out."""
+    keys = shape.keys()
+
+    def visit(part: Any, indexes: tuple[int, ...]) -> Shape:
+        if isinstance(part, Fields):
+            return Fields(part.kind, tuple(visit(inner, (*indexes, i)) for i, inner in enumerate(part.parts)))
+        return Fixed(None) if indexes in keys else part
+
+    return visit(shape.item, ())

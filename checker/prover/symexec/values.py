@@ -1,0 +1,366 @@
+"""Symbolic Python values for an unknown number of processes, and the basic operations on them.
+
+A number or a Boolean is a Term. A tuple, list or record of known length is a SymTuple. Any other collection is a
+SymCollection, a union of comprehensions. None, strings, functions, classes and the model stand for themselves.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import combinations
+from typing import Any, NamedTuple
+
+from precede.models import Packet, Signal
+from ..smt import terms as t
+from ..smt.groups import MEMBER, group
+from ..smt.terms import BOOL, FALSE, PROCESS, TRUE, Term
+from .strings import SymString, merge_strings, strings_equal
+from .unsupported import Unsupported as Unsupported
+
+Value = Any
+SETS = (set, frozenset)
+
+
+@dataclass(frozen=True)
+class SymTuple:
+    """A tuple, list, named tuple or frozen dataclass of known length; `kind` is its class."""
+
+    kind: Any
+    items: tuple[Value, ...]
+
+
+class Branch(NamedTuple):
+    """A comprehension: one `item` for each assignment to the `bound` variables that satisfies the `test`.
+
+    If the variables are the key of an entry of a stored queue, `ahead` says which of two keys comes first.
+    """
+
+    bound: tuple[Term, ...]
+    test: Term
+    item: Value
+    ahead: t.Symbol | None = None
+
+    def freshen(self) -> Branch:
+        """Return the same branch with fresh bound variables."""
+        names = {v: t.fresh(v.sort) for v in self.bound}
+        return Branch(tuple(names.values()), t.substitute(self.test, names), substitute(self.item, names), self.ahead)
+
+
+@dataclass(frozen=True)
+class SymCollection:
+    """A collection of unknown size: the items of all branches, unordered. A dict's are pairs with distinct keys.
+
+    A `vector` has one item for each process, in the order of the processes. A set may yield an item twice, unless it is
+    `distinct`. The kind `object` is for collections that can only be searched and iterated, such as a dict's values. In
+    an `ordered` sequence the branches follow each other, and each has at most one item or an `ahead` predicate.
+    """
+
+    kind: Any
+    branches: tuple[Branch, ...]
+    vector: bool = False
+    distinct: bool = False
+    ordered: bool = False
+    ascending: bool = False
+    """Whether it is a result of `sorted`, so that its items alone determine it."""
+    by_variables: bool = False
+    """Whether it has one branch, whose items come in the ascending order of its variables."""
+
+    def at(self, process: Term) -> Value:
+        """Return the item of a vector that belongs to a process."""
+        (bound,), _, item, _ = self.branches[0]
+        return substitute(item, {bound: process})
+
+
+@dataclass(frozen=True)
+class Maybe:
+    """An optional value: `value` if `test` holds, and else None."""
+
+    test: Term
+    value: Value
+
+
+@dataclass(frozen=True)
+class TruthOnly:
+    """A value of which only the truthiness is known, such as `entries and t > 0`."""
+
+    test: Term
+
+
+class Transient:
+    """The base class of values that cannot be stored in a collection: iterators, local functions, slices."""
+
+    noun = "a function"
+
+
+class Opaque:
+    """A value that code may only pass on. Not even a test for None is translated."""
+
+    def __init__(self, description: str) -> None:
+        self.__name__ = description
+
+
+class FormattedString(Transient):
+    """A string with interpolated values. It can only become the name of a step."""
+
+    noun = "a formatted text"
+
+
+def vector(kind: Any, item: Callable[[Term], Value]) -> SymCollection:
+    """Build a sequence with `item(p)` for each process p."""
+    p = t.fresh(PROCESS)
+    return SymCollection(kind, (Branch((p,), TRUE, item(p)),), vector=True)
+
+
+def tuple_of(*items: Value) -> SymTuple:
+    """Build a plain tuple."""
+    return SymTuple(tuple, items)
+
+
+def is_vector(value: Value) -> bool:
+    """Return whether the value has one item for each process."""
+    return isinstance(value, SymCollection) and value.vector
+
+
+def is_sequence(value: Value) -> bool:
+    """Return whether the value is a tuple or a list of known length."""
+    return isinstance(value, SymTuple) and issubclass(value.kind, tuple | list)
+
+
+def is_ordered(value: Value) -> bool:
+    """Return whether the value is a sequence of known length, or made of such sequences and of stored queues."""
+    return is_sequence(value) or (isinstance(value, SymCollection) and value.ordered)
+
+
+def is_process_set(value: Value) -> bool:
+    """Return whether the value is a set of processes."""
+    return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == t.RANK for b in value.branches)
+
+
+def group_members(whole: Term, kind: Any = frozenset) -> SymCollection:
+    """Return the processes of a group as a collection."""
+    p = t.fresh(PROCESS)
+    return SymCollection(kind, (Branch((p,), MEMBER(whole, p), t.RANK(p)),), distinct=True)
+
+
+def is_a(value: Value, *kinds: Any) -> bool:
+    """Return whether the value is a collection of exactly one of these classes."""
+    return isinstance(value, SymTuple | SymCollection) and value.kind in kinds
+
+
+def describe(value: Value) -> str:
+    """Describe the value's type for an error message, as in "a tuple of length 2"."""
+    if isinstance(value, Term):
+        return "a truth value" if value.sort == BOOL else "a number"
+    if isinstance(value, SymTuple | SymCollection):
+        name = "collection" if value.kind is object else value.kind.__name__
+        if value.kind not in (tuple, list):
+            return f"a {name}"
+        size = f"length {len(value.items)}" if isinstance(value, SymTuple) else "varying length"
+        return f"a {name} with one item for each process" if is_vector(value) else f"a {name} of {size}"
+    if isinstance(value, Maybe | TruthOnly):
+        return f"{describe(value.value)} or None" if isinstance(value, Maybe) else "a value of varying type"
+    if isinstance(value, Transient | SymString):
+        return "a text" if isinstance(value, SymString) else value.noun
+    return repr(value) if value is None or isinstance(value, str) else getattr(value, "__name__", type(value).__name__)
+
+
+def map_terms(value: Value, change: Callable[[Term], Term]) -> Value:
+    """Return the value with `change` applied to each of its terms."""
+    if isinstance(value, Term):
+        return change(value)
+    if isinstance(value, SymTuple):
+        return SymTuple(value.kind, tuple(map_terms(item, change) for item in value.items))
+    if isinstance(value, SymCollection):
+        changed = (b._replace(test=change(b.test), item=map_terms(b.item, change)) for b in value.branches)
+        return replace(value, branches=tuple(changed))
+    if isinstance(value, Maybe):
+        return Maybe(change(value.test), map_terms(value.value, change))
+    if isinstance(value, SymString):
+        return SymString(value.words, tuple(map(change, value.tests)))
+    if isinstance(value, Transient):
+        raise Unsupported(f"{value.noun} is kept in a collection", "keep numbers, tuples and sets there")
+    return TruthOnly(change(value.test)) if isinstance(value, TruthOnly) else value
+
+
+def terms_of(value: Value) -> list[Term]:
+    """Return all terms of a value."""
+    found: list[Term] = []
+
+    def note(term: Term) -> Term:
+        found.append(term)
+        return term
+
+    map_terms(value, note)
+    return found
+
+
+def substitute(value: Value, values: Mapping[Term, Term]) -> Value:
+    """Substitute terms for variables throughout the value."""
+    return map_terms(value, lambda term: t.substitute(term, values))
+
+
+def branches(value: Value) -> Iterator[Branch]:
+    """Yield the branches of a collection, with fresh variables."""
+    if is_sequence(value):
+        return (Branch((), TRUE, item) for item in value.items)
+    if isinstance(value, SymCollection):
+        return (branch.freshen() for branch in value.branches if branch.test is not FALSE)
+    raise Unsupported(f"{describe(value)} is used as a collection")
+
+
+def unordered_branches(value: Value) -> tuple[Branch, ...]:
+    """Return the branches of a collection without their order, for an operation that does not preserve it."""
+    return tuple(branch._replace(ahead=None) for branch in branches(value))
+
+
+def filter_branches(value: Value, keep: Callable[[Value], Term]) -> tuple[Branch, ...]:
+    """Return the branches of a collection, restricted to the items that satisfy a test."""
+    narrowed = (b._replace(test=t.and_(b.test, keep(b.item))) for b in branches(value))
+    return tuple(b for b in narrowed if b.test is not FALSE)
+
+
+def any_item(value: Value, test: Callable[[Value], Term]) -> Term:
+    """Return the formula "some item of the collection satisfies the test"."""
+    return t.or_(*(t.exists(b.bound, b.test) for b in filter_branches(value, test)))
+
+
+def contains(value: Value, item: Value) -> Term:
+    """Return the formula `item in value`."""
+    return any_item(value, lambda other: equal(other.items[0] if value.kind is dict else other, item))
+
+
+def subset(a: Value, b: Value) -> Term:
+    """Return the formula "every item of a is an item of b"."""
+    return t.not_(any_item(a, lambda item: t.not_(any_item(b, lambda other: equal(other, item)))))
+
+
+def to_int(value: Value) -> Term:
+    """Convert the value to an integer term; True is 1."""
+    if not isinstance(value, Term):
+        raise Unsupported(f"{describe(value)} is used as a number", "compare and add numbers one by one")
+    return t.ite(value, t.ONE, t.ZERO) if value.sort == BOOL else value
+
+
+def to_bool(value: Value) -> Term:
+    """Return the formula `bool(value)`."""
+    if isinstance(value, Term):
+        return value if value.sort == BOOL else t.not_(t.eq(value, t.ZERO))
+    if isinstance(value, TruthOnly):
+        return value.test
+    if isinstance(value, Maybe):
+        return t.and_(value.test, to_bool(value.value))
+    if value is None or isinstance(value, str | SymString):
+        return t.not_(strings_equal(value or "", ""))
+    return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
+
+
+def split_optional(value: Value) -> tuple[Term, Value]:
+    """Return the formula "the value is not None", and the value in that case."""
+    if isinstance(value, Opaque):
+        raise Unsupported(f"{describe(value)} is compared with None", "only pass it on")
+    if isinstance(value, TruthOnly):
+        raise Unsupported("a value of varying type is compared with None", "give `and` and `or` truth values")
+    return (value.test, value.value) if isinstance(value, Maybe) else (t.constant(value is not None), value)
+
+
+def _as_groups(a: Value, b: Value) -> list[Term]:
+    """Convert two sets of processes to groups if one of them is a key; else return an empty list."""
+    is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
+    return [group(p := t.fresh(PROCESS), contains(x, t.RANK(p))) for x in (a, b) if is_key]
+
+
+def equal(a: Value, b: Value) -> Term:
+    """Return the formula `a == b`."""
+    if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
+        (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+        both = FALSE if a is None or b is None else t.and_(has_a, has_b, equal(a, b))
+        return t.or_(both, t.and_(t.not_(has_a), t.not_(has_b)))
+    if isinstance(a, Term) and isinstance(b, Term):
+        return t.eq(a, b) if a.sort == b.sort else t.eq(to_int(a), to_int(b))
+    if isinstance(a, str | SymString) and isinstance(b, str | SymString):
+        return strings_equal(a, b)
+    if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):
+        return t.not_(t.or_(to_bool(a), to_bool(b)))
+    if any(
+        isinstance(x, str | SymString) and isinstance(y, Term | SymTuple | SymCollection) for x, y in ((a, b), (b, a))
+    ):
+        return FALSE
+    rows = isinstance(a, SymTuple) and isinstance(b, SymTuple)
+    if rows and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
+        return t.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
+    if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
+        p = t.fresh(PROCESS)
+        return t.forall([p], equal(a.at(p), b.at(p)))
+    if groups := _as_groups(a, b):
+        return t.eq(*groups)
+    if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
+        return t.and_(subset(a, b), subset(b, a))
+    raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
+
+
+def merge(test: Term, a: Value, b: Value) -> Value:
+    """Return the value `a if test else b`."""
+    if test.op == "const" or a is b or (isinstance(a, str) and a == b):
+        return b if test is FALSE else a
+    if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
+        (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
+        return Maybe(t.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
+    if isinstance(a, Term) and isinstance(b, Term) and a.sort == b.sort:
+        return t.ite(test, a, b)
+    if isinstance(a, str | SymString) and isinstance(b, str | SymString):
+        return merge_strings(test, a, b)
+    alike = isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items)
+    if alike and not (a.items and is_a(a, tuple, list) and all(is_a(x, Packet, Signal) for x in a.items)):
+        return SymTuple(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
+    if is_vector(a) and is_vector(b) and a.kind is b.kind:
+        return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
+    if (groups := _as_groups(a, b)) and a.kind is b.kind:
+        return group_members(t.ite(test, *groups), a.kind)
+    plain = (tuple, list, *SETS)
+    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict) and is_a(b, dict)):
+        either = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: t.not_(test)))
+        if a.kind is not b.kind:
+            return SymCollection(Mixed, either)
+        ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
+        return SymCollection(a.kind, either, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
+    raise Unsupported(
+        f"a value is {describe(a)} in one case and {describe(b)} in another", "give it one type, such as a number"
+    )
+
+
+class Keys:
+    """The `kind` of the keys of a dict, which the set operators accept."""
+
+
+class Mixed:
+    """The `kind` of a collection whose class depends on a condition. It can be searched, or converted to a set."""
+
+
+def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Term, Value]]:
+    """Return for each branch the formula "an item's key satisfies the test", and that item."""
+    found = []
+    for bound, passes, item, _ in filter_branches(collection, test):
+        solution, rest = t.solve(bound, passes)
+        item, left = substitute(item, solution), [v for v in bound if v not in solution]
+        if any(v in term.free for term in terms_of(item) for v in left):
+            raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
+        found.append((t.exists(left, rest), item))
+    return found
+
+
+def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
+    """Return the value of the first case whose test holds, or else that of the last."""
+    value = cases[-1][1]
+    for test, other in reversed(cases[:-1]):
+        value = merge(test, other, value)
+    return value
+
+
+def has_several(found: Sequence[Branch]) -> Term:
+    """Return the formula "the branches yield at least two items, equal or not"."""
+    cases = [t.and_(t.exists(a.bound, a.test), t.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
+    for a in found:
+        b = a.freshen()
+        cases.append(t.exists(a.bound + b.bound, t.and_(a.test, b.test, t.not_(t.all_equal(a.bound, b.bound)))))
+    return t.or_(*cases)

@@ -1,0 +1,1 @@
+"""Generation of a TLA+ module from a symbolically executed model."""

@@ -1,0 +1,396 @@
+"""Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
+
+A process is represented by its number, and a value has the same structure as in Python.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from itertools import count
+from textwrap import indent
+from typing import Any, NamedTuple
+
+from precede.checker.tlc.custom_specs import variable_name
+from precede.models import Message
+from ..smt import terms as f
+from ..smt.groups import DEST, MEMBER
+from ..smt.terms import BOOL, INT, PROCESS, Binder, Term
+from ..symexec.algorithm import NUMBER, STATE
+from ..symexec.queues import HeadChoice
+from ..symexec.shapes import (
+    Cell,
+    Entries,
+    Fields,
+    Fixed,
+    Scalar,
+    Shape,
+    Vector,
+    arbitrary_value,
+    field_names,
+    non_key_shape,
+    to_cells,
+)
+from ..symexec.strings import SymString, Words
+from ..symexec.unsupported import Unsupported
+from ..symexec.values import Branch, Maybe, SymCollection, SymTuple, Value
+
+WIDTH = 72
+
+
+def quote(text: str | None) -> str:
+    """Format a string, or None, as a TLA+ string."""
+    return json.dumps("none" if text is None else text)
+
+
+def lay_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
+    """Put the parts after the head: on one line if that is short, and else indented below it."""
+    line = " ".join((head, *parts)) + tail
+    return (
+        line if len(line) <= WIDTH and "\n" not in line else "\n".join((head, *(indent(p, by) for p in parts))) + tail
+    )
+
+
+def enclose(left: str, text: str, right: str) -> str:
+    """Put the text between two delimiters, with its lines aligned."""
+    return left + text.replace("\n", "\n" + " " * len(left)) + right
+
+
+def join_with(operator: str, parts: Sequence[str]) -> str:
+    """Join the parts. The operator ends a line, because TLA+ reads a leading one as the bullet of a list."""
+    return lay_out(*(part + operator for part in parts[:-1]), parts[-1], by="") if parts else ""
+
+
+def format_record(kind: Any, parts: Sequence[str]) -> str:
+    """Format a record, or a tuple if the type has no named fields."""
+    if names := field_names(kind):
+        return enclose("[", join_with(",", [lay_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
+    return enclose("<<", join_with(",", parts), ">>")
+
+
+def selectors(shape: Fields) -> list[str]:
+    """Return the suffix that selects each part of a tuple or a record, such as `.name` or `[1]`."""
+    return [f".{name}" for name in field_names(shape.kind)] or [f"[{i + 1}]" for i in range(len(shape.parts))]
+
+
+def format_offset(text: str, offset: int) -> str:
+    """Format `text + offset`."""
+    return f"({text} {'+' if offset > 0 else '-'} {abs(offset)})" if offset else text
+
+
+def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: Any) -> str:
+    """Format the function application `read` as an access to the TLA+ value `text` with this path and shape."""
+    if isinstance(shape, Scalar):
+        return format_offset(text, -shape.offset)
+    if isinstance(shape, Vector):
+        return format_access(read, args, path, f"{text}[{next(args)}]", shape.item)
+    if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
+        has = f'ToString({text}) # ToString("none")'
+        if read.data.name == f"{path}.test":
+            return has
+        inside = format_access(read, args, f"{path}.value", text, shape.parts[1])
+        return f"(IF {has} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
+    if isinstance(shape, Fields) and isinstance(shape.kind, Words):
+        return f"{text} = {quote(shape.kind[int(read.data.name.rpartition('.')[2])])}"
+    if isinstance(shape, Fields):
+        for (inner, part), selector in zip(shape.with_paths(path), selectors(shape), strict=True):
+            if f"{read.data.name}.".startswith(f"{inner}."):
+                return format_access(read, args, inner, text + selector, part)
+    assert isinstance(shape, Entries)
+    if shape.kind is tuple and read.data.name == f"{path}.ahead":
+        keys = (f" /\\ {x} = {next(args)}" for n in ("m_", "n_") for x in key_expressions(shape.item, f"{text}[{n}]"))
+        return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
+    text = f"Range({text})" if shape.kind in (tuple, sorted) else text
+    entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
+    if whole := _format_key(shape.item, entry, args, tests.append):
+        return f"{whole} \\in {text}"
+    matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
+    if read.data.name == path:
+        return f"\\E {entry} \\in {text} : {matches}"
+    inside = format_access(read, args, f"{path}.entry", entry, non_key_shape(shape))
+    if read.sort == BOOL:
+        return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
+    return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
+
+
+def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
+    """Yield the expressions for the key of the entry `text`."""
+    if isinstance(shape, Scalar):
+        yield format_offset(text, -shape.offset)
+    for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
+        yield from key_expressions(part, text + selector)
+
+
+def _format_key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
+    """Format the part `text` of an entry if it consists only of its key; else `note` the key's pieces, return None."""
+    if isinstance(shape, Scalar):
+        return format_offset(next(args), shape.offset)
+    if not isinstance(shape, Fields):
+        return None
+    parts = {
+        text + s: _format_key(part, text + s, args, note) for s, part in zip(selectors(shape), shape.parts, strict=True)
+    }
+    known = {left: right for left, right in parts.items() if right}
+    if len(known) == len(parts):
+        return format_record(shape.kind, list(known.values()))
+    for piece in known.items():
+        note(piece)
+    return None
+
+
+DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", f.GROUP: "(SUBSET Procs)"}
+LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b", f.GROUP: "gh"}
+INFIX = {"and": "/\\", "or": "\\/", "div": "\\div", "mod": "%"}
+SEPARATOR = "-" * 79
+Names = Mapping[Term, str]
+
+
+class Verbatim(NamedTuple):
+    """A value that is given as TLA+ text."""
+
+    text: str
+
+
+class RecordType:
+    """The `kind` of a SymTuple that is formatted as a record with these fields."""
+
+    def __init__(self, names: tuple[str, ...]) -> None:
+        self._fields = names
+
+
+def state_variables(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape]]:
+    """Return the TLA+ variables for a state, each with its indexes in the state, its path and its shape."""
+    if isinstance(state, Fields) and state.kind is not Maybe and (names := field_names(state.kind)):
+        parts = enumerate(state.with_paths(STATE))
+        return {variable_name(names[i]): ((i,), *x) for i, x in parts if not isinstance(x[1], Fixed)}
+    return {"state": ((), STATE, state)}
+
+
+def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
+    """Return whether a step with these cells leaves a part of the state syntactically unchanged."""
+    return set(to_cells(shape, arbitrary_value(shape, path), path, lambda *_: None)) <= set(after)
+
+
+class DefinitionWriter:
+    """Formats one definition. `roots` has each stored value's expression and shape by path, `free_names` the free
+    variables' expressions, and `dests` the message's destinations. Bound names avoid the `reserved` ones."""
+
+    def __init__(
+        self, roots: Mapping[str, tuple[str, Shape]], free_names: Names, dests: str, reserved: Container[str]
+    ) -> None:
+        self.roots, self.free_names, self.dests, self.reserved = roots, free_names, dests, reserved
+        self._helpers: dict[Term, tuple[str, str]] = {}
+        self._sizes: dict[Term, int] = {}
+
+    def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
+        """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
+        for number, (bound, _, branch) in enumerate(choices, 1):
+            anything = Branch((), f.TRUE, SymTuple(tuple, tuple(f.TRUE if x.sort == BOOL else f.ONE for x in bound)))
+            name, keys = (
+                f"First_{number}",
+                self._format_value(SymCollection(tuple, (branch, anything)), self.free_names),
+            )
+            self._helpers[bound[0]] = name, lay_out(f"{name} ==", enclose("Head(", keys, ")"))
+            self.free_names = {**self.free_names, **{x: f"{name}[{i}]" for i, x in enumerate(bound, 1)}}
+        body = self._format_value(value, self.free_names)
+        if self._helpers:
+            lets = "\n".join(text for _, text in self._helpers.values())
+            body = enclose("LET ", lets, "\n") + enclose("IN  ", body, "")
+        return lay_out(f"{head} ==", body, by="    ")
+
+    def _name_variables(self, bound: Sequence[Term], names: Names) -> dict[Term, str]:
+        names = dict(names)
+        for x in bound:
+            options = (letter + str(i or "") for i in count() for letter in LETTERS[x.sort])
+            names[x] = next(name for name in options if name not in self.reserved and name not in names.values())
+        return names
+
+    def _format_value(self, value: Value, names: Names) -> str:
+        if isinstance(value, Term):
+            return self._format_term(value, names)
+        if value is None or isinstance(value, str):
+            return quote(value)
+        if isinstance(value, SymString):
+            tests = (
+                f"IF {self._format_term(x, names)} THEN {quote(w)} ELSE"
+                for w, x in zip(value.words, value.tests, strict=False)
+            )
+            return enclose("(", lay_out(*tests, quote(value.words[-1])), ")")
+        if isinstance(value, Verbatim):
+            return value.text
+        if isinstance(value, SymTuple):
+            parts, msg = [self._format_value(item, names) for item in value.items], self.dests.removesuffix(".dests")
+            is_given = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (
+                "i" if msg == "msg" else f"{msg}.sender"
+            )
+            return msg if value.kind is Message and is_given else format_record(value.kind, parts)
+        if isinstance(value, Maybe):
+            return lay_out(
+                f"(IF {self._format_term(value.test, names)}",
+                f"THEN {self._format_value(value.value, names)}",
+                'ELSE "none")',
+            )
+        if not isinstance(value, SymCollection):
+            raise Unsupported("a value has no fixed type")
+        if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
+            if not all(_sorts_as_in_python(branch.item) for branch in value.branches):
+                raise Unsupported("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
+            return enclose("Listed(", self._format_value(SymCollection(set, value.branches), names), ")")
+        if not value.vector and value.kind is tuple:
+            return (
+                join_with(" \\o", [self._format_sequence(branch.freshen(), names) for branch in value.branches])
+                or "<<>>"
+            )
+        if not value.vector:
+            return join_with(" \\cup", [self._format_set(branch.freshen(), names) for branch in value.branches]) or "{}"
+        (p,), _, item, _ = value.branches[0].freshen()
+        names = self._name_variables([p], names)
+        body = self._format_value(item, names)
+        whole = re.fullmatch(rf"([\w.\[\]]+)\[{names[p]}\]", body)
+        if whole and f"[{names[p]}]" not in whole[1]:
+            return whole[1]
+        return lay_out(f"[{names[p]} \\in Procs |->", body, tail="]")
+
+    def _format_sequence(self, branch: Branch, names: Names) -> str:
+        if not branch.bound:
+            one = enclose("<<", self._format_value(branch.item, names), ">>")
+            return (
+                one
+                if branch.test is f.TRUE
+                else lay_out(f"(IF {self._format_term(branch.test, names)}", f"THEN {one}", "ELSE <<>>)")
+            )
+        if branch.ahead is None:
+            return enclose("Listed(", self._format_set(branch, names), ")")
+        queue, shape = self._find_queue(branch.ahead)
+        names = {**names, **dict(zip(branch.bound, key_expressions(shape.item, "item_"), strict=True))}
+        has = f.Symbol(branch.ahead.name.removesuffix(".ahead"), tuple(x.sort for x in branch.bound), BOOL)(
+            *branch.bound
+        )
+        if tests := [part for part in f.conjuncts(branch.test) if part is not has]:
+            queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(f.and_(*tests), names), tail=")")
+        stored = arbitrary_value(shape, has.data.name).branches[0]
+        item = self._format_value(branch.item, names)
+        if item == self._format_value(
+            stored.item, {**names, **{x: names[y] for x, y in zip(stored.bound, branch.bound, strict=True)}}
+        ):
+            return queue
+        return lay_out(f"Each({queue}, LAMBDA item_ :", item, tail=")")
+
+    def _find_queue(self, ahead: f.Symbol) -> tuple[str, Any]:
+        """Return the expression and the shape of the collection to which a function belongs."""
+        path = next(path for path in self.roots if f"{ahead.name}.".startswith(f"{path}."))
+        text, shape = self.roots[path]
+        while isinstance(shape, Fields):
+            parts = zip(shape.with_paths(path), selectors(shape), strict=True)
+            path, shape, text = next((p, s, text + x) for (p, s), x in parts if f"{ahead.name}.".startswith(f"{p}."))
+        return text, shape
+
+    def _format_set(self, branch: Branch, names: Names) -> str:
+        bound, names = branch.bound, self._name_variables(branch.bound, names)
+        test, item = self._format_term(branch.test, names), self._format_value(branch.item, names)
+        if not bound:
+            one = enclose("{", item, "}")
+            return one if branch.test is f.TRUE else lay_out(f"(IF {test}", f"THEN {one}", "ELSE {})")
+        pattern = names[bound[0]] if len(bound) == 1 else f"<<{', '.join(names[x] for x in bound)}>>"
+        chosen = " \\X ".join(DOMAINS[x.sort] for x in bound)
+        whole = re.fullmatch(rf"{pattern} \\in ([\w.]+(\[(i|packet.to)\])?)", test)
+        if whole and len(bound) == 1:
+            chosen = whole[1]
+        elif branch.test is not f.TRUE:
+            chosen = lay_out(f"{{{pattern} \\in {chosen} :", test, tail="}")
+        return chosen if item == pattern else lay_out(enclose("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
+
+    def _size(self, term: Term) -> int:
+        """Estimate the number of operators in the text, where a long subterm counts as its name."""
+        if term not in self._sizes:
+            parts = [term.data.body] if isinstance(term.data, Binder) else term.args
+            self._sizes[term] = bool(parts) + sum(1 if self._is_long(p) else self._size(p) for p in parts)
+        return self._sizes[term]
+
+    def _is_long(self, term: Term) -> bool:
+        return self._size(term) > 16
+
+    def _format_operand(self, term: Term, names: Names, of_junction: bool = False) -> str:
+        if self._is_long(term):
+            return self._extract_helper(term, names)
+        text = self._format_term(term, names)
+        loose = term.op in ("and", "or") or text.startswith(("\\", "IF"))
+        atom = term.op in ("var", "max", "min", "greatest") or not re.search(r"[\s-]", text)
+        return enclose("(", text, ")") if loose or not (atom or of_junction) else text
+
+    def _extract_helper(self, term: Term, names: Names) -> str:
+        params = {
+            x: f.variable(f"p{i}", x.sort) for i, x in enumerate(x for x in term.free if x not in self.free_names)
+        }
+        general = f.substitute(term, params)
+        if general not in self._helpers:
+            inner = self._name_variables(list(params.values()), self.free_names)
+            body = self._format_term(general, inner)
+            name = f"{'Test' if term.sort == BOOL else 'Value'}_{len(self._helpers) + 1}"
+            head = f"{name}({', '.join(inner[x] for x in params.values())})".removesuffix("()")
+            self._helpers[general] = name, lay_out(f"{head} ==", body)
+        return f"{self._helpers[general][0]}({', '.join(names[x] for x in params)})".removesuffix("()")
+
+    def _format_term(self, term: Term, names: Names) -> str:
+        op, args = term.op, term.args
+        if op in ("const", "var"):
+            return names[term] if op == "var" else str(term.data).upper()
+        if op == "not" and args[0].op in ("=", "<="):
+            return join_with(
+                " #" if args[0].op == "=" else " >", [self._format_operand(x, names) for x in args[0].args]
+            )
+        if isinstance(term.data, Binder) or (op == "not" and args[0].op == "exists"):
+            return self._format_quantifier(term, names)
+        parts = [self._format_operand(x, names, op in ("and", "or", "ite", "max", "min")) for x in args]
+        if op == "apply":
+            return self._format_application(term, parts)
+        if op == "ite":
+            test, yes, no = (enclose(f"{w} ", x, "") for w, x in zip(("IF", "THEN", "ELSE"), parts, strict=True))
+            return lay_out(test, yes, no, by="")
+        if op in ("max", "min"):
+            return enclose(f"{op.title()}(", join_with(",", parts), ")")
+        if op == "+" and args[1].op == "const":
+            return format_offset(parts[0], args[1].data)[1:-1]
+        return enclose("~", parts[0], "") if op == "not" else join_with(f" {INFIX.get(op, op)}", parts)
+
+    def _format_quantifier(self, term: Term, names: Names) -> str:
+        if term.op == "greatest":
+            numbers = SymCollection(set, tuple(Branch(*case) for case in f.maximum_candidates(term)))
+            return enclose("Greatest(", self._format_value(numbers, names), ")")
+        bound, body = f.open_binder(term.args[0] if term.op == "not" else term)
+        if term.op == "group":
+            return self._format_set(Branch(bound, body, bound[0]), names)
+        if term.op == "sum":
+            return enclose("Sum(", self._format_set(Branch(bound, f.TRUE, SymTuple(tuple, (body, *bound))), names), ")")
+        if body.op == "apply" and body.args == bound and body.data.name in self.roots:
+            text, shape = self.roots[body.data.name]
+            if isinstance(shape, Entries):
+                return f"{text} {'=' if term.op == 'not' else '#'} {'<<>>' if shape.kind in (tuple, sorted) else '{}'}"
+        names = self._name_variables(bound, names)
+        ranges = ", ".join(f"{names[x]} \\in {DOMAINS[x.sort]}" for x in bound)
+        if term.op == "exists":
+            return lay_out(f"\\E {ranges} :", self._format_term(body, names))
+        *given, last = f.conjuncts(body)
+        sides = [*([f.and_(*given)] if given else []), f.not_(last)]
+        return lay_out(f"\\A {ranges} :", join_with(" =>", [self._format_operand(x, names, True) for x in sides]))
+
+    def _format_application(self, term: Term, args: list[str]) -> str:
+        if term is f.FIRST_PROCESS or term.data == f.PROCESS_OF:
+            return f"Numbered({args[0]})" if args else "1"
+        if term is f.PROCESS_COUNT or term.data == f.RANK:
+            return args[0] if args else "Cardinality(Procs)"
+        if term.data == MEMBER:
+            return f"{args[1]} \\in {args[0]}"
+        if term.data == DEST:
+            return f"{args[2]} \\in {self.dests}" if term.args[1] is NUMBER else f"GoesTo({', '.join(args)})"
+        path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))
+        return format_access(term, iter(args), path, *self.roots[path])
+
+
+def _sorts_as_in_python(value: Value) -> bool:
+    if isinstance(value, SymCollection):
+        return value.vector and _sorts_as_in_python(value.branches[0].item)
+    return isinstance(value, Term) or (
+        isinstance(value, SymTuple) and value.kind is tuple and all(map(_sorts_as_in_python, value.items))
+    )

@@ -1,0 +1,1 @@
+"""Bounded model checking: the search engines, and `dispatch`, which chooses among them."""

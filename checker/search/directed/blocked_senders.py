@@ -1,0 +1,42 @@
+"""Runs one long test for a sender that is blocked only after many messages, as by a window that never reopens."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from random import Random
+
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import explain_violation
+
+LONG_RUN_SENDS = 300
+"""Enough sends to overflow a one-byte counter."""
+SEMANTIC_SENDS = 20
+"""Under semantic order a send has an alternative for each earlier event, which makes long runs slow."""
+STEPS_PER_SEND = 8
+
+
+def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:
+    """Return the explanation of a violation of SendProgress in a long run, or None, which proves nothing.
+
+    Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
+    `tick` receives a progress message, and may raise to stop the search.
+    """
+    bounds = replace(
+        calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else LONG_RUN_SENDS, sends_per_process=None
+    )
+    run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
+    send = SendEvent(1, bounds.destination_sets(1)[0])
+    for _ in range(STEPS_PER_SEND * bounds.sends):
+        tick("looking for a blocked sender in a long run")
+        if run.locals[1].sent == bounds.sends:
+            break
+        if run.ways_to_send(1, send.dests):
+            run.take(send)
+        elif steps := (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints()):
+            run.take(random.choice(steps))
+        else:
+            return explain_violation(run, "SendProgress", ()).explanation
+    return None

@@ -1,0 +1,42 @@
+"""Memoises model calls for the guided random search and the shrinker, whose many short runs repeat the same calls."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.identity import freeze
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+
+MAX_CACHED_CALLS = 400_000
+"""The cache is emptied when it holds this many results."""
+
+CallCoverage = tuple[str, bytes]
+"""A method of the model, and which labelled statements ran, changed a variable or waited in one call of it."""
+
+
+class CachedCalls(ModelCalls):
+    """Calls the model once for each distinct call.
+
+    `covered` collects the label coverage of every call, cached or not, until the caller clears it.
+    """
+
+    def __init__(self, loaded: LoadedModel, bounds: Bounds) -> None:
+        super().__init__(loaded, bounds)
+        self.covered: set[CallCoverage] = set()
+        self._cache: dict[Any, tuple[Any, CallCoverage]] = {}
+
+    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
+        if self.program:  # an external program has its own cache
+            return super()._call(method, validate, *arguments)
+        key = method, *map(freeze, arguments)
+        known = self._cache.get(key)
+        if known is None:
+            answer = super()._call(method, validate, *arguments)
+            if len(self._cache) >= MAX_CACHED_CALLS:
+                self._cache.clear()
+            known = self._cache[key] = answer, (method, bytes(self._marks))
+        self.covered.add(known[1])
+        return known[0]

@@ -1,0 +1,174 @@
+"""`precede seek`: runs the guided random search, shrinks one trace for each violated property, and reports them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.programs import Program
+from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.result import EventCounts
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.text import format_run
+from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
+from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED
+from precede.checker.support.formats import SEEK
+from ..explicit import Limits
+from .minimization import record_found_run
+from .search import Discovery, GuidedSearch, SearchStatistics
+from .shrinking import Shrinker
+
+SOURCE = "precede seek"
+
+
+@dataclass(frozen=True)
+class ShrunkViolation:
+    """Where the search found a violation, and the trace after shrinking."""
+
+    discovery: Discovery
+    trace: Trace
+
+
+@dataclass(frozen=True)
+class SeekResult:
+    """The outcome of a search. It finds violations or nothing: it never says that a property holds."""
+
+    loaded: LoadedModel
+    bounds: Bounds
+    properties: tuple[str, ...]
+    seed: int
+    statistics: SearchStatistics
+    violations: dict[str, ShrunkViolation]
+
+    @property
+    def verdict(self) -> str:
+        """The string "violated" or "incomplete"."""
+        return "violated" if self.violations else "incomplete"
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code, with the same meaning as in `precede check`."""
+        if not self.violations:
+            return INCOMPLETE
+        return VIOLATED if self.violations.keys() - {"Delivery"} else STUCK
+
+    @property
+    def shortest(self) -> Trace | None:
+        """The shortest shrunk trace, or None; ties go to the property that is listed first."""
+        traces = [self.violations[name].trace for name in self.properties if name in self.violations]
+        return min(traces, key=lambda trace: len(trace.steps), default=None)
+
+    trace = shortest
+
+    def lines(self) -> Iterator[str]:
+        """Yield the verdicts, then the shortest counterexample step by step."""
+        yield from format_report(self)
+        if self.trace is not None and (violation := self.trace.violation) is not None:
+            yield f"\nthe shortest, to {violation.property}: {violation.explanation}\n"
+            yield format_run(self.trace, differences=True)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object of `precede seek --json`."""
+        return SEEK.document(
+            model=self.loaded.name,
+            readings=self.loaded.readings,
+            bounds=self.bounds.as_json(),
+            seed=self.seed,
+            runs=self.statistics.runs,
+            steps=self.statistics.steps,
+            sends=self.statistics.sends,
+            deliveries=self.statistics.deliveries,
+            kept=self.statistics.corpus_size,
+            properties={name: self._property_json(name) for name in self.properties},
+            verdict=self.verdict,
+            stopped=self.statistics.stopped or None,
+            seconds=round(self.statistics.seconds, 3),
+            exit_code=self.exit_code,
+        )
+
+    def _property_json(self, name: str) -> dict[str, Any]:
+        found = self.violations.get(name)
+        if found is None:
+            nothing = dict.fromkeys(("run", "seconds", "found_length", "trace_length", "bounds", "explanation"))
+            return {"verdict": "incomplete", **nothing}
+        assert found.trace.violation is not None
+        return {
+            "verdict": "violated",
+            "run": found.discovery.run,
+            "seconds": round(found.discovery.seconds, 3),
+            "found_length": len(found.discovery.schedule),
+            "trace_length": len(found.trace.steps),
+            "bounds": found.trace.bounds.as_json(),
+            "explanation": found.trace.violation.explanation,
+        }
+
+
+def find_violations(
+    loaded: LoadedModel,
+    bounds: Bounds,
+    properties: tuple[str | UserProperty, ...],
+    *,
+    runs: int,
+    seed: int = 0,
+    seconds: float | None = None,
+    on_text: Callable[[str], None] = lambda text: None,
+) -> SeekResult:
+    """Search for violations of the properties, then shrink each violating run.
+
+    `seconds` limits only the search. Ctrl-C ends the shrinking early.
+    """
+    statistics = GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
+    names = {property_name(p): p for p in properties}
+    violations = {}
+    with LimitMonitor(Limits(), None) as watch:
+        for name, discovery in sorted(statistics.found.items()):
+            shrinker = Shrinker(loaded, names[name], watch.is_interrupted, on_text)
+            small = shrinker.shrink(shrinker.replay(bounds, discovery.schedule))
+            violations[name] = ShrunkViolation(discovery, record_found_run(loaded, small, names[name], SOURCE))
+    if isinstance(loaded.model, Program):
+        loaded.model.answers.recheck_determinism()
+    return SeekResult(loaded, bounds, tuple(names), seed, statistics, violations)
+
+
+def _explain_vacuity(result: SeekResult) -> str | None:
+    """Return why the runs exercised no property; None if they exercised at least one."""
+    statistics = result.statistics
+    judged = EventCounts(statistics.sends, statistics.deliveries, statistics.steps)
+    needed = {REQUIRED_EVENTS.get(name, "steps") for name in result.properties}
+    return None if any(getattr(judged, what) for what in needed) else explain_vacuity(judged, result.loaded.model)
+
+
+def format_report(result: SeekResult) -> Iterator[str]:
+    """Yield the result as lines of text, with the model and the bounds."""
+    from precede.checker.core.report import describe_bounds, format_table
+
+    readings = " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())
+    command = f": {result.loaded.model.command}" if isinstance(result.loaded.model, Program) else ""
+    yield f"{result.loaded.name}{command}{', readings ' + readings if readings else ''}"
+    runs = f"{result.statistics.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
+    if result.violations:
+        yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
+    elif why := _explain_vacuity(result):
+        yield f"incomplete: nothing was judged in {runs}: {why}"
+    else:
+        yield f"incomplete: nothing violated in {runs}: evidence, not proof"
+    yield ""
+    rows = [["property", "verdict", "in run", "steps", "made smaller"]]
+    for name in result.properties:
+        found = result.violations.get(name)
+        if found is None:
+            rows.append([name, "incomplete", "", "", ""])
+        else:
+            small = found.trace
+            left = f"{small.bounds.processes} processes, {small.bounds.sends} sends, {len(small.steps)} steps"
+            length = f"{len(found.discovery.schedule)}"
+            rows.append([name, "violated", f"{found.discovery.run:,}", length, left])
+    yield from (line.plain for line in format_table(rows, right=(2, 3)))
+    yield ""
+    yield f"  {result.statistics.steps:,} steps taken, {result.statistics.corpus_size:,} runs kept, {result.statistics.seconds:.1f} s"
+    if result.statistics.stopped:
+        yield f"  the search ended: {result.statistics.stopped}"

@@ -1,0 +1,282 @@
+"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds to see whether it is the
+smallest."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field, replace
+from time import perf_counter
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem, SearchOptions
+from precede.checker.core.properties import UserProperty, property_name, select_properties
+from precede.checker.core.result import Counterexample
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import explain_lasso, replay_and_explain
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.recorder import record_trace
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import HOLDS, INCOMPLETE, PrecedeError, UsageError
+from precede.checker.support.formats.directed_search import SHRUNK
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from ..dispatch import model_check
+from .intents import ViolatingRun
+from .shrinking import Shrinker, measure_run
+
+MAX_STATES = 3_000_000
+"""The most global states in one exploration."""
+
+
+@dataclass(frozen=True)
+class SmallerRunResult:
+    """Whether a smaller run violates the property.
+
+    `holds`: none does. `witness`: a smaller counterexample, within `bounds`. Otherwise `why` says why it is unknown.
+    """
+
+    holds: bool = False
+    witness: Counterexample | None = None
+    bounds: Bounds | None = None
+    why: str = ""
+
+
+@dataclass
+class SmallerRunSearch:
+    """Explores smaller bounds exhaustively, for at most `seconds` each."""
+
+    loaded: LoadedModel
+    item: str | UserProperty
+    seconds: float
+    on_progress: Callable[[Progress], None] | None = None
+
+    def fewer_processes(self, found: ViolatingRun) -> SmallerRunResult:
+        """Search for a violation with fewer processes and no more sends.
+
+        Every smaller number is explored, because a broadcast among two processes is not a broadcast among three.
+        """
+        bounds = found.bounds
+        if bounds.groups:
+            return SmallerRunResult(why="the groups name the processes")
+        known = SmallerRunResult(holds=True)
+        for processes in range(2, bounds.processes):
+            outcome = self._explore(replace(bounds, processes=processes))
+            if outcome.witness is not None:
+                return outcome
+            known = known if outcome.holds else outcome
+        return known
+
+    def fewer_sends(self, found: ViolatingRun) -> SmallerRunResult:
+        """Search for a violation with the same processes and fewer sends."""
+        sends = found.bounds.sends - 1
+        return self._explore(replace(found.bounds, sends=sends)) if sends else SmallerRunResult(holds=True)
+
+    def fewer_steps(self, found: ViolatingRun) -> SmallerRunResult:
+        """Search for a shorter violating run within the same bounds."""
+        if found.loop is not None:
+            return SmallerRunResult(why="precede does not look for the shortest among runs that go on for ever")
+        outcome = self._explore(found.bounds, engine="states")
+        if outcome.witness is not None and len(outcome.witness.schedule) >= len(found.schedule):
+            return SmallerRunResult(holds=True)
+        return outcome
+
+    def _explore(self, bounds: Bounds, engine: str = "auto") -> SmallerRunResult:
+        try:
+            calls = ModelCalls(self.loaded, bounds)
+            limits = Limits(MAX_STATES if engine == "states" else None, self.seconds)
+            problem = Problem(calls, bounds, (self.item,), search=SearchOptions(engine), limits=limits)
+            result = model_check(problem, self.on_progress)
+        except PrecedeError as error:
+            return SmallerRunResult(why=str(error))
+        (outcome,) = result.properties
+        if outcome.witness is not None:
+            return SmallerRunResult(witness=outcome.witness, bounds=bounds)
+        if outcome.verdict == "holds" or outcome.empty:  # where nothing happens, nothing is violated
+            return SmallerRunResult(holds=True)
+        return SmallerRunResult(why=result.stopped or f"the answer is {outcome.verdict}")
+
+
+SOURCE = "precede trace shrink"
+MINIMIZED = ("processes", "sends", "steps")
+"""The quantities to minimise, the most important first."""
+SINGULAR = {"processes": "process", "sends": "send", "steps": "step", "destinations": "destination"}
+QUANTITIES = tuple(SINGULAR)
+ORDER_NOTE = "the fewest processes count first, then the fewest sends, then the fewest steps"
+"""The order of runs by size, in words."""
+
+
+@dataclass
+class ShrinkResult:
+    """A violating run after shrinking.
+
+    `results` says, for processes, sends and steps, whether a run with fewer of them violates; it is empty if smaller
+    bounds were not explored. `tried` counts candidate runs. `stopped` is the reason for an early end.
+    """
+
+    trace: Trace
+    before: tuple[int, ...]
+    after: tuple[int, ...]
+    tried: int
+    stopped: str | None
+    seconds: float
+    results: dict[str, SmallerRunResult] = field(default_factory=dict)
+
+    @property
+    def is_smallest(self) -> bool:
+        """Whether no violating run with at most as many sends is smaller. Runs are ordered by processes, then sends,
+        then steps, so a smallest run can have more steps than the original one."""
+        return len(self.results) == len(MINIMIZED) and all(outcome.holds for outcome in self.results.values())
+
+    @property
+    def verdict(self) -> str:
+        """The string "proved smallest", "locally minimal" or "stopped early"."""
+        if self.stopped is not None:
+            return "stopped early"
+        return "proved smallest" if self.is_smallest else "locally minimal"
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code: 3 if shrinking was stopped early, else 0."""
+        return HOLDS if self.stopped is None else INCOMPLETE
+
+    def lines(self) -> Iterator[str]:
+        """Yield the sizes before and after, and whether the run is proved smallest."""
+        return format_report(self)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned JSON object of `precede trace shrink --json`."""
+        assert self.trace.violation is not None
+        return SHRUNK.document(
+            model=self.trace.model,
+            readings=self.trace.readings,
+            property=self.trace.violation.property,
+            explanation=self.trace.violation.explanation,
+            before=dict(zip(QUANTITIES, self.before, strict=True)),
+            after=dict(zip(QUANTITIES, self.after, strict=True)),
+            tried=self.tried,
+            proved={quantity: self._is_proved(quantity) for quantity in MINIMIZED},
+            reasons={quantity: self._reason_unproved(quantity) for quantity in MINIMIZED},
+            verdict=self.verdict,
+            stopped=self.stopped,
+            seconds=round(self.seconds, 3),
+            exit_code=self.exit_code,
+        )
+
+    def _is_proved(self, quantity: str) -> bool:
+        return quantity in self.results and self.results[quantity].holds
+
+    def _reason_unproved(self, quantity: str) -> str | None:
+        if self._is_proved(quantity):
+            return None
+        return self.results[quantity].why if quantity in self.results else "not explored"
+
+
+def select_violated_property(trace: Trace, loaded: LoadedModel, name: str | None) -> str | UserProperty:
+    """Return the property `name`, or else that of the trace. Raises UsageError if that is none or a user's file."""
+    if name is None:
+        if trace.violation is None:
+            raise UsageError("the trace has no violation: name the property with --property")
+        name = trace.violation.property
+        if ":" in name or name.endswith(".py"):
+            raise UsageError(
+                f"the trace is about a property of your own, {printable(name)[:200]!r}; code is not run because a "
+                "file names it: give --property path/to/file.py:function"
+            )
+    return select_properties([name], loaded.model, trace.model)[0]
+
+
+def shrink_trace(
+    loaded: LoadedModel,
+    trace: Trace,
+    item: str | UserProperty,
+    *,
+    explore_seconds: float | None = 20.0,
+    seconds: float | None = None,
+    on_text: Callable[[str], None] = lambda text: None,
+    on_progress: Callable[[Progress], None] | None = None,
+) -> ShrinkResult:
+    """Shrink the run of `trace` as long as it violates `item`, the property that the trace names.
+
+    Then explore bounds with fewer processes, sends or steps, for at most `explore_seconds` each (None: not at all), and
+    shrink any violation found there. Raises NoViolation, or ImpossibleStep if the current model cannot take the run.
+    """
+    started = perf_counter()
+    with LimitMonitor(Limits(seconds=seconds), None) as watch:
+        shrinker = Shrinker(loaded, item, watch.is_interrupted, on_text)
+        found = shrinker.replay(trace.bounds, trace.schedule, trace.loop)
+        before = trace.bounds.processes, *measure_run(found)[1:4]
+        found = shrinker.shrink(found)
+    results: dict[str, SmallerRunResult] = {}
+    if explore_seconds is not None and watch.reason is None:
+        search = SmallerRunSearch(loaded, item, explore_seconds, on_progress)
+        found, results = _minimize(shrinker, search, found)
+    if any(is_interrupt(outcome.why) for outcome in results.values()):
+        watch.reason = INTERRUPTED
+    small = record_found_run(loaded, found, item, SOURCE)
+    spent = perf_counter() - started
+    return ShrinkResult(small, before, measure_run(found)[:4], shrinker.tried, watch.reason, spent, results)
+
+
+def _minimize(
+    shrinker: Shrinker, search: SmallerRunSearch, found: ViolatingRun
+) -> tuple[ViolatingRun, dict[str, SmallerRunResult]]:
+    """Alternate exploring and shrinking until no smaller violation exists; return the run and the last results."""
+    while True:
+        results: dict[str, SmallerRunResult] = {}
+        for quantity in MINIMIZED:
+            results[quantity] = outcome = getattr(search, f"fewer_{quantity}")(found)
+            if outcome.witness is not None or is_interrupt(outcome.why):
+                break
+        if outcome.witness is None or outcome.bounds is None:
+            return found, results
+        witness = outcome.witness
+        found = shrinker.shrink(shrinker.replay(outcome.bounds, witness.schedule, witness.loop))
+
+
+def record_found_run(loaded: LoadedModel, found: ViolatingRun, item: str | UserProperty, source: str) -> Trace:
+    """Record the run as a trace, with an explanation of the violation at its end."""
+    calls = ModelCalls(loaded, found.bounds)
+    witness = _build_counterexample(Run(calls, found.bounds), found, item)
+    return record_trace(
+        calls, found.bounds, found.schedule, property=property_name(item), witness=witness, source=source
+    )
+
+
+def _build_counterexample(run: Run, found: ViolatingRun, item: str | UserProperty) -> Counterexample:
+    if found.loop is None:
+        return replay_and_explain(run, item, found.schedule)
+    return explain_lasso(run, property_name(item), found.schedule, found.loop)
+
+
+def format_report(small: ShrinkResult) -> Iterator[str]:
+    """Yield the report: how much was removed, how much remains, and whether a smaller violation can exist."""
+    violation, after = small.trace.violation, dict(zip(QUANTITIES, small.after, strict=True))
+    assert violation is not None
+    before = dict(zip(QUANTITIES, small.before, strict=True))
+    gone = {what: before[what] - after[what] for what in QUANTITIES if before[what] > after[what]}
+    yield f"{small.trace.model}: {violation.property} is violated: {violation.explanation}"
+    yield f"left: {_format_counts(after)}; gone: {_format_counts(gone) or 'nothing'} ({small.tried:,} smaller runs tried)"
+    if longer := {what: after[what] - before[what] for what in QUANTITIES if before[what] < after[what]}:
+        yield f"it has {_format_counts(longer)} more than the run that was given: {ORDER_NOTE}"
+    processes, most, steps = (_format_counts({what: after[what]}) for what in ("processes", "sends", "steps"))
+    for quantity, size in (
+        ("processes", f"fewer than {processes} and at most {most}"),
+        ("sends", f"{processes} and fewer than {most}"),
+        ("steps", f"{processes}, {most} and fewer than {steps}"),
+    ):
+        if (outcome := small.results.get(quantity)) is not None:
+            unknown = f"  not known whether a run with {size} violates it: {outcome.why}"
+            yield f"  no run with {size} violates it" if outcome.holds else unknown
+    yield {
+        "proved smallest": f"proved smallest of all violating runs with at most {most}: {ORDER_NOTE}",
+        "locally minimal": "locally minimal: nothing more can be left out, but not all smaller runs were explored",
+        "stopped early": f"stopped early: {small.stopped}",
+    }[small.verdict]
+
+
+def _format_counts(numbers: dict[str, int]) -> str:
+    return ", ".join(f"{number:,} {what if number != 1 else SINGULAR[what]}" for what, number in numbers.items())

@@ -1,0 +1,200 @@
+"""Writes a recorded run as a scenario file (`checker.scenario`), which `precede check --scenario` can explore.
+
+The scenario fixes the sends and, as far as its language can, the order of arrivals. The recorded run, up to its
+violation, is one of the runs that follow it.
+
+`arrive at D: X, Y` lets D receive Y only once X has arrived: D has delivered X, holds it, or must leave it waiting in
+transit. A lost message never arrives, and a copy of a duplicated message can still be in transit after its delivery. So
+such a line lists only messages whose order the recorded run obeys.
+"""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Iterator
+from dataclasses import replace
+from typing import NamedTuple
+
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.result import SendEvent
+from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
+from precede.checker.core.trace.lifetimes import in_transit_at_end, update_in_transit
+from precede.checker.core.trace.values import Value, printable
+from precede.checker.support.errors import UsageError
+
+
+class Receipt(NamedTuple):
+    """A received message, and the messages that had arrived at the same process before it."""
+
+    message: MessageId
+    arrived: frozenset[MessageId]
+
+
+def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
+    """Return for each process an order of arrival that the run obeys.
+
+    Received messages come first, in the order of receipt, then the others. Processes with fewer than two messages to
+    order are left out.
+    """
+    sends = [step.message for step in trace.steps if step.is_send and step.message is not None]
+    left = {(packet.message, packet.to) for packet in in_transit_at_end(trace)}
+    found = {}
+    for process, receipts in _collect_receipts(trace).items():
+        sent = [message[:2] for message in sends if process in message.dests]
+        wanted = [receipt.message for receipt in receipts if receipt.message in set(sent)]
+        if trace.bounds.channel == "fifo":
+            order = _fifo_order(wanted, sent)
+            ordered = order if _obeys_order(receipts, order) else []
+        else:
+            ordered = _consistent_subsequence(receipts, [*wanted, *(id for id in sent if (id, process) in left)])
+        if len(ordered) > 1:
+            found[process] = tuple(ordered)
+    return dict(sorted(found.items()))
+
+
+def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
+    """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
+    had: dict[MessageId, frozenset[MessageId]] = {}
+    for message, arrived in receipts:
+        had[message] = had.get(message, arrived) & arrived
+    ordered: list[MessageId] = []
+    for message in dict.fromkeys(wanted):
+        if message not in had or had[message].issuperset(ordered):
+            ordered.append(message)
+    return ordered
+
+
+def _fifo_order(wanted: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
+    """Order all messages by receipt, but each after the older ones of its channel, as FIFO requires."""
+    order: dict[MessageId, None] = {}
+    for message in [*wanted, *sent] if wanted else []:
+        order.update(dict.fromkeys(id for id in sent if id[0] == message[0] and id[1] <= message[1]))
+    return list(order)
+
+
+def _obeys_order(receipts: list[Receipt], order: list[MessageId]) -> bool:
+    place = {message: number for number, message in enumerate(order)}
+    return all(arrived.issuperset(order[: place.get(message, 0)]) for message, arrived in receipts)
+
+
+def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
+    """Return the receipts of each process, in order."""
+    found: dict[int, list[Receipt]] = {}
+    delivered: dict[int, set[MessageId]] = {}
+    in_transit: dict[int, TracePacket] = {}
+    before: TraceStep | None = None
+    for step in trace.steps:
+        at = step.process
+        if step.kind == "receive" and at is not None and step.id is not None:
+            held = {id for id, to in before.held if to == at} if before else set()
+            there = _waiting_messages(trace, before, in_transit, at) | held | delivered.get(at, set())
+            found.setdefault(at, []).append(Receipt(step.id, frozenset(there)))
+        for id, to in step.delivered:
+            delivered.setdefault(to, set()).add(id)
+        update_in_transit(in_transit, step)
+        before = step
+    return found
+
+
+def _waiting_messages(
+    trace: Trace, before: TraceStep | None, in_transit: dict[int, TracePacket], process: int
+) -> set[MessageId]:
+    """Return the messages in transit to a process of which no copy can be received now."""
+    waits = {waiting.packet for waiting in (before.waiting if before else ())}
+    here = [packet for packet in in_transit.values() if packet.to == process]
+    free: set[MessageId] = set()
+    held_back: set[MessageId] = set()
+    queued: set[int] = set()
+    for packet in here:
+        can = packet.number not in waits and packet.sender not in queued
+        if packet.message is not None:
+            (free if can else held_back).add(packet.message)
+        if trace.bounds.channel == "fifo-delivery" or (trace.bounds.channel == "fifo" and can):
+            queued.add(packet.sender)
+    return held_back - free
+
+
+def format_scenario(trace: Trace, file: str = "FILE") -> str:
+    """Return the scenario's text. Its header has the command that explores it, with `file` as the file name.
+
+    Raises UsageError for a run without any send.
+    """
+    shown = replace(trace, steps=trace.steps[: trace.violated_after])
+    names = _name_messages(shown)
+    if not names:
+        raise UsageError("the trace has no send, and a scenario needs one message or more")
+    lines = [*_format_header(trace, file), f"processes {trace.bounds.processes}"]
+    lines += _format_sends(shown, names)
+    lines += [
+        f"arrive at {p}: {', '.join(names[id] for id in order)}" for p, order in derive_arrival_orders(shown).items()
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def reading_arguments(trace: Trace) -> list[str]:
+    """Return the model's readings as values for `--reading`."""
+    return [f"{id}{letter}" for id, letter in sorted(trace.readings.items())]
+
+
+def setting_arguments(trace: Trace) -> list[str]:
+    """Return the model's parameters as values for `--set`, omitting empty lists, which are the default."""
+    return [f"{name}={_format_setting(value)}" for name, value in sorted(trace.settings.items()) if value != []]
+
+
+def _name_messages(trace: Trace) -> dict[MessageId, str]:
+    """Name the messages m1, m2, ... in the order of their sends."""
+    sends = [step.id for step in trace.steps if isinstance(step.event, SendEvent) and step.id is not None]
+    return {id: f"m{number}" for number, id in enumerate(sends, 1)}
+
+
+def _format_header(trace: Trace, file: str) -> Iterator[str]:
+    if trace.violation is None:
+        yield f"# A run of {printable(trace.model)}."
+    else:
+        violation = trace.violation
+        yield f"# {printable(violation.property)} of {printable(trace.model)}: {printable(violation.explanation)}."
+    words = ["precede", "check", *_model_arguments(trace), "--scenario", file, *_check_options(trace)]
+    yield f"# {' '.join(shlex.quote(printable(word)) for word in words)}"
+
+
+def _model_arguments(trace: Trace) -> list[str]:
+    """Return the arguments of `precede check` that select the model or the program."""
+    if trace.program is None:
+        return [trace.model]
+    merging = ["--merge-states"] if trace.program.merge_states else []
+    return ["--program", trace.program.command, "--timers", str(trace.program.timers), *merging]
+
+
+def _format_setting(value: Value) -> str:
+    """Format a parameter for `--set`: a number, or sets such as 1,2;2,3."""
+    if not isinstance(value, list):
+        return str(value)
+    return ";".join(",".join(map(str, part["set"])) for part in value if isinstance(part, dict))
+
+
+def _check_options(trace: Trace) -> Iterator[str]:
+    """Yield the options of `precede check` for everything that a scenario file cannot state."""
+    bounds = trace.bounds
+    yield from ("--channel", bounds.channel, "--self", bounds.self_addressed)
+    for option, most in zip(("--duplicate", "--lose", "--crash", "--restart"), bounds.faults, strict=True):
+        if most:
+            yield from (option, str(most))
+    if trace.violation is not None:
+        yield from ("--property", trace.violation.property)
+    for reading in reading_arguments(trace):
+        yield from ("--reading", reading)
+    for setting in setting_arguments(trace):
+        yield from ("--set", setting)
+
+
+def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
+    """Yield one line for each send, with the messages that its sender has delivered since its last send."""
+    delivered: dict[int, dict[MessageId, None]] = {}
+    for step in trace.steps:
+        if isinstance(step.event, SendEvent) and step.message is not None and step.id is not None:
+            sender = step.event.process
+            known = [names[id] for id in delivered.pop(sender, {}) if id[0] != sender]
+            to = ", ".join(map(str, sorted(step.message.dests)))
+            yield f"{names[step.id]}: {sender} -> {to}" + (f" after {', '.join(known)}" if known else "")
+        for id, at in step.delivered:
+            delivered.setdefault(at, {})[id] = None

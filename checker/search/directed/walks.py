@@ -1,0 +1,177 @@
+"""One biased random run, in which some packets stay in transit as long as anything else can happen.
+
+The idea comes from probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). Packets get random priorities,
+and a few packets are delayed. This finds violations that need few delays much more often than choosing each event
+uniformly.
+"""
+
+from __future__ import annotations
+
+from random import Random
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import Past
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
+from precede.checker.core.semantics.local_steps import Transit
+from precede.checker.core.semantics.monitor import Monitor
+from .biases import Biases, draw_destinations
+from .intents import IntentResolver, Script
+
+MAX_STEPS = 300
+"""A run is cut off after this many steps."""
+
+SEND_ATTEMPTS = 4
+"""How many destination sets are tried when the model refuses to send."""
+
+P_LATE_AFTER_SCRIPT = 0.5
+"""The probability that a packet still in transit at the end of a script becomes late."""
+
+P_INTERNAL_STEP = 0.7
+"""The probability of an internal or joint step when no packet, except late ones, can be received."""
+
+P_FAULT = 0.1
+"""The probability of a fault before each step, as long as the bounds allow one."""
+
+
+class Walk:
+    """A run that follows a script as far as possible, then continues at random with the given biases.
+
+    `schedule` lists its events. `violations` maps each violated property to the number of steps up to the violation.
+    `overtaking` collects the values of `measure_overtaking` along the run. `deliveries` counts the deliveries.
+    """
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds, monitor: Monitor, biases: Biases, rng: Random) -> None:
+        self.run = Run(calls, bounds)
+        self.schedule: list[Event] = []
+        self.violations: dict[str, int] = dict.fromkeys(monitor.wrong_at_start(self.run), 0)
+        self._bounds, self._monitor, self._biases, self._rng = bounds, monitor, biases, rng
+        self._priority: dict[int, float] = {}
+        self._late: set[int] = set()
+        self.overtaking: set[tuple[int, int]] = set()
+        self.deliveries = 0
+        self._waited: set[int] = set()
+        self._last_sender: int | None = None
+        self._last_deliverer: int | None = None
+
+    @property
+    def waits(self) -> int:
+        """The number of packets that could not be received when they were first in line."""
+        return len(self._waited)
+
+    def execute(self, script: Script = ()) -> None:
+        """Follow the script, then take biased random steps until the run ends."""
+        resolver = IntentResolver(self.run)
+        for intent in script:
+            event = resolver.resolve(intent)
+            if event is not None and self._try_event(event):
+                resolver.record(intent)
+        if script:
+            self._late.update(number for number in self.run.in_transit if self._rng.random() < P_LATE_AFTER_SCRIPT)
+        while len(self.schedule) < MAX_STEPS:
+            if not self._take_random_step():
+                if self._monitor.is_stuck(self.run):
+                    self._record_violations(frozenset({"Delivery"}))
+                return
+
+    def _take_random_step(self) -> bool:
+        """Take one more step; return False if none was possible."""
+        rng, biases = self._rng, self._biases
+        if any(self._bounds.faults) and rng.random() < P_FAULT and self._try_fault():
+            return True
+        if rng.random() < biases.sending and self._try_send():
+            return True
+        if self._try_receive(late=False) or (rng.random() < P_INTERNAL_STEP and self._try_internal_step()):
+            return True
+        if self._late and rng.random() < biases.released and self._try_receive(late=True):
+            return True
+        if self._monitor.is_stuck(self.run):
+            self._record_violations(frozenset({"Delivery"}))
+        return self._try_send() or self._try_receive(late=True) or self._try_internal_step()
+
+    def _try_event(self, event: Event) -> bool:
+        before = dict(self.run.locals)
+        try:
+            taken = self.run.take(event)
+        except ImpossibleStep:
+            return False
+        self.schedule.append(event)
+        self._assign_priorities(taken)
+        if isinstance(event, SendEvent):
+            self._last_sender = event.process
+        for _, process in taken.deliveries:
+            self._last_deliverer = process
+            self.deliveries += 1
+        self._record_violations(self._monitor.wrong_after(self.run, before, taken))
+        self.overtaking.update(measure_overtaking(self.run.locals[p].past) for p, _ in taken.states)
+        return True
+
+    def _record_violations(self, violated: frozenset[str]) -> None:
+        for name in violated:
+            self.violations.setdefault(name, len(self.schedule))
+
+    def _assign_priorities(self, taken: StepTaken) -> None:
+        for transit in taken.transmitted:
+            self._priority[transit.number] = self._rng.random()
+            is_slow = transit.packet.to == self._biases.target and self._rng.random() < self._biases.slow
+            if is_slow or self._rng.random() < self._biases.late:
+                self._late.add(transit.number)
+
+    def _try_send(self) -> bool:
+        rng, biases, locals_ = self._rng, self._biases, self.run.locals
+        if sum(local.sent for local in locals_.values()) >= biases.sends:
+            return False
+        senders = rng.sample(biases.members, len(biases.members))
+        if self._last_sender is not None and rng.random() < biases.again:
+            senders.insert(0, self._last_sender)
+        elif self._last_deliverer is not None and rng.random() < biases.chained:
+            senders.insert(0, self._last_deliverer)
+        return any(self._try_send_from(p) for p in senders for _ in range(SEND_ATTEMPTS))
+
+    def _try_send_from(self, process: int) -> bool:
+        dests = draw_destinations(self._bounds, process, self._biases, self._rng)
+        return bool(dests) and self._try_event(SendEvent(process, dests, self._draw_alternative(process, dests)))
+
+    def _draw_alternative(self, process: int, dests: frozenset[int]) -> int:
+        return self._rng.choice(self.run.send_alternatives(process, dests) or [0])
+
+    def _try_receive(self, late: bool) -> bool:
+        """Receive the receivable packet of highest priority, among the late packets or among the others."""
+        ready = [t for t in self.run.in_transit.values() if (t.number in self._late) == late]
+        ready.sort(key=lambda t: self._priority[t.number])
+        for transit in ready:
+            if self.run.receivable(transit):
+                return self._try_event(self._draw_receipt(transit))
+            self._waited.add(transit.number)
+        return False
+
+    def _draw_receipt(self, transit: Transit) -> ReceiveEvent:
+        alternative = self._rng.randrange(self.run.offers(transit))
+        if self.run.is_short:
+            return ReceiveEvent(transit.packet.to, transit.message, alternative)
+        place = self.run.place_of(transit)
+        return ReceiveEvent(transit.packet.to, transit.message, alternative, transit.packet.sender, place)
+
+    def _try_internal_step(self) -> bool:
+        """Take a random internal or joint step; return False if there is none."""
+        events: tuple[Event, ...] = (*self.run.enabled_internals(), *self.run.enabled_joints())
+        return bool(events) and self._try_event(self._rng.choice(events))
+
+    def _try_fault(self) -> bool:
+        faults = self.run.enabled_faults()
+        if not faults:
+            return False
+        fault = self._rng.choice(faults)
+        return isinstance(fault, FaultEvent) and self._try_event(fault)
+
+
+def measure_overtaking(past: Past) -> tuple[int, int]:
+    """Measure how far a causal past has run ahead of its undelivered messages.
+
+    Returns the number of undelivered copies, and the largest number of processes that sent causally after one of them.
+    """
+    copies = [(s, d) for s in past.sent for d in s.message.dests if (s.id, d) not in past.delivered]
+    late = {s for s, _ in copies}
+    after = [len({other.message.sender for other in past.sent if s in other.past.sent}) for s in late]
+    return len(copies), max(after, default=0)

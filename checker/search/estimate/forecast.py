@@ -1,0 +1,320 @@
+"""Estimates the time and memory of a running search once it turns out to be long.
+
+The search pauses while *small searches* solve the same problem with 1, 2, ... sends. Their sizes are extrapolated to
+the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from contextlib import nullcontext
+from dataclasses import replace
+from typing import NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem
+from precede.checker.support.errors import PrecedeError
+from precede.checker.support.portable import free_memory
+from precede.checker.support.progress import Progress, counted, format_bytes
+from ..explicit import parallel_calls
+from ..explicit.explore import explore
+from ..histories.explore import explore_histories
+
+MAX_COUNT = 1e40
+"""Counts stop growing here, so that 2,000 sends do not overflow."""
+
+BASE_ERROR = 2.0
+"""The factor by which an estimate may be off even if the counts are right."""
+ERROR_PER_SEND = (1.8, 1.4, 1.2, 1.1)
+"""The further factor for each extrapolated send, after one, two, three and more small searches."""
+
+
+class SearchSize(NamedTuple):
+    """The states that a search stores, its transitions (pairs, for histories), and its calls of the model."""
+
+    states: float
+    steps: float
+    calls: float
+
+
+class CostModel(NamedTuple):
+    """The cost of a model call: the time of `steps_per_call` steps, and the memory of `states_per_call` states."""
+
+    steps_per_call: float
+    states_per_call: float
+
+    def time_cost(self, size: SearchSize) -> float:
+        """Return the time of a search, in steps."""
+        return max(1.0, size.steps + self.steps_per_call * size.calls)
+
+    def memory_cost(self, size: SearchSize) -> float:
+        """Return the memory of a search, in states."""
+        return max(1.0, size.states + self.states_per_call * size.calls)
+
+
+class Estimate(NamedTuple):
+    """Seconds and peak bytes of a whole search. Either may be off by the factor `error`.
+
+    `known_sends` is the largest number of sends that was explored in full.
+    """
+
+    seconds: float
+    memory_bytes: float
+    error: float
+    known_sends: int
+
+
+def extrapolate_count(counts: Sequence[float], sends: int) -> float:
+    """Extrapolate the count for `sends` sends from the `counts` for 1, 2, ... sends.
+
+    If counts grow like a^k k^b, the ratio of count k to count k - 1 is nearly linear in 1 / k. So the line through the
+    last two ratios gives the later ones. The first ratios fall faster than that, and have rules of their own.
+    """
+    known = len(counts)
+    series = [1.0, *(max(1.0, count) for count in counts)]
+    count, ratio = series[-1], series[-1] / series[-2]
+    power = 2 if known == 3 else 1
+    if known >= 3:
+        slope = (series[-2] / series[-3] - ratio) / ((known - 1) ** -power - known**-power)
+    else:
+        slope = ratio * known**2 / 4
+    for k in range(known + 1, sends + 1):
+        count = min(MAX_COUNT, count * max(1.0, ratio + slope * (k**-power - known**-power)))
+    return count
+
+
+def extrapolate_size(sizes: Sequence[SearchSize], sends: int) -> SearchSize:
+    """Extrapolate the size of the search with `sends` sends from the `sizes` for 1, 2, ... sends."""
+    return SearchSize(*(extrapolate_count(counts, sends) for counts in zip(*sizes, strict=True)))
+
+
+def error_factor(known_sends: int, sends: int) -> float:
+    """Return the factor by which an estimate for `sends` sends may be off."""
+    return BASE_ERROR * ERROR_PER_SEND[min(known_sends, len(ERROR_PER_SEND)) - 1] ** min(sends - known_sends, 40)
+
+
+def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
+    """Return the size of a running search."""
+    return SearchSize(progress.states, progress.transitions, sum(calls.marks.values()))
+
+
+def run_small_search(problem: Problem, engine: str, sends: int, seconds: float) -> SearchSize | None:
+    """Return the size of the search with `sends` sends; None if it fails, ends early or exceeds `seconds`."""
+    was_disabled, parallel_calls.forking_disabled = parallel_calls.forking_disabled, True
+    try:
+        return _explore_and_measure(problem, engine, sends, Limits(seconds=seconds, is_nested=True))
+    except PrecedeError:  # the waiting search makes the same calls, and reports the failure itself
+        return None
+    finally:
+        parallel_calls.forking_disabled = was_disabled
+
+
+def _explore_and_measure(problem: Problem, engine: str, sends: int, limits: Limits) -> SearchSize | None:
+    bounds, loaded, options = replace(problem.bounds, sends=sends), problem.calls.loaded, problem.search
+    if problem.calls.program:  # a copy has its own processes and answers
+        loaded = replace(loaded, model=replace(problem.calls.program))
+    calls = ModelCalls(loaded, bounds)
+    sizes: list[SearchSize] = []
+
+    def note(progress: Progress) -> None:
+        if progress.engine == engine:
+            sizes.append(measure_progress(progress, calls))
+
+    with calls.program or nullcontext():
+        if engine == "histories":
+            result = explore_histories(
+                calls, bounds, problem.properties, limits=limits, on_progress=note, by_symmetry=options.symmetry,
+                assume_symmetry=options.assume_symmetry,
+                shorter_within=0,
+            )  # fmt: skip
+        else:
+            keep = "orbits" if options.symmetry else "rows"
+            result = explore(calls, bounds, problem.properties, keep=keep, limits=limits, on_progress=note)
+    return max(sizes, key=lambda size: size.steps, default=None) if result.stopped is None else None
+
+
+NO_ESTIMATE = "no estimate of this search's time and memory, since no search with fewer sends was completed quickly"
+
+YEAR = 365 * 86_400
+TIME_UNITS = (("year", YEAR), ("day", 86_400), ("hour", 3600), ("minute", 60))
+SIZE_UNITS = (("PiB", 2**50), ("TiB", 2**40), ("GiB", 2**30))
+
+
+def format_estimate(estimate: Estimate, problem: Problem, engine: str, available: int) -> list[str]:
+    """Format the estimate, and a warning for each limit that the search may reach. `available` is in bytes."""
+    seconds, memory, error, known = estimate
+    source = f"extrapolated from {counted(known, 'send')}"
+    if seconds > 100 * YEAR:
+        return [
+            f"estimate: more than 100 years for the whole search ({source}); {_suggest_smaller_search(problem, '')}"
+        ]
+    lines = [
+        f"estimate: about {format_rough_time(seconds)} and {format_rough_size(memory)} for the whole search "
+        f"({source}; may be off by a factor of {_round_roughly(error + 0.49):,})"
+    ]
+    limits = problem.limits or Limits()
+    most, limit = available, f"{format_bytes(available)} are available"
+    if limits.memory_bytes is not None and limits.memory_bytes < available:
+        most, limit = limits.memory_bytes, f"--memory-limit allows {format_bytes(limits.memory_bytes)}"
+    if memory * error > most:
+        chance = "will probably not" if memory > most else "may not"
+        lines.append(f"memory {chance} be enough, since {limit}; {_suggest_smaller_search(problem, engine)}")
+    if limits.seconds is not None and seconds > limits.seconds:
+        lines.append(f"the time limit of {limits.seconds:g} s will probably stop the search before it is complete")
+    return lines
+
+
+def _suggest_smaller_search(problem: Problem, engine: str) -> str:
+    smaller = "try fewer --sends or --processes"
+    if problem.bounds.dests == "multicast":
+        smaller += ", or --dests unicast"
+    options = problem.search
+    if engine == "states" and options.keep == "rows" and options.order == "bfs" and not options.symmetry:
+        smaller += ", or --fingerprints"
+    return smaller
+
+
+def format_rough_time(seconds: float) -> str:
+    """Format a duration roughly, such as "40 seconds" or "4 minutes"."""
+    name, unit = next(((name, unit) for name, unit in TIME_UNITS if seconds >= 1.5 * unit), ("second", 1))
+    return counted(_round_roughly(seconds / unit), name)
+
+
+def format_rough_size(size: float) -> str:
+    """Format a number of bytes roughly, such as "700 MiB" or "6 GiB"."""
+    name, unit = next(((name, unit) for name, unit in SIZE_UNITS if size >= 0.9 * unit), ("MiB", 2**20))
+    return f"{_round_roughly(size / unit):,} {name}"
+
+
+def _round_roughly(number: float) -> int:
+    """Round to one significant digit, or to two if the first is a 1."""
+    digits = str(round(number))
+    return max(1, int(round(number, (2 if digits[0] == "1" and number >= 10 else 1) - len(digits))))
+
+
+FIRST_DELAY = 5.0
+"""Seconds of searching before the first estimate. A shorter search pays nothing."""
+HUGE_BOUND_DELAY = 2.0
+"""The same for a bound that `is_huge`."""
+REPEAT_FACTOR = 3
+"""The estimate is renewed whenever the running time has grown by this factor."""
+MIN_REPORTED_SECONDS = 15.0
+"""Estimates of fewer seconds are not reported."""
+MAX_PAUSE = 1.5
+"""The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
+TIME_SHARE = 0.03
+"""A small search is made only if it should take at most this share of the estimated time."""
+
+COSTS = {"states": CostModel(35, 4), "histories": CostModel(10, 1)}
+"""The cost model of each engine, fitted to searches of the models rst, ks and gk."""
+USER_CALL_FACTOR = 4
+"""The slowdown of a call of a user's model, which is made twice and checked."""
+BUFFER_BYTES = 30 * 2**20
+"""The bytes of working arrays, which do not grow with the search."""
+CYCLES_TIME, CYCLES_BYTES = 1.7, 30
+"""The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
+
+
+def searches_cycles(problem: Problem) -> bool:
+    """Return whether the explicit-state engine looks for fair cycles after it has found all states."""
+    may_return = not problem.calls.model.direct or any(problem.bounds.faults)
+    return may_return and "Delivery" in problem.properties and problem.search.keep == "rows"
+
+
+def is_huge(bounds: Bounds) -> bool:
+    """Return whether there are over 10^9 ways to choose each message's sender, destinations and deliveries."""
+    ways: int = bounds.processes * sum(2 ** len(dests) for dests in bounds.destination_sets(1))
+    return bool(ways**bounds.sends > 10**9)
+
+
+class Forecast:
+    """A progress callback for the searches of one problem; it passes the lines of each estimate to `say`.
+
+    Searches that follow a scenario, walk at random or stop at a number of states get no estimate.
+    """
+
+    def __init__(self, question: Problem, say: Callable[[str], None]) -> None:
+        self.said: Estimate | None = None
+        """The estimate that was last reported for the running search."""
+        self._problem = question
+        self._say = say
+        self._sends = min(question.bounds.sends, question.bounds.processes * question.bounds.per_process)
+        self._last: Progress | None = None
+        self._lines: list[str] = []
+        self._sizes: list[SearchSize] = []
+        self._base_memory = self._available_memory = 0
+        self._start_time = self._next_estimate_time = 0.0
+
+    def __call__(self, progress: Progress) -> None:
+        """Record the progress, and make an estimate if one is due."""
+        if not progress.engine or not progress.states or self._problem.scenario is not None:
+            return
+        if self._last is None or self._last.engine != progress.engine:
+            self._base_memory = progress.memory_bytes
+            self._sizes, self._lines, self.said = [], [], None
+            self._restart_clock(progress)
+        elif progress.transitions < self._last.transitions:  # the engine starts again, with more detailed pasts
+            self._restart_clock(progress)
+        self._last = progress
+        seconds = progress.seconds - self._start_time
+        if seconds >= self._next_estimate_time:
+            paused = time.monotonic()
+            self._report(self._estimate(progress, seconds), progress)
+            self._start_time += time.monotonic() - paused
+            self._next_estimate_time = seconds * REPEAT_FACTOR
+
+    def _restart_clock(self, progress: Progress) -> None:
+        self._start_time = progress.seconds
+        self._next_estimate_time = HUGE_BOUND_DELAY if is_huge(self._problem.bounds) else FIRST_DELAY
+
+    def _estimate(self, progress: Progress, seconds: float) -> Estimate | None:
+        """Scale the `seconds` and the memory used so far to the extrapolated size; None without a small search."""
+        costs, sizes = COSTS[progress.engine], self._sizes
+        if not self._problem.calls.loaded.built_in:
+            costs = costs._replace(steps_per_call=costs.steps_per_call * USER_CALL_FACTOR)
+        done = measure_progress(progress, self._problem.calls)
+
+        def seconds_for(sends: int) -> float:
+            return seconds * costs.time_cost(extrapolate_size(sizes, sends)) / costs.time_cost(done)
+
+        end = time.monotonic() + max(MAX_PAUSE, TIME_SHARE * seconds)
+        while (sends := len(sizes) + 1) < self._sends and (left := end - time.monotonic()) > 0:
+            if sends > 2 and seconds_for(sends) > min(left, TIME_SHARE * seconds_for(self._sends)):
+                break
+            size = run_small_search(self._problem, progress.engine, sends, left)
+            if size is None:
+                break
+            sizes.append(size)
+        if not sizes:
+            return None
+        grown = max(0, progress.memory_bytes - self._base_memory)
+        per_state = max(grown - BUFFER_BYTES, grown / 2) / costs.memory_cost(done)
+        whole = extrapolate_size(sizes, self._sends)
+        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(whole) - costs.memory_cost(done))
+        total = max(seconds, seconds_for(self._sends))
+        if progress.engine == "states" and searches_cycles(self._problem):
+            total, memory = total * CYCLES_TIME, memory + whole.steps * CYCLES_BYTES
+        return Estimate(total, memory, error_factor(len(sizes), self._sends), len(sizes))
+
+    def _report(self, estimate: Estimate | None, progress: Progress) -> None:
+        """Report the first estimate of a long search, and a later one if it differs much."""
+        if estimate is None:
+            lines = [NO_ESTIMATE]
+        elif _differs_much(estimate, self.said) if self.said else estimate.seconds >= MIN_REPORTED_SECONDS:
+            self._available_memory = self._available_memory or progress.memory_bytes + free_memory()
+            lines = format_estimate(estimate, self._problem, progress.engine, self._available_memory)
+            self.said = estimate
+        else:
+            return
+        for line in lines:
+            if line not in self._lines:
+                self._say(line)
+        self._lines = lines
+
+
+def _differs_much(new: Estimate, old: Estimate) -> bool:
+    ratios = new.seconds / old.seconds, new.memory_bytes / max(1, old.memory_bytes)
+    return not all(1 / BASE_ERROR < ratio < BASE_ERROR for ratio in ratios)

@@ -1,0 +1,216 @@
+"""Kernels that batch model calls: they list the calls still needed, cache the results, and prepare the local steps.
+
+`answered` is the cache: it maps a call's arguments to its first alternative in `CallResults`.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from precede.checker.support.native.runtime import prefetch
+from .causal_pasts import is_deliverable, is_delivered
+from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
+from .tables import CRASHED_ID, find_slot, pair_key
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+INCARNATION_FACTOR = 2048
+"""The factor of the incarnation in `next_number`; larger than any message number."""
+
+
+@kernel
+def prepare_receives(pairs, answered, pasts, sends, locals, packets, rules, work):
+    """Fill `work` with the receipts of (local state, packet) pairs."""
+    for index in range(len(work.local)):
+        local = pairs[index, 0]
+        packet = pairs[index, 1]
+        event = packets.event[packet]
+        past = locals.past[local]
+        work.local[index] = local
+        work.hand[index] = event
+        work.kind[index] = RECEIVING
+        work.answer[index] = -1
+        work.result[index] = WAITS
+        if locals.model[local] == CRASHED_ID:
+            continue
+        answer = answered.values[find_slot(answered.keys, pair_key(locals.model[local], packets.copy[packet]))]
+        work.answer[index] = answer
+        if (
+            answer < 0
+            and event > 0
+            and is_addressed(rules, sends, event, packets.to[packet])
+            and not is_delivered(pasts, sends, rules.per_process, past, event)
+            and is_deliverable(pasts, sends, past, event)
+        ):
+            work.result[index] = WAITS_NEEDLESSLY
+
+
+@kernel
+def store_receive_steps(pairs, known_steps, results):
+    """Store the results of receipts in the map of local steps."""
+    for index in range(len(results)):
+        key = pair_key(pairs[index, 0], pairs[index, 1])
+        known_steps.values[find_slot(known_steps.keys, key)] = results[index]
+
+
+@inlined
+def next_number(locals, local):
+    """Return the number that the model sees on the next message, plus INCARNATION times the incarnation."""
+    return locals.sent[local] + 1 - locals.earlier[local] + INCARNATION_FACTOR * locals.earlier[local]
+
+
+@kernel
+def send_key(model, number, owner, choice, choices):
+    """Return the cache key of one call of the model's `send`."""
+    return pair_key(model, (number * choices.shape[0] + owner) * choices.shape[1] + choice)
+
+
+@kernel
+def prepare_sends(wanted, answered, pasts, locals, choices, work):
+    """Fill `work` with the sends of local states, one entry for each destination set."""
+    width = choices.shape[1]
+    for index in range(len(work.local)):
+        local = wanted[index // width]
+        choice = index % width
+        owner = pasts.owner[locals.past[local]]
+        dests = choices[owner, choice]
+        work.local[index] = local
+        work.kind[index] = SENDING
+        work.dests[index] = dests
+        work.answer[index] = -1
+        work.result[index] = WAITS
+        if dests >= 0 and locals.model[local] != CRASHED_ID:
+            number = next_number(locals, local)
+            key = send_key(locals.model[local], number, owner, choice, choices)
+            work.answer[index] = answered.values[find_slot(answered.keys, key)]
+
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+@kernel
+def deduplicate_missing(missing, known_steps, locals):
+    """Remove duplicates from the lists of receipts, sends and internal steps in `missing`, in place."""
+    kept = 0
+    for index in range(missing.pair_count[0]):
+        key = pair_key(missing.pairs[index, 0], missing.pairs[index, 1])
+        place = find_slot(known_steps.keys, key)
+        if known_steps.keys[place] == np.uint64(0):
+            known_steps.keys[place] = key
+            known_steps.size[0] += 1
+            missing.pairs[kept, 0] = missing.pairs[index, 0]
+            missing.pairs[kept, 1] = missing.pairs[index, 1]
+            kept += 1
+    missing.pair_count[0] = kept
+    kept = 0
+    for index in range(missing.local_count[0]):
+        local = missing.locals[index]
+        if locals.sends[local] == UNKNOWN:
+            locals.sends[local] = REQUESTED
+            missing.locals[kept] = local
+            kept += 1
+    missing.local_count[0] = kept
+    kept = 0
+    for index in range(missing.other_count[0]):
+        local = missing.others[index]
+        if locals.internal[local] == UNKNOWN:
+            locals.internal[local] = REQUESTED
+            missing.others[kept] = local
+            kept += 1
+    missing.other_count[0] = kept
+
+
+@kernel
+def list_new_receives(pairs, count, locals, packets, answered, wanted):
+    """Write into `wanted` the distinct uncached (model state, copy) calls among the first `count` pairs. Mark them as
+    requested in `answered`, and return their number."""
+    found = 0
+    for index in range(count):
+        model = locals.model[pairs[index, 0]]
+        copy = packets.copy[pairs[index, 1]]
+        key = pair_key(model, copy)
+        place = find_slot(answered.keys, key)
+        if model != CRASHED_ID and answered.keys[place] == np.uint64(0):
+            answered.keys[place] = key
+            answered.values[place] = WAITS
+            answered.size[0] += 1
+            wanted[found, 0] = model
+            wanted[found, 1] = copy
+            found += 1
+    return found
+
+
+@kernel
+def list_new_receives_in_level(even, odd, numbers, head, locals, packets, answered, wanted):
+    """Like `list_new_receives`, for all packets in transit in these states of a level (see `expand_states`).
+
+    Stops before `wanted` can overflow. Returns how many calls it listed, and how many states it read.
+    """
+    found = 0
+    for read in range(len(numbers)):
+        soon = numbers[min(read + 6, len(numbers) - 1)]
+        for local in even[soon >> 1, :head] if soon & 1 == 0 else odd[soon >> 1, :head]:
+            prefetch(locals.model, local)
+        number = numbers[read]
+        row = even[number >> 1] if number & 1 == 0 else odd[number >> 1]
+        if found + len(row) > len(wanted):
+            return found, read
+        for index in range(head, len(row)):
+            packet = row[index]
+            if packet == 0:
+                break
+            model = locals.model[row[packets.to[packet]]]
+            key = pair_key(model, packets.copy[packet])
+            place = find_slot(answered.keys, key)
+            if answered.keys[place] == np.uint64(0) and model != CRASHED_ID:
+                answered.keys[place] = key
+                answered.values[place] = WAITS
+                answered.size[0] += 1
+                wanted[found, 0] = model
+                wanted[found, 1] = packets.copy[packet]
+                found += 1
+    return found, len(numbers)
+
+
+@kernel
+def list_new_sends(wanted_locals, count, locals, pasts, choices, answered, wanted):
+    """Like `list_new_receives`, for every destination set that the owner of each local state may choose."""
+    found = 0
+    width = choices.shape[1]
+    for index in range(count):
+        local = wanted_locals[index]
+        model = locals.model[local]
+        owner = pasts.owner[locals.past[local]]
+        number = next_number(locals, local)
+        for choice in range(width):
+            if choices[owner, choice] < 0 or model == CRASHED_ID:
+                continue
+            key = send_key(model, number, owner, choice, choices)
+            place = find_slot(answered.keys, key)
+            if answered.keys[place] == np.uint64(0):
+                answered.keys[place] = key
+                answered.values[place] = WAITS
+                answered.size[0] += 1
+                wanted[found, 0] = model
+                wanted[found, 1] = owner
+                wanted[found, 2] = number
+                wanted[found, 3] = choice
+                found += 1
+    return found
+
+
+@kernel
+def cache_receive_results(answered, wanted, values):
+    """Cache the results of the calls that `list_new_receives` listed."""
+    for index in range(len(wanted)):
+        answered.values[find_slot(answered.keys, pair_key(wanted[index, 0], wanted[index, 1]))] = values[index]
+
+
+@kernel
+def cache_send_results(answered, wanted, values, choices):
+    """Cache the results of the calls that `list_new_sends` listed."""
+    for index in range(len(wanted)):
+        key = send_key(wanted[index, 0], wanted[index, 2], wanted[index, 1], wanted[index, 3], choices)
+        answered.values[find_slot(answered.keys, key)] = values[index]

@@ -1,0 +1,271 @@
+"""Kernels that update and intern causal pasts after a send, a delivery or an internal event, and test delivery order.
+
+A set of messages is a mask of 64-bit words. A message's bit (its *slot*) is sender * (sends per process) + number - 1.
+A *timeline* lists the events of one process, for models that declare their own (semantic) dependencies.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from .abstraction_levels import find_representative
+from .tables import mix
+
+MULTI_DEPENDENCY = 1 << 30
+"""A flag: the other bits of the dependency are a mask of event numbers (see `histories.dependencies`)."""
+
+
+@kernel
+def set_bit(words, slot):
+    """Add one message slot to a mask."""
+    words[slot >> 6] |= np.uint64(1) << np.uint64(slot & 63)
+
+
+@kernel
+def has_bit(words, slot):
+    """Return whether a mask holds a message slot."""
+    return (words[slot >> 6] >> np.uint64(slot & 63)) & np.uint64(1) != np.uint64(0)
+
+
+@kernel
+def is_subset(small, large):
+    """Return whether every message of one mask is in the other."""
+    for word in range(len(small)):
+        if small[word] & ~large[word] != np.uint64(0):
+            return False
+    return True
+
+
+@inlined
+def is_same_past(pasts, one, other):
+    """Return whether two entries hold the same past."""
+    same = pasts.owner[one] == pasts.owner[other] and pasts.timeline[one] == pasts.timeline[other]
+    for process in range(pasts.newest.shape[1]):
+        same = same and pasts.newest[one, process] == pasts.newest[other, process]
+    for word in range(pasts.own.shape[1]):
+        same = same and pasts.own[one, word] == pasts.own[other, word]
+    return same
+
+
+@inlined
+def intern_past(pasts):
+    """Intern the past that was written at index `size`, and return its number."""
+    new = pasts.size[0]
+    hash = mix(mix(np.uint64(1), pasts.owner[new]), pasts.timeline[new])
+    for process in range(pasts.newest.shape[1]):
+        hash = mix(hash, pasts.newest[new, process])
+    for word in range(pasts.own.shape[1]):
+        hash = mix(hash, pasts.own[new, word])
+    mask = np.uint64(len(pasts.table) - 1)
+    place = hash & mask
+    while pasts.table[place] != 0:
+        old = pasts.table[place] - 1
+        if pasts.hash[old] == hash and is_same_past(pasts, old, new):
+            return old
+        place = (place + np.uint64(1)) & mask
+    pasts.table[place] = new + 1
+    pasts.hash[new] = hash
+    pasts.size[0] = new + 1
+    return new
+
+
+@inlined
+def copy_past(pasts, past):
+    """Write a copy of `past` at index `size`, to be changed and interned."""
+    new = pasts.size[0]
+    pasts.owner[new] = pasts.owner[past]
+    pasts.timeline[new] = pasts.timeline[past]
+    for word in range(pasts.own.shape[1]):
+        pasts.own[new, word] = pasts.own[past, word]
+    for process in range(pasts.newest.shape[1]):
+        pasts.newest[new, process] = pasts.newest[past, process]
+        for word in range(pasts.own.shape[1]):
+            pasts.known[new, process, word] = pasts.known[past, process, word]
+            pasts.cover[new, process, word] = pasts.cover[past, process, word]
+    return new
+
+
+@kernel
+def add_message(pasts, new, before, slot, bits):
+    """Add a message to `known`, and the messages that precede it at its destinations to `cover`."""
+    for destination in range(pasts.newest.shape[1]):
+        if (bits >> np.uint64(destination)) & np.uint64(1) != np.uint64(0):
+            for word in range(pasts.own.shape[1]):
+                pasts.cover[new, destination, word] |= pasts.known[before, destination, word]
+            set_bit(pasts.known[new, destination], slot)
+
+
+@kernel
+def dependency_word(timelines, timeline, number, word):
+    """Return one word of the mask of messages that event `number` depends on, its own included; 0 for none."""
+    if number <= 0:
+        return np.uint64(0)
+    if number >= MULTI_DEPENDENCY:
+        messages = np.uint64(0)
+        while timeline > 0:
+            if timelines.length[timeline] < 30 and (number >> timelines.length[timeline]) & 1:
+                messages |= timelines.behind[timeline, word]
+            timeline = timelines.earlier[timeline]
+        return messages
+    while timelines.length[timeline] > number:
+        timeline = timelines.earlier[timeline]
+    return timelines.behind[timeline, word]
+
+
+@kernel
+def has_happened(depends, length):
+    """Return whether a dependency refers only to the first `length` events of a process."""
+    return depends <= length or (depends >= MULTI_DEPENDENCY and (depends - MULTI_DEPENDENCY) >> min(length, 30) <= 1)
+
+
+@kernel
+def extend_timeline(timelines, sends, slots_per_process, timeline, event, delivery, depends):
+    """Return the timeline with one more event: a send, a delivery, or (`event` 0) an internal event."""
+    hash = mix(mix(mix(mix(np.uint64(5), timeline), event), delivery), depends)
+    mask = np.uint64(len(timelines.table) - 1)
+    place = hash & mask
+    while timelines.table[place] != 0:
+        old = timelines.table[place] - 1
+        if (
+            timelines.earlier[old] == timeline
+            and timelines.event[old] == event
+            and timelines.delivery[old] == delivery
+            and timelines.depends[old] == depends
+        ):
+            return old
+        place = (place + np.uint64(1)) & mask
+    new = timelines.size[0]
+    timelines.earlier[new] = timeline
+    timelines.event[new] = event
+    timelines.delivery[new] = delivery
+    timelines.depends[new] = depends
+    timelines.length[new] = timelines.length[timeline] + 1
+    for word in range(timelines.behind.shape[1]):
+        own = dependency_word(timelines, timeline, depends, word)
+        timelines.behind[new, word] = own | (sends.before[event, word] if event > 0 else np.uint64(0))
+    if event > 0:
+        set_bit(timelines.behind[new], sends.sender[event] * slots_per_process + sends.number[event] - 1)
+    timelines.hash[new] = hash
+    timelines.table[place] = new + 1
+    timelines.size[0] = new + 1
+    return new
+
+
+@kernel
+def past_after_internal(pasts, timelines, sends, slots_per_process, past, depends):
+    """Return the past of a process just after an internal event on which others may depend."""
+    new = copy_past(pasts, past)
+    pasts.timeline[new] = extend_timeline(timelines, sends, slots_per_process, pasts.timeline[past], 0, 0, depends)
+    return intern_past(pasts)
+
+
+@kernel
+def past_after_send(pasts, sends, timelines, dest_bits, slots_per_process, past, event):
+    """Return the past of the sender just after it has sent `event`."""
+    new = copy_past(pasts, past)
+    depends = sends.depends[event]
+    if depends >= 0:
+        pasts.timeline[new] = extend_timeline(
+            timelines, sends, slots_per_process, pasts.timeline[past], event, 0, depends
+        )
+    sender = sends.sender[event]
+    slot = sender * slots_per_process + sends.number[event] - 1
+    bits = dest_bits[sends.dests[event]]
+    pasts.newest[new, sender] = sends.known_as[event]
+    add_message(pasts, new, past, slot, bits)
+    return intern_past(pasts)
+
+
+@inlined
+def past_after_delivery(pasts, sends, timelines, dest_bits, slots_per_process, past, event, depends):
+    """Return the past of a process just after it has delivered the message of `event`. `depends` is -1 unless the order
+    is semantic."""
+    new = copy_past(pasts, past)
+    if depends >= 0:
+        pasts.timeline[new] = extend_timeline(
+            timelines, sends, slots_per_process, pasts.timeline[past], event, 1, depends
+        )
+    before = sends.past[event]
+    sender = sends.sender[event]
+    slot = sender * slots_per_process + sends.number[event] - 1
+    bits = dest_bits[sends.dests[event]]
+    for process in range(pasts.newest.shape[1]):
+        theirs = sends.known_as[event] if process == sender else pasts.newest[before, process]
+        if sends.number[theirs] > sends.number[pasts.newest[new, process]]:
+            pasts.newest[new, process] = theirs
+        for word in range(pasts.own.shape[1]):
+            pasts.known[new, process, word] |= pasts.known[before, process, word]
+            pasts.cover[new, process, word] |= pasts.cover[before, process, word]
+    set_bit(pasts.own[new], slot)
+    add_message(pasts, new, before, slot, bits)
+    return intern_past(pasts)
+
+
+@kernel
+def past_of_deliveries(pasts, sends, past, destination):
+    """Return a past whose `own` mask holds the deliveries at `destination` that `past` knows of.
+
+    For the owner that is `past` itself. For another process it is the past before its newest known send, or else its
+    initial past, which has the number `destination`.
+    """
+    if destination == pasts.owner[past]:
+        return past
+    newest = pasts.newest[past, destination]
+    return sends.past[newest] if newest > 0 else destination
+
+
+@kernel
+def intern_send(pasts, sends, timelines, past, dests, depends, earlier):
+    """Return the number of the event in which the owner of `past` sends its next message to the set `dests`."""
+    hash = mix(mix(mix(mix(np.uint64(2), past), dests), depends), earlier)
+    mask = np.uint64(len(sends.table) - 1)
+    place = hash & mask
+    while sends.table[place] != 0:
+        old = sends.table[place] - 1
+        if (
+            sends.past[old] == past
+            and sends.dests[old] == dests
+            and sends.depends[old] == depends
+            and sends.earlier[old] == earlier
+        ):
+            return old
+        place = (place + np.uint64(1)) & mask
+    new = sends.size[0]
+    owner = pasts.owner[past]
+    sends.past[new] = past
+    sends.dests[new] = dests
+    sends.depends[new] = depends
+    sends.earlier[new] = earlier
+    sends.sender[new] = owner
+    sends.number[new] = sends.number[pasts.newest[past, owner]] + 1
+    for word in range(sends.before.shape[1]):
+        if depends < 0:
+            sends.before[new, word] = ~np.uint64(0)
+        else:
+            sends.before[new, word] = dependency_word(timelines, pasts.timeline[past], depends, word)
+    sends.hash[new] = hash
+    sends.table[place] = new + 1
+    sends.size[0] = new + 1
+    sends.known_as[new] = find_representative(pasts, sends, new)
+    return new
+
+
+@inlined
+def is_deliverable(pasts, sends, past, event):
+    """Return whether the owner of `past` has delivered all its messages that must precede that of `event`."""
+    before = sends.past[event]
+    owner = pasts.owner[past]
+    for word in range(pasts.own.shape[1]):
+        needed = pasts.known[before, owner, word] & sends.before[event, word]
+        if needed & ~pasts.own[past, word] != np.uint64(0):
+            return False
+    return True
+
+
+@inlined
+def is_delivered(pasts, sends, slots_per_process, past, event):
+    """Return whether the message of `event` is delivered at the owner of `past`."""
+    return has_bit(pasts.own[past], sends.sender[event] * slots_per_process + sends.number[event] - 1)

@@ -1,0 +1,299 @@
+"""Decodes the search's integers into Python values: causal pasts, local states, packets, global states and events.
+
+A `row` is a state vector (see `state_vectors`); `successors` describes how an action number encodes a transition.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable
+from itertools import count
+from typing import NamedTuple
+
+from precede.checker.core.causal_past import LocalEvent, Past, Sent
+from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
+from precede.models import Message, Packet, Signal, State
+from .enabled_actions import RENDEZVOUS
+from .state_space import StateSpace
+from .state_vectors import FAULT_BITS
+from .successors import MAX_ALTERNATIVES
+from .tables import Array, find_slot, pair_key
+
+GlobalState = tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]
+"""Per process (model state, past), and the packets in transit with the past before their own sends."""
+
+PACKET_ACTIONS = ("receive", "duplicate", "lose")
+
+
+class PacketInTransit(NamedTuple):
+    """A packet or signal in transit, and the send event of its message (None for a signal)."""
+
+    packet: Packet | Signal
+    sent: Sent | None
+
+
+class FullState(NamedTuple):
+    """A complete global state as Python values.
+
+    `locals` has, for each process, the model state, the past, the held messages and the number of sends before its last
+    restart. `transit` is in the order of the state vector. `faults` counts the faults used, by kind.
+    """
+
+    locals: tuple[tuple[State, Past, frozenset[Sent], int], ...]
+    transit: tuple[PacketInTransit, ...]
+    faults: tuple[int, ...]
+
+
+class Decoder:
+    """Converts the interned objects of a state space back to Python values, given their numbers."""
+
+    def __init__(self, space: StateSpace) -> None:
+        self.space = space
+        self.successor: Callable[[Array, int], Array] | None = None
+        self._pasts: dict[int, Past] = {}
+        self._sent: dict[int, Sent] = {}
+        self._deliveries: list[tuple[Message, ...]] = [()]
+        self._delivered: dict[int, list[Message]] = {}
+
+    def decode_send(self, event: int) -> Sent:
+        """Return the message of a send event with the causal past before it."""
+        if event not in self._sent:
+            sends = self.space.sends
+            dests = self.space.sets[int(sends.dests[event])]
+            message = Message(int(sends.sender[event]) + 1, int(sends.number[event]), dests)
+            depends = int(sends.depends[event])
+            past = self.decode_past(int(sends.past[event]))
+            self._sent[event] = Sent(message, past, None if depends < 0 else depends, int(sends.earlier[event]))
+        return self._sent[event]
+
+    def decode_past(self, number: int) -> Past:
+        """Return the causal past with this number."""
+        if number not in self._pasts:
+            pasts, sends = self.space.pasts, self.space.sends
+            owner = int(pasts.owner[number])
+            sent: set[Sent] = set()
+            delivered = {(self._message_id(slot), owner + 1) for slot in list_slots(pasts.own[number])}
+            for process, newest in enumerate(pasts.newest[number].tolist()):
+                if newest and process != owner:
+                    before = pasts.own[sends.past[newest]]
+                    delivered |= {(self._message_id(slot), process + 1) for slot in list_slots(before)}
+                while newest:
+                    sent.add(self.decode_send(newest))
+                    newest = int(pasts.newest[sends.past[newest], process])
+            events = self._decode_timeline(int(pasts.timeline[number])) if self.space.calls.model.semantic else ()
+            self._pasts[number] = Past(frozenset(sent), frozenset(delivered), events)
+        return self._pasts[number]
+
+    def _decode_timeline(self, timeline: int) -> tuple[LocalEvent, ...]:
+        timelines, found = self.space.timelines, []
+        while timeline:
+            event, delivery = int(timelines.event[timeline]), int(timelines.delivery[timeline])
+            kind = "internal" if not event else "delivery" if delivery else "send"
+            sent = self.decode_send(event) if event else None
+            found.append(LocalEvent(kind, sent, int(timelines.depends[timeline])))
+            timeline = int(timelines.earlier[timeline])
+        return tuple(reversed(found))
+
+    def delivery_sequence(self, timeline: int) -> tuple[Message, ...]:
+        """Return the messages delivered in a timeline, in order; requires `StateSpace.track_delivery_order`."""
+        timelines, known = self.space.timelines, self._deliveries
+        for new in range(len(known), timeline + 1):
+            sequence = known[timelines.earlier[new]]
+            if event := int(timelines.event[new]):
+                message = self.decode_send(event).message
+                if timelines.delivery[new] or (self.space.rules.takes_own and message.sender in message.dests):
+                    sequence += (message,)
+            known.append(sequence)
+        return known[timeline]
+
+    def delivered_set(self, number: int) -> list[Message]:
+        """Return the messages that the owner of this past has delivered, in no particular order."""
+        if number not in self._delivered:
+            past, owner = self.decode_past(number), int(self.space.pasts.owner[number]) + 1
+            self._delivered[number] = [sent.message for sent in past.sent if (sent.id, owner) in past.delivered]
+        return self._delivered[number]
+
+    def _message_id(self, slot: int) -> tuple[int, int]:
+        sender, index = divmod(slot, self.space.per_process)
+        return sender + 1, index + 1
+
+    def decode_local(self, number: int) -> tuple[State, Past]:
+        """Return the model state and the past of a local state."""
+        locals_ = self.space.locals
+        return self.space.model.states[locals_.model[number]], self.decode_past(int(locals_.past[number]))
+
+    def decode_held(self, number: int) -> frozenset[Sent]:
+        """Return the messages that a local state has received and not delivered."""
+        found, item = set(), int(self.space.locals.held[number])
+        while item:
+            found.add(self.decode_send(int(self.space.held.event[item])))
+            item = int(self.space.held.rest[item])
+        return frozenset(found)
+
+    def decode_transit(self, number: int) -> PacketInTransit:
+        """Return the packet or signal with this number."""
+        packets = self.space.packets
+        event = int(packets.event[number])
+        return PacketInTransit(
+            self.space.model.copies[packets.copy[number]], self.decode_send(event) if event else None
+        )
+
+    def decode_packet(self, number: int) -> tuple[Packet, Past]:
+        """Return a message's packet as the model sees it, and the causal past before its send."""
+        packet, sent = self.decode_transit(number)
+        assert isinstance(packet, Packet) and sent is not None
+        return packet, sent.past
+
+    def packet_numbers(self, row: Array) -> list[int]:
+        """Return the numbers of the packets in transit."""
+        return [number for number in row[self.space.system.head :].tolist() if number]
+
+    def state(self, row: Array) -> GlobalState:
+        """Decode a state vector of a direct model (one without buffers, relays or signals)."""
+        n = self.space.processes
+        return (
+            tuple(self.decode_local(number) for number in row[:n].tolist()),
+            frozenset(self.decode_packet(number) for number in self.packet_numbers(row)),
+        )
+
+    def decode_full_state(self, row: Array) -> FullState:
+        """Decode a state vector of any model."""
+        n, locals_ = self.space.processes, self.space.locals
+        faults = int(row[n]) if self.space.system.head > n else 0
+        return FullState(
+            tuple((*self.decode_local(o), self.decode_held(o), int(locals_.earlier[o])) for o in row[:n].tolist()),
+            tuple(self.decode_transit(number) for number in self.packet_numbers(row)),
+            tuple(faults >> FAULT_BITS * kind & (1 << FAULT_BITS) - 1 for kind in range(4)),
+        )
+
+    def decode_path(self, row: Array, actions: Iterable[int]) -> tuple[Schedule, Array]:
+        """Return the events of a sequence of actions from the state `row`, and the final state vector."""
+        order: list[int] = []
+        events: list[Event] = []
+        for action in actions:
+            event, row = self.apply_action(row, int(action), order)
+            events.append(event)
+        return tuple(events), row
+
+    def apply_action(self, row: Array, action: int, order: list[int]) -> tuple[Event, Array]:
+        """Return the event of an action and the state vector that it leads to.
+
+        `order` lists the packets in transit in the order of transmission; this method updates it.
+        """
+        assert self.successor is not None
+        new = self.successor(row, action)
+        event, taken = self._decode_event(row, action, order)
+        if taken is not None:
+            del order[taken]
+        added = Counter(self.packet_numbers(new)) - Counter(order)
+        for packet in self._transmitted_packets(row, action):
+            if added[packet]:
+                added[packet] -= 1
+                order.append(packet)
+        order.extend(added.elements())
+        return event, new
+
+    def kind(self, row: Array, action: int) -> str:
+        """Classify an action as Send, SendAndDeliverOwn (the sender delivers its own copy within the send), Receive,
+        ReceiveSignal, Internal, Joint or Fault."""
+        space, n = self.space, self.space.processes
+        place, width = action // MAX_ALTERNATIVES, space.system.width
+        if place < n * width:
+            process, choice = divmod(place, width)
+            to_itself = process + 1 in space.sets[space.choices[process, choice]]
+            if not (to_itself and space.rules.takes_own):
+                return "Send"
+            left = self._transmitted_packets(row, action)
+            waits = any(space.packets.event[packet] and space.packets.to[packet] == process for packet in left)
+            return "Send" if waits else "SendAndDeliverOwn"
+        place -= n * width
+        if place <= n:
+            return "Internal" if place < n else "Joint"
+        place -= 3 * n + 1
+        if place < 0 or place % 3:
+            return "Fault"
+        return "Receive" if space.packets.event[row[space.system.head + place // 3]] else "ReceiveSignal"
+
+    def _decode_event(self, row: Array, action: int, order: list[int]) -> tuple[Event, int | None]:
+        """Return the event of an action, and the index in `order` of the packet that it removes from transit."""
+        space, n = self.space, self.space.processes
+        place, alternative = divmod(action, MAX_ALTERNATIVES)
+        width = space.system.width
+        if place < n * width:
+            process, choice = divmod(place, width)
+            return SendEvent(process + 1, space.sets[space.choices[process, choice]], alternative), None
+        place -= n * width
+        if place < n:
+            return InternalEvent(place + 1, alternative), None
+        if place == n:
+            return JointEvent(alternative), None
+        place -= n + 1
+        if place < 2 * n:
+            return FaultEvent("crash" if place < n else "restart", place % n + 1), None
+        index, kind = divmod(place - 2 * n, 3)
+        packet = int(row[space.system.head + index])
+        channel = int(space.packets.channel[packet])
+        equal_ahead = self.packet_numbers(row)[:index].count(packet)
+        taken = [position for position, other in enumerate(order) if other == packet][equal_ahead]
+        place = sum(int(space.packets.channel[other]) == channel for other in order[:taken])
+        sender, to = divmod(channel, n)
+        if kind:
+            return FaultEvent(PACKET_ACTIONS[kind], to + 1, sender + 1, place), taken if PACKET_ACTIONS[
+                kind
+            ] == "lose" else None
+        sent = self.decode_transit(packet).sent
+        message = sent.id if sent else None
+        if space.calls.model.direct and not space.bounds.duplicates:
+            return ReceiveEvent(to + 1, message, alternative), taken
+        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), taken
+
+    def _transmitted_packets(self, row: Array, action: int) -> list[int]:
+        """Return the packets that the local step of an action transmits, in their order."""
+        space, n = self.space, self.space.processes
+        place, alternative = divmod(action, MAX_ALTERNATIVES)
+        width = space.system.width
+        step = -1
+        if place < n * width:
+            process, choice = divmod(place, width)
+            step = int(space.send_steps.items[space.locals.sends[row[process]] + choice])
+            if space.system.channel == RENDEZVOUS:
+                return self._packets_after_rendezvous(row, process, step, alternative)
+        elif place < n * width + n:
+            step = int(space.locals.internal[row[place - n * width]])
+        elif place >= n * width + 3 * n + 1 and (place - n * width - 3 * n - 1) % 3 == 0:
+            packet = int(row[space.system.head + (place - n * width - 3 * n - 1) // 3])
+            step = self._receive_step(int(row[space.packets.to[packet]]), packet)
+        return [] if step < 0 else self._step_packets(step + alternative)
+
+    def _packets_after_rendezvous(self, row: Array, sender: int, first: int, alternative: int) -> list[int]:
+        """Return the packets that a rendezvous leaves in transit, in the order of transmission."""
+        steps, packets, locals_ = self.space.steps, self.space.packets, row.tolist()
+
+        def take(process: int, first: int) -> list[int]:
+            nonlocal alternative
+            ways = next(ways for ways in count(1) if steps.alternative[first + ways - 1] < 0)
+            alternative, chosen = divmod(alternative, ways)
+            locals_[process] = int(steps.next[first + chosen])
+            return self._step_packets(first + chosen)
+
+        sent = take(sender, first)
+        left = [packet for packet in sent if not packets.event[packet]]
+        for packet in sorted((packet for packet in sent if packets.event[packet]), key=lambda p: int(packets.to[p])):
+            to = int(packets.to[packet])
+            left += take(to, self._receive_step(locals_[to], packet))
+        return left
+
+    def _receive_step(self, local: int, packet: int) -> int:
+        known = self.space.known_steps
+        return int(known.values[find_slot(known.keys, pair_key(local, packet))])
+
+    def _step_packets(self, step: int) -> list[int]:
+        first = int(self.space.steps.first[step])
+        items: list[int] = self.space.local_packets.items[first : first + self.space.steps.length[step]].tolist()
+        return items
+
+
+def list_slots(words: Array) -> list[int]:
+    """Return the indices of the set bits of a message mask."""
+    mask = int.from_bytes(words.tobytes(), "little")
+    return [slot for slot in range(mask.bit_length()) if mask >> slot & 1]

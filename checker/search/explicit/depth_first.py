@@ -1,0 +1,87 @@
+"""Depth-first search that stores every visited state.
+
+It reaches complete runs early, which helps when a bound is too large. Its counterexamples need not be shortest.
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from .search import CycleFinder, Search, ViolationSite, pad_states
+from .tables import Array
+from .visited import expand_depth_first
+
+BLOCK_SIZE = 256
+"""The number of states expanded between two checks of the limits."""
+
+
+class DepthFirstSearch(Search):
+    """A search that stores all state vectors (`rows`), and rebuilds a counterexample from their parents."""
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.workers = (self.new_buffers(1),)
+        self.rows = self.new_initial_store()
+        self.depths = np.zeros(0, np.int32)
+        stack = np.zeros(1, np.int64)
+        stack_size = np.ones(1, np.int64)
+        done = np.zeros(3, np.int64)
+        checked = 0
+        while stack_size[0] > 0:
+            budget = self._expansion_budget()
+            max_new = budget * self.max_successors
+            worker = self.workers[0]
+            self.reset_buffers(worker, 1)
+            self.rows = self.reserve_store(self.rows, max_new)
+            self.depths.resize(len(self.rows.row), refcheck=False)
+            if len(stack) < stack_size[0] + max_new:
+                stack.resize(2 * int(stack_size[0] + max_new), refcheck=False)
+            done[:2] = 0
+            expand_depth_first(stack, stack_size, self.depths, *self.kernel_arguments(worker), self.rows, budget, done)
+            self.transitions += int(done[1])
+            self.states = int(self.rows.size[0])
+            self.depth = int(done[2])
+            self.collect_violations(worker.found, lambda row: int(self.depths[row]))
+            if worker.missing.row_count[0] and not self.compute_missing(worker.missing):
+                return
+            self._check_from(checked)
+            checked = self.states
+            if self.is_decided:
+                return
+            if self.watch.must_stop(self.states, self.transitions, int(stack_size[0]), self.depth):
+                return
+        self.complete = True
+
+    def _check_from(self, first: int) -> None:
+        """Check the global properties on the states from number `first` on."""
+        rows = self.rows.row[first : self.states]
+        self.check_global(rows, lambda place: ViolationSite(int(self.depths[first + place]), first + place, -1))
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        self.rows = self.rows._replace(row=pad_states(self.rows.row, len(self.initial)))
+
+    def _expansion_budget(self) -> int:
+        if self.watch.limits.states is None:
+            return BLOCK_SIZE
+        return max(1, min(BLOCK_SIZE, (self.watch.limits.states - self.states) // self.max_successors))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        return self.replay_actions(self._actions_to(hit.row) + ([hit.action] if hit.action >= 0 else []))
+
+    def _actions_to(self, number: int) -> list[int]:
+        actions = []
+        while self.rows.parent[number] >= 0:
+            actions.append(int(self.rows.action[number]))
+            number = int(self.rows.parent[number])
+        return actions[::-1]
+
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
+        if self.space.graded:
+            return None
+        found = find(self, [self.rows, self.new_store(0)], False)
+        return found and (self._actions_to(found.start >> 1), found.actions)

@@ -1,0 +1,255 @@
+"""Kernels that find the enabled actions of a global state, and list the local steps still to be computed.
+
+`row` is the state vector. A *local step* is one process's reaction to a send, a packet or an internal event.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from .interning import find_joint
+from .local_steps import UNKNOWN
+from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
+
+UNORDERED = 0
+FIFO = 1
+FIFO_DELIVERY = 2
+RENDEZVOUS = 3
+UNKNOWN_STEP = -9
+
+
+class SystemConfig(NamedTuple):
+    """Bounds and channel rules, as numbers for the kernels.
+
+    `queued`: channels keep packets in order. `width`: the largest number of destination sets of any process. `head`:
+    the index of the first packet in a state vector. `duplicates` to `restarts`: the allowed faults of each kind.
+    """
+
+    processes: int
+    channel: int
+    queued: bool
+    most_sends: int
+    most_sends_each: int
+    width: int
+    head: int
+    duplicates: int
+    losses: int
+    crashes: int
+    restarts: int
+    direct: bool
+    has_internal: bool
+    has_joint: bool
+
+
+class ScenarioMasks(NamedTuple):
+    """A scripted scenario as masks; `on` is empty when there is none.
+
+    `choice` (n, s): the destination set of each process's sends, -1 beyond its last; `after` (n, s, w): what the sender
+    must have delivered before; `arrived` (n, slots, w): what must have arrived at a process before it may receive a
+    message.
+    """
+
+    on: Array
+    choice: Array
+    after: Array
+    arrived: Array
+
+
+class MissingSteps(NamedTuple):
+    """Local steps that a kernel needed but that are not computed yet. The lists may contain duplicates.
+
+    - `pairs`: (local state, packet) pairs whose receipt is missing.
+    - `locals`, `others`: local states whose sends, or whose internal steps and faults, are missing.
+    - `joints`: combinations of local states whose joint steps are missing.
+    - `rows`: the states to expand again afterwards.
+    - `length`: the required length of state vectors, if one was too short; else 0.
+    """
+
+    pairs: Array
+    pair_count: Array
+    locals: Array
+    local_count: Array
+    others: Array
+    other_count: Array
+    joints: Array
+    joint_count: Array
+    rows: Array
+    row_count: Array
+    length: Array
+
+
+@kernel
+def look_up_receive(local, packet, known_steps, missing):
+    """Return the step that receives `packet`, or WAITS or WAITS_NEEDLESSLY.
+
+    If it is not computed yet, list it in `missing` and return UNKNOWN_STEP.
+    """
+    place = find_slot(known_steps.keys, pair_key(local, packet))
+    if known_steps.keys[place] != np.uint64(0):
+        return known_steps.values[place]
+    missing.pairs[missing.pair_count[0], 0] = local
+    missing.pairs[missing.pair_count[0], 1] = packet
+    missing.pair_count[0] += 1
+    return np.int32(UNKNOWN_STEP)
+
+
+@kernel
+def look_up_receives(row, count, system, packets, known_steps, missing, status):
+    """Write each packet's receive step into `status`, or list it in `missing`. Return whether all are known."""
+    complete = True
+    for index in range(count):
+        packet = row[system.head + index]
+        local = row[packets.to[packet]]
+        place = find_slot(known_steps.keys, pair_key(local, packet))
+        if known_steps.keys[place] != np.uint64(0):
+            status[index] = known_steps.values[place]
+        else:
+            missing.pairs[missing.pair_count[0], 0] = local
+            missing.pairs[missing.pair_count[0], 1] = packet
+            missing.pair_count[0] += 1
+            complete = False
+    return complete
+
+
+@inlined
+def prefetch_look_ups(row, system, locals, to, known_steps):
+    """Start loading the entries that `look_up_sends` and `look_up_receives` will read for this state."""
+    for process in range(system.processes):
+        prefetch(locals.sent, row[process])
+    mask = np.uint64(len(known_steps.keys) - 1)
+    for index in range(system.head, len(row)):
+        packet = row[index]
+        if packet == 0:
+            break
+        place = mix(np.uint64(0), pair_key(row[to[packet]], packet)) & mask
+        prefetch(known_steps.keys, place)
+        prefetch(known_steps.values, place)
+
+
+@kernel
+def look_up_sends(row, system, locals, missing):
+    """Return whether all needed send steps are computed, and whether the bound allows another send.
+
+    Local states whose send steps are not computed yet are listed in `missing`.
+    """
+    total = 0
+    for process in range(system.processes):
+        total += locals.sent[row[process]]
+    if total >= system.most_sends:
+        return True, False
+    complete = True
+    for process in range(system.processes):
+        local = row[process]
+        if locals.sent[local] < system.most_sends_each and locals.sends[local] < 0:
+            missing.locals[missing.local_count[0]] = local
+            missing.local_count[0] += 1
+            complete = False
+    return complete, True
+
+
+@kernel
+def look_up_others(row, system, locals, joints, missing):
+    """Return whether the internal, joint and fault steps are computed; list the others in `missing`."""
+    complete = True
+    if system.has_internal or system.crashes > 0:
+        for process in range(system.processes):
+            if locals.internal[row[process]] == UNKNOWN:
+                missing.others[missing.other_count[0]] = row[process]
+                missing.other_count[0] += 1
+                complete = False
+    if system.has_joint:
+        joint = find_joint(joints, row, system.processes)
+        if joint < 0 or joints.first[joint] == UNKNOWN:
+            for process in range(system.processes):
+                missing.joints[missing.joint_count[0], process] = row[process]
+            missing.joint_count[0] += 1
+            complete = False
+    return complete
+
+
+@kernel
+def select_receives(row, count, system, packets, status, allowed):
+    """Mark in `allowed` the packets that can be received now, and return their number.
+
+    On unordered channels only the first of several equal packets is marked. On ordered channels the state vector lists
+    each channel's packets in the order of transmission.
+    """
+    total = 0
+    for index in range(count):
+        packet = row[system.head + index]
+        ok = status[index] >= 0
+        if system.channel == UNORDERED or system.channel == RENDEZVOUS:
+            ok = ok and (index == 0 or row[system.head + index - 1] != packet)
+        else:
+            other = index - 1
+            while ok and other >= 0 and packets.channel[row[system.head + other]] == packets.channel[packet]:
+                if system.channel == FIFO_DELIVERY or status[other] >= 0:
+                    ok = False
+                other -= 1
+        allowed[index] = ok
+        total += ok
+    return total
+
+
+@kernel
+def has_undelivered(row, system, pasts, locals):
+    """Return whether some message is undelivered at a destination that has not crashed."""
+    for process in range(system.processes):
+        past = locals.past[row[process]]
+        for destination in range(system.processes):
+            local = row[destination]
+            if locals.model[local] == CRASHED_ID:
+                continue
+            there = locals.past[local]
+            for word in range(pasts.own.shape[1]):
+                if pasts.known[past, destination, word] & ~pasts.own[there, word] != np.uint64(0):
+                    return True
+    return False
+
+
+@kernel
+def has_spontaneous_step(row, system, locals, joints):
+    """Return whether an internal or a joint step is enabled."""
+    if system.has_internal:
+        for process in range(system.processes):
+            if locals.internal[row[process]] >= 0:
+                return True
+    return system.has_joint and joints.first[find_joint(joints, row, system.processes)] >= 0
+
+
+@kernel
+def scenario_allows(row, count, head, index, script, pasts, sends, held, locals, packets, allowed):
+    """Return whether all messages that the scenario puts before this packet are delivered, held or waiting."""
+    packet = row[head + index]
+    if packets.slot[packet] < 0:
+        return True
+    to = packets.to[packet]
+    first = script.arrived[to, packets.slot[packet]]
+    past = locals.past[row[to]]
+    for word in range(len(first)):
+        wanted = first[word] & ~pasts.own[past, word]
+        for other in range(count):
+            candidate = row[head + other]
+            slot = packets.slot[candidate]
+            if packets.to[candidate] == to and not allowed[other] and slot >= 0 and slot >> 6 == word:
+                wanted &= ~(np.uint64(1) << np.uint64(slot & 63))
+        for other in range(count):  # a message with several packets waits only if all of them do
+            candidate = row[head + other]
+            slot = packets.slot[candidate]
+            if packets.to[candidate] == to and allowed[other] and slot >= 0 and slot >> 6 == word:
+                wanted |= first[word] & ~pasts.own[past, word] & (np.uint64(1) << np.uint64(slot & 63))
+        item = locals.held[row[to]]
+        while item > 0:
+            event = held.event[item]
+            slot = sends.sender[event] * script.choice.shape[1] + sends.number[event] - 1
+            if slot >> 6 == word:
+                wanted &= ~(np.uint64(1) << np.uint64(slot & 63))
+            item = held.rest[item]
+        if wanted != np.uint64(0):
+            return False
+    return True

@@ -1,0 +1,50 @@
+"""Counts the distinct sends, deliveries and steps that a search reached, to detect vacuous results."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.result import EventCounts
+from precede.checker.support.native.kernels import kernel
+from .causal_pasts import has_bit
+from .state_space import StateSpace
+from .tables import Array
+
+
+def count_events(space: StateSpace, local_states: Array) -> EventCounts:
+    """Count the events in the pasts of these local states, given as numbers or as a boolean mask.
+
+    A send is identified by its message and its causal past, a delivery by the send and the receiver. With light pasts
+    or symmetry only representatives are counted.
+    """
+    past = space.locals.past[: int(space.locals.size[0])][local_states]
+    events = int(space.sends.size[0])
+    sent, delivered = np.zeros(events, np.uint8), np.zeros((events, space.processes), np.uint8)
+    mark_events(past, space.pasts, space.sends, space.per_process, sent, delivered)
+    return EventCounts(
+        sends=int(np.count_nonzero(sent[1:])),
+        deliveries=int(np.count_nonzero(delivered)),
+        steps=max(0, len(past) - space.processes),
+    )
+
+
+def may_have_refused_send(space: StateSpace) -> bool:
+    """Return whether any call of the model so far may have refused a send; a rendezvous needs receipts too."""
+    asked = [space.send_cache, *[space.receive_cache] * (space.calls.channel_rule == "rendezvous")]
+    if space.calls.channel_rule == "rendezvous" and space.bounds.crashes:
+        return True
+    return any(np.any(answers.values[answers.keys != 0] < 0) for answers in asked)
+
+
+@kernel
+def mark_events(wanted, pasts, sends, per_process, sent, delivered):  # type: ignore[no-untyped-def]
+    """For each past in `wanted`, mark its owner's newest send in `sent` and its owner's deliveries in `delivered`."""
+    for past in wanted:
+        owner = pasts.owner[past]
+        sent[pasts.newest[past, owner]] = 1
+        for sender in range(pasts.newest.shape[1]):
+            event = pasts.newest[past, sender]
+            while event > 0:
+                if has_bit(pasts.own[past], sender * per_process + sends.number[event] - 1):
+                    delivered[event, owner] = 1
+                event = pasts.newest[sends.past[event], sender]

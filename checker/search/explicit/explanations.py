@@ -1,0 +1,150 @@
+"""Explains a counterexample in words, given the violated property bit and the run that ends with the violation."""
+
+from __future__ import annotations
+
+from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
+from precede.checker.core.incarnations import can_refer_to
+from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
+from precede.checker.core.semantics.explanations import explain_stray_delivery
+from precede.models import Packet
+from .call_results import CRASHED
+from .decoding import Decoder, FullState
+from .local_checks import (
+    CAUSAL_ORDER,
+    DEADLOCK,
+    INTEGRITY,
+    NEEDLESS_DELAY,
+    PACKET_MISSING,
+    STATE_MISSING,
+    STATE_REDUNDANT,
+)
+from .property_monitors import MINIMALITY_PARTS
+from .tables import Array
+
+
+def explain_violation(
+    decoder: Decoder, bit: int, name: str, schedule: Schedule, before: Array, after: Array
+) -> Counterexample:
+    """Return the run with an explanation of the violation at its end. `before` and `after` are the state vectors around
+    its last event; they are the same if a state, rather than a step, violates the property."""
+    last = schedule[-1] if schedule else None
+    if bit == CAUSAL_ORDER:
+        return _explain_early_delivery(schedule, decoder.decode_full_state(before), decoder.decode_full_state(after))
+    if bit == INTEGRITY:
+        if stray := explain_stray_delivery(schedule, [local[1] for local in decoder.decode_full_state(after).locals]):
+            return stray
+        process = getattr(last, "process", None)
+        text = f"process {process} delivers a message that it has delivered before"
+        return Counterexample(schedule, text, process, getattr(last, "message", None))
+    if bit == NEEDLESS_DELAY:
+        process, sent = _find_needless_delay(decoder, after)
+        text = (
+            f"process {process} holds {format_message_id(sent.id)} back although every message to it that must precede "
+            f"{format_message_id(sent.id)} is delivered there"
+        )
+        return Counterexample(schedule, text, process, sent.id)
+    if bit == DEADLOCK:
+        waiting = sorted(find_undelivered(decoder.decode_full_state(after)))
+        listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
+        text = f"nothing can happen any more, and these are not delivered: {listed}"
+        return Counterexample(schedule, text, waiting[0][0], waiting[0][1])
+    if bit in MINIMALITY_PARTS.values():
+        return _explain_minimality(decoder, bit, schedule, after, last)
+    return Counterexample(schedule, f"{name} does not hold", getattr(last, "process", None))
+
+
+def find_undelivered(state: FullState) -> set[tuple[int, MessageId]]:
+    """Return the (destination, message) pairs that are sent and undelivered, except at crashed destinations."""
+    found = set()
+    for _, past, _, _ in state.locals:
+        for sent in past.sent:
+            for d in sent.message.dests:
+                there = state.locals[d - 1]
+                if there[0] is not CRASHED and (sent.id, d) not in there[1].delivered:
+                    found.add((d, sent.id))
+    return found
+
+
+def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullState) -> Counterexample:
+    """Explain the first message that a process delivers before one that must precede it."""
+    for process, (old, new) in enumerate(zip(before.locals, after.locals, strict=True), 1):
+        earlier, now = old[1].delivered_at(process), new[1].delivered_at(process)
+        for sent in sorted((s for s in new[1].sent if s.id in now - earlier), key=lambda s: s.id):
+            needed = sent.must_precede() & sent.past.to(process)
+            missing = sorted(needed - now) or sorted(needed - earlier)
+            if missing:
+                behind = "in the causal past of" if sent.depends_on is None else "on which depends"
+                text = (
+                    f"process {process} delivers {format_message_id(sent.id)} although {format_message_id(missing[0])}, sent to it {behind} "
+                    f"{format_message_id(sent.id)}, is not delivered there"
+                )
+                return Counterexample(schedule, text, process, sent.id, missing[0])
+    raise AssertionError("the message delivered too early must be found again")
+
+
+def _explain_minimality(
+    decoder: Decoder, bit: int, schedule: Schedule, after: Array, last: Event | None
+) -> Counterexample:
+    """Explain the smallest missing or redundant fact in a packet or a state, the acting process's first."""
+    kind = "missing" if bit in (STATE_MISSING, PACKET_MISSING) else "redundant"
+    calls = decoder.space.calls
+    processes = list(range(1, decoder.space.processes + 1))
+    if last is not None and not isinstance(last, JointEvent | FaultEvent):
+        processes.sort(key=lambda process: process != last.process)
+    if bit in (STATE_MISSING, STATE_REDUNDANT):
+        for process in processes:
+            number = int(after[process - 1])
+            if not int(decoder.space.locals.flags[number]) & bit:
+                continue
+            state, past = decoder.decode_local(number)
+            asserted, required = calls.facts_of_state(state) or frozenset(), past.required()
+            fact = min(required - asserted if kind == "missing" else asserted - required)
+            text = _describe_fact(f"process {process}", kind, "store", fact)
+            return Counterexample(schedule, text, process, fact[0])
+    for number in decoder.packet_numbers(after):
+        packet, sent = decoder.decode_transit(number)
+        if not int(decoder.space.packets.flags[number]) & bit or not isinstance(packet, Packet) or sent is None:
+            continue
+        asserted, required = calls.facts_of_packet(packet) or frozenset(), required_on_copy(sent, packet.to)
+        fact = min(required - asserted if kind == "missing" else asserted - required)
+        text = _describe_fact(f"the copy of {format_message_id(sent.id)} to {packet.to}", kind, "mention", fact)
+        return Counterexample(schedule, text, packet.sender, fact[0])
+    raise AssertionError("a flagged fact must be found again")
+
+
+def _describe_fact(holder: str, kind: str, verb: str, fact: tuple[MessageId, int]) -> str:
+    claim = f"fact that {format_message_id(fact[0])} must still reach {fact[1]}"
+    if kind == "missing":
+        return f"{holder} does not {verb} the required {claim}"
+    return f"{holder} {verb}s the redundant {claim}"
+
+
+def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
+    """Return the first process that holds back a deliverable message, and that message."""
+    state = decoder.decode_full_state(row)
+    found: list[tuple[int, Sent]] = []
+    for packet, sent in state.transit:
+        if isinstance(packet, Packet) and sent is not None and packet.to in sent.message.dests:
+            local, past, _, _ = state.locals[packet.to - 1]
+            if (
+                local is not CRASHED
+                and _is_deliverable(sent, past, packet.to)
+                and not decoder.space.calls.receive(local, packet)
+            ):
+                found.append((packet.to, sent))
+    for process, (local, past, held, _) in enumerate(state.locals, 1):
+        if held:
+            ready = [m for step in decoder.space.calls.internal(process, local) for m in step.delivered]
+            due = [sent for sent in held if _is_deliverable(sent, past, process)]
+            found += [(process, sent) for sent in due if not any(can_refer_to(m, sent, process) for m in ready)]
+    return min(found, key=lambda item: (item[0], item[1].id))
+
+
+def _is_deliverable(sent: Sent, past: Past, process: int) -> bool:
+    here = past.delivered_at(process)
+    return sent.id not in here and sent.must_precede() & sent.past.to(process) <= here
+
+
+def format_message_id(message: MessageId) -> str:
+    """Format a message as "sender.number"."""
+    return f"{message[0]}.{message[1]}"

@@ -1,0 +1,291 @@
+"""Entry points of the explicit-state engine: check properties, or enumerate all states, transitions or packets."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.loading.digest import model_result_fields
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, property_name
+from precede.checker.core.result import Counterexample, PropertyResult, Result
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import explain_lasso, replay_and_explain
+from precede.checker.core.vacuity import downgrade_vacuous
+from precede.checker.support.errors import ModelError, UsageError
+from precede.checker.support.native.kernels import compilation_notes
+from precede.checker.support.portable import peak_memory
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
+from precede.models import Packet, Signal
+from .breadth_first import BreadthFirstSearch
+from .decoding import Decoder, FullState, GlobalState
+from .depth_first import DepthFirstSearch
+from .event_counts import count_events, may_have_refused_send
+from .explanations import explain_violation, find_undelivered, format_message_id
+from .fair_cycles import find_lasso, find_livelock
+from .hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
+from .local_checks import DEADLOCK
+from .process_symmetry import SymmetrySearch
+from .property_monitors import MINIMALITY_PARTS, PropertyMonitor, assign_bits
+from .random_walks import RandomWalks
+from .search import CycleFinder, Search
+from .state_space import StateSpace
+from .tables import Array
+
+SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
+SEARCH_BY_STORAGE: dict[str, type[Search] | None] = {
+    "rows": None,
+    "fingerprints": HashCompactionSearch,
+    "orbits": SymmetrySearch,
+}
+OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
+MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
+
+
+def explore(
+    calls: ModelCalls,
+    bounds: Bounds,
+    properties: tuple[str | UserProperty, ...],
+    *,
+    search: str = "bfs",
+    keep: str = "rows",
+    limits: Limits | None = None,
+    scenario: Scenario | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
+    seed: int = 0,
+    walks: int = 10_000,
+) -> Result:
+    """Explore every run of the model within the bounds (or of the scenario) and check the properties.
+
+    `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
+    bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
+    only by a permutation of processes; `checker.symmetric` says when that is allowed).
+
+    Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
+    fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
+    """
+    if search not in SEARCHES:
+        raise UsageError(f"--search {search}: choose one of {', '.join(SEARCHES)}")
+    if keep != "rows" and search != "bfs":
+        raise UsageError(f"--search {search}: only bfs can keep {keep} instead of states")
+    has_facts = calls.has_facts()
+    checked = tuple(p for p in properties if p != "Minimality" or has_facts)
+    bits = assign_bits(checked)
+    with LimitMonitor(limits or Limits(), on_progress, "states") as watch:
+        try:
+            space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
+            decoder = Decoder(space)
+            kind = SEARCH_BY_STORAGE[keep] or SEARCHES[search]
+            run = kind(space, decoder, PropertyMonitor(decoder, checked), watch, list(bits.values()))
+        except Aborted:
+            raise ModelError(f"{calls.loaded.name}: start does not return") from None
+        if isinstance(run, RandomWalks):
+            run.seed, run.walks = seed, walks
+        try:
+            run.check_initial_state()
+            run.run()
+        except MemoryError:
+            watch.reason = OUT_OF_MEMORY
+        except Aborted as broken:
+            watch.record(broken)
+        exhaustive = run.complete
+        finders = _select_cycle_finders(run, bits) if run.complete else {}
+        skipped = list(finders) if isinstance(run, HashCompactionSearch) and run.returns else []
+        watch.engine = ""  # the counts no longer grow, so they say nothing about the time left
+        lassos = {}
+        try:
+            for name, find in finders.items():
+                lassos[name] = run.search_lasso(find)
+        except (Aborted, MemoryError):
+            run.complete = False
+            watch.reason = (watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
+        watch.finished = True
+        stopped = None if run.complete else watch.reason or "every requested property is decided"
+        results = [
+            build_property_result(run, name, bits[name])
+            if name in bits
+            else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
+            for name in map(property_name, properties)
+        ]
+        results = [build_lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
+        if skipped:
+            stopped = CYCLES_NOT_SEARCHED
+            results = [PropertyResult(p.name, "incomplete") if p.name in skipped else p for p in results]
+        event_counts = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
+        counted = search != "random"
+        return Result(
+            engine="states",
+            search=search,
+            **model_result_fields(calls.loaded),
+            bounds=bounds,
+            complete=run.complete and not skipped,
+            stopped=stopped,
+            properties=tuple(
+                map(
+                    run.monitor.global_monitor.qualify_result,
+                    downgrade_vacuous(results, properties, event_counts, calls.model),
+                )
+            ),
+            distinct_states=run.states if counted else None,
+            transitions=run.transitions,
+            depth=run.depth,
+            local_states=int(np.sum(run.multiplicities("locals"), dtype=np.int64)),
+            packets=int(np.sum(run.multiplicities("packets"), dtype=np.int64)),
+            seconds=watch.seconds,
+            peak_memory_bytes=peak_memory(),
+            labels=calls.labels(),
+            scenario=scenario.name if scenario else None,
+            orbits=run.orbits,
+            symmetry="assumed" if keep == "orbits" else None,
+            omission_probability=run.omission,
+            shortest=search == "bfs",
+            notes=compilation_notes() + (() if run.omission is None else (OMISSION_NOTE.format(run.omission),)),
+            judged=event_counts,
+            exhaustive=exhaustive,
+            refuses_sends=may_have_refused_send(space),
+        )
+
+
+def iter_full_states(calls: ModelCalls, bounds: Bounds) -> Iterator[FullState]:
+    """Like `iter_states`, for any model and any faults."""
+    return (search.decoder.decode_full_state(row) for search, row in _all_rows(calls, bounds))
+
+
+def iter_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[FullState, str, FullState]]:
+    """Yield every transition once: the state before, the action's name (`Decoder.action_name`), the state after."""
+    for search, row in _all_rows(calls, bounds):
+        before = search.decoder.decode_full_state(row)
+        for action, after in search.successors(row):
+            yield before, search.decoder.kind(row, action), search.decoder.decode_full_state(after)
+
+
+def iter_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[GlobalState]:
+    """Yield every reachable global state once, as Python values, in breadth-first order."""
+    return (search.decoder.state(row) for search, row in _all_rows(calls, bounds, scenario))
+
+
+def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[tuple[Search, Array]]:
+    """Yield each reachable row with its search. Raises KeyboardInterrupt if Ctrl-C stops the search."""
+    space = StateSpace(calls, bounds, scenario, judge_facts=False)
+    decoder = Decoder(space)
+    with LimitMonitor(Limits(), None) as watch:
+        search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
+        yield from ((search, row) for level in search.levels() for rows in level for row in rows)
+        if watch.reason is not None:
+            raise KeyboardInterrupt
+
+
+def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
+    """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
+    hits = sorted((hit.steps, bit) for bit, hit in run.violations.items() if bit & bits)
+    counts = _count_minimality_violations(run) if name == "Minimality" else {}
+    if not hits:
+        return PropertyResult(name, "holds" if run.complete else "incomplete", counts=counts)
+    witnesses = {bit: build_counterexample(run, bit, name) for _, bit in hits}
+    notes = [f"{part}: {witnesses[bit].explanation} ({run.violations[bit].steps} steps)"
+             for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
+    return PropertyResult(name, "violated", witnesses[hits[0][1]], counts, "; ".join(notes))
+
+
+def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleFinder]:
+    """Return the cycle-finding function of each liveness property that a cycle may still violate."""
+    finders: dict[str, CycleFinder] = {
+        "Delivery": find_lasso,
+        "Agreement": partial(find_lasso, bit=bits.get("Agreement")),
+        "SendProgress": find_livelock,
+    }
+    undecided = {DEADLOCK, *run.monitor.global_monitor.pending} - run.violations.keys()
+    return {name: find for name, find in finders.items() if bits.get(name) in undecided}
+
+
+def build_lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
+    """Return the violation of a liveness property by a run that goes round a fair cycle for ever."""
+    if name == "Delivery" or (name == "Agreement" and run.space.calls.program):  # `program_verdicts` replays programs
+        return replace(build_delivery_lasso_result(run, prefix, cycle), name=name)
+    schedule, space = run.replay_actions(prefix + cycle)[0], run.space
+    with space.calls.marks_apart():
+        witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
+    return PropertyResult(name, "violated", witness)
+
+
+def build_delivery_lasso_result(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
+    """Return the violation of Delivery by a run that goes round a fair cycle for ever."""
+    schedule, _, after = run.replay_actions(prefix + cycle)
+    waiting = sorted(find_undelivered(run.decoder.decode_full_state(after)))
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
+    text = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered: {listed}"
+    witness = Counterexample(schedule, text, waiting[0][0], waiting[0][1], loop=len(prefix))
+    return PropertyResult("Delivery", "violated", witness)
+
+
+def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
+    """Return the run to the first violation of a property bit, with its explanation."""
+    schedule, before, after = run.trace_to(run.violations[bit])
+    item, calls = run.monitor.by_name.get(name, name), run.space.calls
+    has_words = isinstance(item, UserProperty) and item.words is not None
+    if (
+        has_words or item in GLOBAL_PROPERTIES
+    ) and not calls.program:  # `program_verdicts` explains the runs of programs
+        with calls.marks_apart():
+            scenario = run.space.scenario if item == "SendProgress" else None
+            return replay_and_explain(Run(calls, run.space.bounds, scenario), item, schedule)
+    return explain_violation(run.decoder, bit, name, schedule, before, after)
+
+
+def _count_minimality_violations(run: Search) -> dict[str, int | None]:
+    """Count the reached local states and packets that lack required information or hold redundant information."""
+    counts: dict[str, int | None] = {}
+    for part, bit in MINIMALITY_PARTS.items():
+        bundle = "locals" if part.endswith("states") else "packets"
+        weights = run.multiplicities(bundle)
+        wrong = weights[(getattr(run.space, bundle).flags[: len(weights)] & bit) != 0]
+        counts[part] = int(np.sum(wrong, dtype=np.int64)) if run.complete else None
+    return counts
+
+
+class PacketCounts(NamedTuple):
+    """The packets and signals that a search found in transit.
+
+    `counts` says for each of them with how many different causal pasts it occurs. `stopped` is the reason for an early
+    end, or None if the whole bound was explored.
+    """
+
+    counts: list[tuple[Packet | Signal, int]]
+    states: int
+    stopped: str | None
+    seconds: float
+
+
+def collect_packets(
+    calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: Callable[[Progress], None] | None = None
+) -> PacketCounts:
+    """Explore every run within the bounds and collect all packets in transit. Raises ModelError if the model fails."""
+    with LimitMonitor(limits, on_progress) as watch:
+        try:
+            space = StateSpace(calls, bounds, None, judge_facts=False)
+            decoder = Decoder(space)
+            search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
+        except Aborted:
+            raise ModelError(f"{calls.loaded.name}: start does not return") from None
+        try:
+            search.run()
+        except MemoryError:
+            watch.reason = OUT_OF_MEMORY
+        except Aborted as broken:
+            watch.record(broken)
+        watch.finished = True
+        packets = space.packets
+        reached = np.flatnonzero(packets.reached[: packets.size[0]])
+        copies, numbers = np.unique(packets.copy[reached], return_counts=True)
+        pairs = zip(copies.tolist(), numbers.tolist(), strict=True)
+        counts = [(space.model.copies[copy], number) for copy, number in pairs]
+        stopped = None if search.complete else watch.reason or INTERRUPTED
+        return PacketCounts(counts, search.states, stopped, watch.seconds)

@@ -1,0 +1,295 @@
+"""Finds liveness violations: fair cycles in the state graph that never deliver a message, or that block a sender.
+
+A cycle changes no causal past and uses no fault, so all its states lack the same deliveries. Weak fairness is assumed
+for each *obligation* (`duty`): the receipt of a packet, the internal steps of a process, the joint steps, a send of the
+scenario. A strongly connected component has a fair cycle exactly when each obligation is disabled in one of its states
+or taken inside it. A *livelock* is a terminal component of the graph of progress steps (all steps but faults and
+unscripted sends) that refuses one send throughout.
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.limits import Aborted
+from precede.checker.support.native.kernels import kernel
+from .enabled_actions import has_undelivered
+from .search import Lasso, Search
+from .successors import MAX_ALTERNATIVES, expand_state, first_packet_action
+from .tables import Array, StateStore, append
+from .visited import find_state
+
+if TYPE_CHECKING:
+    from networkx import MultiDiGraph
+
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+BLOCK_SIZE = 4096
+
+
+class Edges(NamedTuple):
+    """Transitions out of states that have an undelivered message.
+
+    `target` is -1 if the step changes a past or uses a fault, and so lies on no cycle. `duty` is the packet's number
+    for a receipt, -1 - p for an internal step of process p, -1 - n for a joint step, -2 - n - p for a scripted send of
+    p, and 0 for a step that fairness does not require.
+    """
+
+    source: Array
+    target: Array
+    action: Array
+    duty: Array
+    size: Array
+
+
+@kernel
+def has_same_history(row, new, system, locals):
+    """Return whether two state vectors have the same causal pasts and the same fault counts."""
+    for process in range(system.processes):
+        if locals.past[row[process]] != locals.past[new[process]]:
+            return False
+    return system.head == system.processes or row[system.processes] == new[system.processes]
+
+
+@kernel
+def obligation_of(row, action, system, is_scripted):
+    """Return the obligation that an action fulfils (see `Edges`); 0 for faults and unscripted sends."""
+    place = action // MAX_ALTERNATIVES
+    internal = system.processes * system.width
+    if place < internal:
+        return -2 - system.processes - place // system.width if is_scripted else 0
+    if place <= internal + system.processes:
+        return internal - place - 1
+    place -= first_packet_action(system)
+    if place >= 0 and place % 3 == 0:
+        return row[system.head + place // 3]
+    return 0
+
+
+@kernel
+def add_edges(
+    even, odd, split, begin, end, edges, pasts, sends, held, locals, packets, steps, known_steps, send_steps,
+    local_packets, joints, joint_steps, system, script, missing, found, scratch, successors,
+):  # fmt: skip
+    """Add the edges of the states `begin` to `end - 1` (2 i + h: entry i of half h). `edges` must have capacity."""
+    for number in range(begin, end):
+        half = number & 1
+        rows = even if half == 0 else odd
+        if number >> 1 >= rows.size[0]:
+            continue
+        row = rows.row[number >> 1]
+        if not has_undelivered(row, system, pasts, locals):
+            continue
+        successors.size[0] = 0
+        expand_state(
+            row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
+            joint_steps, system, script, missing, found, scratch, successors,
+        )  # fmt: skip
+        for index in range(successors.size[0]):
+            new = edges.size[0]
+            edges.source[new] = number
+            edges.target[new] = -1
+            edges.action[new] = successors.action[index]
+            edges.duty[new] = obligation_of(row, successors.action[index], system, len(script.on) > 0)
+            if has_same_history(row, successors.row[index], system, locals):
+                hash = successors.hash[index]
+                other = np.int64(hash >> np.uint64(63)) if split else np.int64(0)
+                target = find_state(even if other == 0 else odd, successors.row[index], hash)
+                edges.target[new] = 2 * target + other
+            edges.size[0] = new + 1
+
+
+def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int | None = None) -> Lasso | None:
+    """Return a fair cycle with an undelivered message among the states of a finished search, or None.
+
+    With `split`, the top bit of a state's hash selects its half; else all states are in the first half. With the `bit`
+    of Agreement, another process must have delivered the message.
+    """
+    edges = _collect_edges(search, halves, split)
+    inner = edges.target >= 0
+    if not inner.any():
+        return None
+    from scipy.sparse import coo_array  # few searches need it, and it takes longer to import than the engine
+    from scipy.sparse.csgraph import connected_components
+
+    is_node = np.zeros(2 * max(int(half.size[0]) for half in halves), bool)
+    is_node[edges.source] = is_node[edges.target[inner]] = True
+    nodes, node_of = np.flatnonzero(is_node), np.cumsum(is_node, dtype=np.int32) - 1
+    sources, targets = node_of[edges.source], node_of[edges.target[inner]]
+    graph = coo_array((np.ones(len(targets), np.int8), (sources[inner], targets)), shape=(len(nodes), len(nodes)))
+    _, component = connected_components(graph, connection="strong")
+    inside = np.zeros(len(edges.source), bool)
+    inside[inner] = component[sources[inner]] == component[targets]
+    representative = nodes[np.unique(component, return_index=True)[1]]
+    for chosen in _find_fair_components(component, sources, inside, edges.duty):
+        number = representative[chosen]
+        if bit is None or len(
+            search.monitor.global_monitor.find_violations(bit, halves[number & 1].row[number >> 1][None])
+        ):
+            return find_fair_cycle(nodes, component == chosen, sources, inner, targets, inside, edges)
+    return None
+
+
+def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edges:
+    edges = new_edges(0)
+    worker = search.workers[0]
+    total = 2 * max(int(half.size[0]) for half in halves)
+    block = max(2, min(BLOCK_SIZE, 1_000_000 // search.max_successors))
+    has_arrivals = search.space.script.arrived.any()
+    for begin in range(0, total, block):
+        batch = new_edges(block * search.max_successors)
+        search.reset_buffers(worker, 1)
+        add_edges(
+            halves[0], halves[1], split, begin, min(begin + block, total), batch, *search.kernel_arguments(worker)
+        )
+        size = int(batch.size[0])
+        append(edges, *(column[:size] for column in batch[:-1]))
+        for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():
+            for packet in search.held_by_scenario(halves[number & 1].row[number >> 1]):  # enabled, and never taken
+                append(edges, *np.array([[number], [-1], [-1], [packet]]))
+        if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
+            raise Aborted
+    size = int(edges.size[0])
+    source, target, action, duty = (column[:size] for column in edges[:-1])
+    return Edges(source, target, action, duty, edges.size)
+
+
+def new_edges(capacity: int) -> Edges:
+    """Return an empty edge list of the given capacity."""
+    source, target, action, duty = (np.zeros(capacity, np.int32) for _ in range(4))
+    return Edges(source, target, action, duty, np.zeros(1, np.int64))
+
+
+def _find_fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
+    """Return the components with a cycle in which every obligation is taken, or disabled in some state."""
+    cyclic = np.unique(component[sources[inside]])
+    if not len(cyclic):
+        return []
+    sizes = np.bincount(component)
+    has_cycle = np.zeros(len(sizes), bool)
+    has_cycle[cyclic] = True
+    owed = (duty != 0) & has_cycle[component[sources]]
+    enabled = np.unique(np.stack([sources[owed], duty[owed]], axis=1), axis=0)
+    per, counts = np.unique(np.stack([component[enabled[:, 0]], enabled[:, 1]], axis=1), axis=0, return_counts=True)
+    always = per[counts == sizes[per[:, 0]]] if len(per) else per
+    done = {tuple(pair) for pair in np.stack([component[sources[inside & owed]], duty[inside & owed]], axis=1).tolist()}
+    unfair = {pair[0] for pair in always.tolist() if tuple(pair) not in done}
+    return [int(c) for c in cyclic.tolist() if c not in unfair]
+
+
+def find_fair_cycle(
+    nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
+) -> Lasso:
+    """Return a short fair cycle within the strongly connected component `chosen`."""
+    from networkx import MultiDiGraph
+
+    graph = MultiDiGraph()
+    target_of = np.full(len(sources), -1)
+    target_of[inner] = targets
+    enabled: dict[int, set[int]] = {}
+    for edge in np.flatnonzero(chosen[sources]).tolist():
+        enabled.setdefault(int(sources[edge]), set()).add(int(edges.duty[edge]))
+        if inside[edge]:
+            graph.add_edge(
+                int(sources[edge]), int(target_of[edge]), action=int(edges.action[edge]), duty=int(edges.duty[edge])
+            )
+    start = min(graph.nodes)
+    best: list[tuple[int, int, int]] | None = None
+    for _, first, key in sorted(graph.out_edges(start, keys=True)):
+        path = [(start, first, key), *_shortest_path(graph, first, start)]
+        if (best is None or len(path) < len(best)) and _is_fair(graph, path, enabled):
+            best = path
+    if best is None:
+        best, here = [], start
+        for edge in sorted(graph.edges(keys=True)):
+            best += [*_shortest_path(graph, here, edge[0]), edge]
+            here = edge[1]
+        best += _shortest_path(graph, here, start)
+    return Lasso(int(nodes[start]), [graph.edges[edge]["action"] for edge in best])
+
+
+def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[tuple[int, int, int]]:
+    from networkx import shortest_path
+
+    states = shortest_path(graph, source, target)
+    return [(a, b, min(graph[a][b])) for a, b in pairwise(states)]
+
+
+def _is_fair(graph: MultiDiGraph, path: list[tuple[int, int, int]], enabled: dict[int, set[int]]) -> bool:
+    always = set.intersection(*(enabled[a] for a, _, _ in path)) - {0}
+    return always <= {graph.edges[edge]["duty"] for edge in path}
+
+
+def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lasso | None:
+    """Return a fair cycle in a livelock that violates SendProgress, or None. The arguments are as for `find_lasso`."""
+    numbers, rows, refused = _find_livelock_candidates(search, halves)
+    if not len(rows):
+        return None
+    edges = _collect_progress_edges(search, rows)
+    inner = edges.target >= 0
+    sources, targets = edges.source[inner], edges.target[inner]
+    if not len(sources):
+        return None
+    from scipy.sparse import coo_array  # slow to import, and seldom needed
+    from scipy.sparse.csgraph import connected_components
+
+    graph = coo_array((np.ones(len(sources), bool), (sources, targets)), shape=(len(rows), len(rows)))
+    count, component = connected_components(graph, connection="strong")
+    inside = inner & (component[edges.source] == component[edges.target])
+    always_refused = np.full((count, refused.shape[1]), 255, np.uint8)
+    np.bitwise_and.at(always_refused, component, refused)
+    is_blocked = np.asarray(always_refused.any(axis=1))
+    is_blocked[component[edges.source[~inside]]] = False
+    for chosen in dict.fromkeys(component[is_blocked[component]].tolist()):
+        members = component == chosen
+        if not any(map(search.held_by_scenario, rows[members])):
+            return find_fair_cycle(numbers, members, edges.source, inner, targets, inside, edges)
+    return None
+
+
+def _check_limits(search: Search) -> None:
+    if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
+        raise Aborted
+
+
+def _find_livelock_candidates(search: Search, halves: list[StateStore]) -> tuple[Array, Array, Array]:
+    """Return the states that refuse a send and have progress steps, none of which changes a causal past.
+
+    The arrays hold their numbers in ascending order, their state vectors, and their refused sends as packed bits.
+    """
+    space, n, blocks = search.space, search.space.processes, []
+    for half, stored in enumerate(halves):
+        for begin in range(0, int(stored.size[0]), search.block):
+            _check_limits(search)
+            rows = stored.row[begin : min(begin + search.block, int(stored.size[0]))]
+            refused = search.refused_sends(rows)
+            indices = np.flatnonzero(refused.any(axis=1))
+            source, _, after = search.progress_steps(rows[indices])
+            source = indices[source]
+            leaves = (space.locals.past[rows[source, :n]] != space.locals.past[after[:, :n]]).any(axis=1)
+            indices = np.setdiff1d(source, source[leaves])
+            blocks.append((2 * (begin + indices) + half, rows[indices], np.packbits(refused[indices], axis=1)))
+    numbers, rows, refused = map(np.concatenate, zip(*blocks, strict=True))
+    order = np.argsort(numbers)
+    return numbers[order], rows[order], refused[order]
+
+
+def _collect_progress_edges(search: Search, rows: Array) -> Edges:
+    """Return the progress steps between the candidate states, by index; target -1 is any other state."""
+    index_of = {row.tobytes(): index for index, row in enumerate(rows)}
+    system, blocks = search.space.system, []
+    for begin in range(0, len(rows), search.block):
+        _check_limits(search)
+        source, action, after = search.progress_steps(rows[begin : begin + search.block])
+        target = np.array([index_of.get(row.tobytes(), -1) for row in after], np.int64)
+        blocks.append((begin + source, target, action))
+    source, target, action = map(np.concatenate, zip(*blocks, strict=True))
+    place = action // MAX_ALTERNATIVES - system.processes * system.width
+    packet = (place - 3 * system.processes - 1) // 3
+    duty = np.where(packet < 0, -1 - place, rows[source, system.head + np.maximum(packet, 0)])
+    return Edges(source, target, action, duty, np.array([len(source)]))

@@ -1,0 +1,259 @@
+"""Breadth-first search that keeps only fingerprints of states in memory (hash compaction).
+
+The state vectors of the current and the next level are in temporary files (`RowFile`), and so are each state's parent
+and action. Memory holds the interned objects and the fingerprints: of one level if the state graph is graded (see
+`breadth_first`), else of all states. Without the state vectors, the search cannot look for cycles. It knows that there
+are none if no step leads to the same or an earlier level.
+
+The top bit of a fingerprint assigns the state to one half of its level, as in `breadth_first`.
+"""
+
+from __future__ import annotations
+
+import tempfile
+import threading
+from contextlib import closing
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from precede.checker.support.errors import EnvironmentProblem
+from .fingerprints import (
+    count_pairs,
+    insert_new_states,
+    merge_sets,
+    new_fingerprint_set,
+    new_state_buffer,
+    omission_probability,
+    reserve_set,
+)
+from .search import Search, ThreadBuffers, ViolationSite, pad_states
+from .successors import expand_states
+from .symmetry_hashes import fingerprint_states
+from .tables import Array
+from .thread_pair import ThreadPair
+
+
+class FileSegment(NamedTuple):
+    """Consecutive rows of equal width: the number of the first, its byte offset in the file, and the width."""
+
+    first: int
+    offset: int
+    width: int
+
+
+class RowFile:
+    """An append-only temporary file of int32 rows, deleted with this object. Later rows may be wider."""
+
+    def __init__(self) -> None:
+        try:
+            self._file = tempfile.TemporaryFile()  # noqa: SIM115 - it lives as long as the search
+        except OSError as error:
+            raise _disk_error(error) from None
+        self._lock = threading.Lock()
+        self._segments: list[FileSegment] = []
+        self._bytes = 0
+        self.size = 0
+
+    def append(self, rows: Array) -> None:
+        """Append rows of shape (count, width). Raises EnvironmentProblem if the disk is full."""
+        width = rows.shape[1]
+        if not self._segments or self._segments[-1].width != width:
+            self._segments.append(FileSegment(self.size, self._bytes, width))
+        if not len(rows):
+            return
+        try:
+            with self._lock:
+                self._file.seek(self._bytes)
+                self._file.write(rows.astype(np.int32, copy=False).tobytes())
+                self._file.flush()
+        except OSError as error:
+            raise _disk_error(error) from None
+        self._bytes += 4 * rows.size
+        self.size += len(rows)
+
+    def read(self, begin: int, end: int, width: int) -> Array:
+        """Read the rows `begin` to `end - 1`, padded with zeros to `width`."""
+        rows = np.zeros((max(0, end - begin), width), np.int32)
+        ends = [part.first for part in self._segments[1:]]
+        for part, last in zip(self._segments, (*ends, self.size), strict=False):
+            first, stop = max(begin, part.first), min(end, last)
+            if first < stop:
+                length, offset = 4 * part.width * (stop - first), part.offset + 4 * part.width * (first - part.first)
+                with self._lock:
+                    self._file.seek(offset)
+                    found = np.frombuffer(self._file.read(length), np.int32)
+                rows[first - begin : stop - begin, : part.width] = found.reshape(-1, part.width)
+        return rows
+
+
+def _disk_error(error: OSError) -> EnvironmentProblem:
+    where = tempfile.gettempdir()
+    return EnvironmentProblem(
+        f"{where}: {error.strerror}; the search keeps states in this folder (set TMPDIR to use another one)"
+    )
+
+
+CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
+
+
+class HashCompactionSearch(Search):
+    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.stored = 1
+        self.pairs = 0
+        self.returns = False
+        self.earlier = [new_fingerprint_set(0), new_fingerprint_set(0)]
+        self.seen = [new_fingerprint_set(0), new_fingerprint_set(0)]
+        self.origins = (RowFile(), RowFile())
+        self.level_starts: list[list[int]] = []
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.workers = (self.new_buffers(1), self.new_buffers(1))
+        self._begin_level(1)
+        self._insert_initial_state()
+        with closing(ThreadPair(self.space.caller.is_busy)) as self.threads:
+            while not self.is_decided:
+                self.level = self.next_level
+                self._begin_level(sum(rows.size for rows in self.level))
+                is_whole = False
+                try:
+                    is_whole = self._expand_level()
+                finally:
+                    if not is_whole and any(rows.size for rows in self.next_level):
+                        self.depth += 1  # the next level was begun
+                if not is_whole:
+                    return
+                if not any(rows.size for rows in self.next_level):
+                    self.complete = True
+                    return
+                self.depth += 1
+
+    def _begin_level(self, expected: int) -> None:
+        """Start a new level, with capacity for about `expected` states."""
+        self.next_level = [RowFile(), RowFile()]
+        self.level_starts.append([rows.size for rows in self.origins])
+        if self.space.graded:
+            self.pairs += count_pairs(sum(int(seen.size[0]) for seen in self.seen))
+        else:
+            self.earlier = [merge_sets(old, seen) for old, seen in zip(self.earlier, self.seen, strict=True)]
+        self.seen = []
+        self.seen = [new_fingerprint_set(expected // 2), new_fingerprint_set(expected // 2)]
+
+    def _insert_initial_state(self) -> None:
+        hashes, orbits = np.zeros(1, np.uint64), np.zeros(1, np.int64)
+        self.name(self.initial[None], 1, hashes, orbits)
+        half = int(hashes[0] >> np.uint64(63))
+        self.seen[half].names[hashes[0] & np.uint64(len(self.seen[half].names) - 1)] = hashes[0]
+        self.seen[half].size[0] = 1
+        self.next_level[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))
+        self.origins[half].append(np.full((1, 2), -1, np.int32))
+
+    def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
+        """Write each state's fingerprint into `hashes`, and the number of states that it represents into `orbits`."""
+        fingerprint_states(rows, count, self.space.system.head, hashes, orbits)
+
+    def count_object_pairs(self) -> int:
+        """Return how many pairs of objects other than states could have colliding fingerprints."""
+        return 0
+
+    @property
+    def omission(self) -> float:
+        """An upper bound on the probability that a fingerprint collision hid a state."""
+        pairs = self.pairs if self.space.graded else count_pairs(self.stored)
+        return omission_probability(pairs + self.count_object_pairs())
+
+    def _expand_level(self) -> bool:
+        """Fill the next level; return False if the search was stopped."""
+        before = self.stored
+        places = [0, 0]
+        left = sum(rows.size for rows in self.level)
+        while left:
+            each = max(1, self.block_size(self.stored) // 2)
+            width = len(self.initial) + 1
+            ends = [min(place + each, rows.size) for place, rows in zip(places, self.level, strict=True)]
+            blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, places, ends, strict=True)]
+            self.offsets = np.array(places)
+            self.rows = [np.ascontiguousarray(block[:, 1:]) for block in blocks]
+            self.sizes = [block[:, 0].astype(np.int64) for block in blocks]
+            waiting = np.concatenate([2 * np.arange(len(b), dtype=np.int32) + h for h, b in enumerate(blocks)])
+            left -= len(waiting)
+            while len(waiting):
+                self._expand_block(waiting)
+                waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
+                self.stored = before + sum(rows.size for rows in self.next_level)
+                if len(waiting) and not all([self.compute_missing(worker.missing) for worker in self.workers]):
+                    return False
+            for half in (0, 1):
+                self._check_half(half, places[half])
+            places = ends
+            frontier = left + self.stored - before
+            if self.watch.must_stop(self.stored, self.transitions, frontier, self.depth) or self.is_decided:
+                return False
+        return True
+
+    def _check_half(self, half: int, first: int) -> None:
+        """Check the global properties on one half of the block, which begins at index `first` of that half."""
+        self.check_global(self.rows[half], lambda place: ViolationSite(self.depth, 2 * (first + place) + half, -1))
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit."""
+        super().widen(length)
+        self.rows = [pad_states(rows, len(self.initial)) for rows in self.rows]
+
+    def _expand_block(self, numbers: Array) -> None:
+        """Expand states of the block into the next level, skipping those with missing local steps."""
+        middle = len(numbers) // 2
+        parts = (numbers[:middle], numbers[middle:])
+        for worker, part in zip(self.workers, parts, strict=True):
+            self.reset_buffers(worker, len(part))
+        even, odd = self.rows
+        orbits: list[Array] = [np.zeros(0, np.int64)] * 2
+
+        def expand(index: int) -> None:
+            part, successors = parts[index], self.workers[index].successors
+            expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
+            orbits[index] = np.zeros(int(successors.size[0]), np.int64)
+            self.name(successors.row, int(successors.size[0]), successors.hash, orbits[index])
+
+        self.threads.run_both(expand, len(numbers))
+        for worker in self.workers:
+            worker.found.row[:] += 2 * self.offsets[worker.found.row & 1]
+            self.collect_violations(worker.found, lambda _: self.depth)
+        self.transitions += sum(map(self._count_transitions, self.workers))
+        most = sum(len(sizes) for sizes in orbits)
+        fresh = [new_state_buffer(most, len(self.initial)) for _ in self.next_level]
+        self.seen = [reserve_set(seen, most) for seen in self.seen]
+
+        def enter(half: int) -> None:
+            for worker, sizes in zip(self.workers, orbits, strict=True):
+                insert_new_states(
+                    self.earlier[half], self.seen[half], half, worker.successors, sizes, self.offsets, fresh[half]
+                )
+
+        self.threads.run_both(enter, len(numbers))
+        for half, found in enumerate(fresh):
+            size = int(found.size[0])
+            self.next_level[half].append(found.row[:size])
+            self.origins[half].append(found.origin[:size])
+            self.returns |= bool(found.returns[0])
+            self.states += int(found.row[:size, 0].sum(dtype=np.int64))
+
+    def _count_transitions(self, worker: ThreadBuffers) -> int:
+        """Return how many transitions of the unreduced state space a worker's successors represent."""
+        parents = worker.successors.parent[: worker.successors.size[0]]
+        return sum(int(sizes[parents[parents & 1 == half] >> 1].sum()) for half, sizes in enumerate(self.sizes))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        actions = [hit.action] if hit.action >= 0 else []
+        number = hit.row
+        for begins in reversed(self.level_starts[1 : hit.depth + 1]):
+            place = begins[number & 1] + (number >> 1)
+            number, action = self.origins[number & 1].read(place, place + 1, 2)[0].tolist()
+            actions.append(action)
+        return self.replay_actions(actions[::-1])

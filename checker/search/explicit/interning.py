@@ -1,0 +1,157 @@
+"""Kernels that intern local states, packets, held messages and joint states: equal contents get equal numbers.
+
+A *held* message is received but not yet delivered. A *joint state* combines one local state of each process.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from .causal_pasts import is_delivered
+from .tables import mix
+
+
+@kernel
+def intern_held(held, event, rest):
+    """Return the number of the linked list with `event` in front of the list `rest`."""
+    hash = mix(mix(np.uint64(6), event), rest)
+    mask = np.uint64(len(held.table) - 1)
+    slot = hash & mask
+    while held.table[slot] != 0:
+        old = held.table[slot] - 1
+        if held.event[old] == event and held.rest[old] == rest:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = held.size[0]
+    held.event[new] = event
+    held.rest[new] = rest
+    held.hash[new] = hash
+    held.table[slot] = new + 1
+    held.size[0] = new + 1
+    return new
+
+
+@kernel
+def update_held(held, pasts, sends, slots_per_process, items, past, added):
+    """Return the list `items` plus `added` (0: none), without the messages delivered in `past`; descending."""
+    result = 0
+    last = 0
+    while True:
+        following = 0
+        item = items
+        while item > 0:
+            event = held.event[item]
+            fresh = event > last and not is_delivered(pasts, sends, slots_per_process, past, event)
+            if fresh and (following == 0 or event < following):
+                following = event
+            item = held.rest[item]
+        fresh = added > last and not is_delivered(pasts, sends, slots_per_process, past, added)
+        if fresh and (following == 0 or added < following):
+            following = added
+        if following == 0:
+            return result
+        result = intern_held(held, following, result)
+        last = following
+
+
+@inlined
+def intern_local(locals, pasts, sends, model, past, held, earlier):
+    """Return the number of the local state with this model state, past, held list and send count at restart."""
+    hash = mix(mix(mix(mix(np.uint64(3), model), past), held), earlier)
+    mask = np.uint64(len(locals.table) - 1)
+    slot = hash & mask
+    while locals.table[slot] != 0:
+        old = locals.table[slot] - 1
+        if (
+            locals.model[old] == model
+            and locals.past[old] == past
+            and locals.held[old] == held
+            and locals.earlier[old] == earlier
+        ):
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = locals.size[0]
+    locals.model[new] = model
+    locals.past[new] = past
+    locals.held[new] = held
+    locals.earlier[new] = earlier
+    locals.sent[new] = sends.number[pasts.newest[past, pasts.owner[past]]]
+    locals.sends[new] = -1
+    locals.internal[new] = -1
+    locals.fault[new] = -1
+    locals.flags[new] = 0
+    locals.reached[new] = 0
+    locals.hash[new] = hash
+    locals.table[slot] = new + 1
+    locals.size[0] = new + 1
+    return new
+
+
+@kernel
+def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to):
+    """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`."""
+    hash = mix(mix(np.uint64(4), event), copy)
+    mask = np.uint64(len(packets.table) - 1)
+    slot = hash & mask
+    while packets.table[slot] != 0:
+        old = packets.table[slot] - 1
+        if packets.event[old] == event and packets.copy[old] == copy:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = packets.size[0]
+    packets.event[new] = event
+    packets.copy[new] = copy
+    packets.to[new] = to
+    packets.slot[new] = sends.sender[event] * slots_per_process + sends.number[event] - 1 if event > 0 else -1
+    packets.channel[new] = sender * processes + to
+    packets.flags[new] = 0
+    packets.reached[new] = 0
+    packets.hash[new] = hash
+    packets.table[slot] = new + 1
+    packets.size[0] = new + 1
+    return new
+
+
+@kernel
+def find_joint(joints, row, processes):
+    """Return the number of the joint state at the start of the state vector `row`, or -1 if it is new."""
+    hash = np.uint64(7)
+    for process in range(processes):
+        hash = mix(hash, row[process])
+    mask = np.uint64(len(joints.table) - 1)
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        old = joints.table[slot] - 1
+        same = True
+        for process in range(processes):
+            same = same and joints.locals[old, process] == row[process]
+        if same:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    return -1
+
+
+@kernel
+def intern_joint(joints, row, processes):
+    """Return the number of the joint state at the start of `row`, adding it if it is new."""
+    old = find_joint(joints, row, processes)
+    if old >= 0:
+        return old
+    hash = np.uint64(7)
+    for process in range(processes):
+        hash = mix(hash, row[process])
+    mask = np.uint64(len(joints.table) - 1)
+    slot = hash & mask
+    while joints.table[slot] != 0:
+        slot = (slot + np.uint64(1)) & mask
+    new = joints.size[0]
+    for process in range(processes):
+        joints.locals[new, process] = row[process]
+    joints.first[new] = -1
+    joints.hash[new] = hash
+    joints.table[slot] = new + 1
+    joints.size[0] = new + 1
+    return new

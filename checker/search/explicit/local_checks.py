@@ -1,0 +1,96 @@
+"""The violation bits of the built-in properties, and kernels that check Minimality and NoNeedlessDelay.
+
+Minimality compares the "facts" (M must still reach d) that a model state or packet asserts with those that its causal
+past requires. NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.incarnations import NAME_ONLY
+from precede.checker.support.native.kernels import inlined, kernel
+from .causal_pasts import is_deliverable, past_of_deliveries
+from .message_lookup import matches_id
+
+CAUSAL_ORDER = 1
+NEEDLESS_DELAY = 2
+DEADLOCK = 4
+STATE_MISSING = 8
+STATE_REDUNDANT = 16
+PACKET_MISSING = 32
+PACKET_REDUNDANT = 64
+INTEGRITY = 128
+FIRST_USER_BIT = 256
+"""The first bit for a user's own properties."""
+
+
+@inlined
+def check_state_facts(pasts, sends, facts, local, locals):
+    """Return the Minimality bits of a local state: its asserted facts against those that its past requires."""
+    past = locals.past[local]
+    model = locals.model[local]
+    missing = False
+    redundant = facts.strange[model] != 0
+    for destination in range(pasts.newest.shape[1]):
+        there = past_of_deliveries(pasts, sends, past, destination)
+        for word in range(pasts.own.shape[1]):
+            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            required = pasts.known[past, destination, word] & ~settled
+            asserted = facts.asserted[model, destination, word]
+            missing = missing or required & ~asserted != np.uint64(0)
+            redundant = redundant or asserted & ~required != np.uint64(0)
+    return (STATE_MISSING if missing else 0) | (STATE_REDUNDANT if redundant else 0)
+
+
+@kernel
+def check_packet_facts(pasts, sends, dest_bits, facts, packet, packets):
+    """Return the Minimality bits of a packet. Facts about its message's other destinations are not required."""
+    event = packets.event[packet]
+    past = sends.past[event]
+    copy = packets.copy[packet]
+    bits = dest_bits[sends.dests[event]]
+    missing = False
+    redundant = facts.strange[copy] != 0
+    for destination in range(pasts.newest.shape[1]):
+        addressed = (bits >> np.uint64(destination)) & np.uint64(1) != np.uint64(0)
+        there = past_of_deliveries(pasts, sends, past, destination)
+        for word in range(pasts.own.shape[1]):
+            settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+            required = pasts.known[past, destination, word] & ~settled
+            if addressed and destination != packets.to[packet]:
+                required = np.uint64(0)
+            asserted = facts.asserted[copy, destination, word]
+            missing = missing or required & ~asserted != np.uint64(0)
+            redundant = redundant or asserted & ~required != np.uint64(0)
+    return (PACKET_MISSING if missing else 0) | (PACKET_REDUNDANT if redundant else 0)
+
+
+@inlined
+def delays_needlessly(pasts, sends, held, locals, local, answers, answer, delivered, messages):
+    """Return whether the process holds a deliverable message that none of its internal steps delivers.
+
+    `answer` is the first alternative of the internal steps, or -1.
+    """
+    past = locals.past[local]
+    item = locals.held[local]
+    while item > 0:
+        event = held.event[item]
+        if is_deliverable(pasts, sends, past, event):
+            ready = False
+            alternative = answer
+            while alternative >= 0:
+                first = answers.first_delivered[alternative]
+                for place in range(first, first + answers.delivered[alternative]):
+                    message = delivered.items[place]
+                    if matches_id(sends, event, messages, message) and (
+                        messages.tag[message] == NAME_ONLY or messages.dests[message] == sends.dests[event]
+                    ):
+                        ready = True
+                alternative = alternative + 1 if answers.more[alternative] != 0 else -1
+            if not ready:
+                return True
+        item = held.rest[item]
+    return False

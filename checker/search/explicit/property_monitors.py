@@ -1,0 +1,310 @@
+"""Assigns a violation bit to each property, and evaluates the properties that are written in Python.
+
+`PropertyMonitor` checks properties of one local state, packet or step, and `GlobalMonitor` those that span processes.
+Each evaluates a property once for each distinct combination of the values that it reads.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from operator import itemgetter
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.properties import (
+    GLOBAL_PROPERTIES,
+    UserProperty,
+    depends_on_delivery_order,
+    is_global,
+    property_name,
+)
+from precede.checker.core.result import PropertyResult
+from precede.checker.core.semantics.violations import common_messages, find_disagreement, find_inversion
+from precede.checker.support.errors import UsageError
+from precede.models import Message
+from .decoding import Decoder
+from .enabled_actions import MissingSteps
+from .local_checks import (
+    CAUSAL_ORDER,
+    DEADLOCK,
+    FIRST_USER_BIT,
+    INTEGRITY,
+    NEEDLESS_DELAY,
+    PACKET_MISSING,
+    PACKET_REDUNDANT,
+    STATE_MISSING,
+    STATE_REDUNDANT,
+)
+from .tables import CRASHED_ID, Array, find_slot, pair_key
+
+MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
+NO_PAIR_NOTE = "nothing was judged: no two processes ever delivered the same two messages"
+ONE_SENDER_NOTE = (
+    "only messages of the same sender were compared, since no two processes shared messages of two senders"
+)
+
+
+class GlobalMonitor:
+    """Checks TotalOrder and the user's global properties, and finds the states that may violate Agreement.
+
+    `items` maps each bit to its property. The search adds the bit of a liveness property to `pending` when it meets a
+    state that would violate the property if a run stayed there.
+    """
+
+    def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...], bits: dict[str, int]) -> None:
+        self.decoder, self.space = decoder, decoder.space
+        self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
+        self.pending: set[int] = set()
+        self._max_senders = 0
+        self._cache: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
+        self._sequences: dict[tuple[Message, ...], int] = {}
+        self._sequence_of = np.zeros(0, np.int32)
+
+    def find_violations(self, bit: int, rows: Array) -> Array:
+        """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
+        item, answers = self.items[bit], self._cache[bit]
+        locals_ = rows[:, : self.space.processes]
+        keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
+        packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
+        distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
+        wrong = []
+        for key, place in zip(distinct.tolist(), places.tolist(), strict=True):
+            if key not in answers:
+                answers[key] = self._is_violated(item, locals_[place].tolist())
+            wrong.append(answers[key])
+        return np.flatnonzero(np.array(wrong, bool)[inverse])
+
+    def qualify_result(self, result: PropertyResult) -> PropertyResult:
+        """Weaken `holds` for TotalOrder to `incomplete`, or add a note, if the bound left little to compare."""
+        if result.verdict != "holds":
+            return result
+        if result.name != "TotalOrder" or self._max_senders > 1:
+            return result
+        if not self._max_senders:
+            return replace(result, verdict="incomplete", note=NO_PAIR_NOTE, empty=True)
+        is_small = self.space.processes < 4 and self.space.bounds.self_addressed == "forbidden"
+        return replace(result, note=f"{ONE_SENDER_NOTE}; {MORE_PROCESSES_HINT}" if is_small else ONE_SENDER_NOTE)
+
+    def _cache_key_columns(self, item: str | UserProperty, locals_: Array) -> list[Array]:
+        """Return columns that are equal for two states if the property sees the same values in both."""
+        models, pasts = self.space.locals.model[locals_], self.space.locals.past[locals_]
+        if item == "Agreement":
+            return [pasts, models == CRASHED_ID]
+        needs = {"deliveries"} if isinstance(item, str) else item.needs
+        columns = [models] if "states" in needs else []
+        columns += [pasts] if "pasts" in needs else []
+        return (
+            [*columns, self._sequence_numbers()[self.space.pasts.timeline[pasts]]] if "deliveries" in needs else columns
+        )
+
+    def _sequence_numbers(self) -> Array:
+        """Return, for each timeline, the number of its sequence of deliveries."""
+        timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
+        if new := [
+            self._sequences.setdefault(self.decoder.delivery_sequence(t), len(self._sequences)) for t in timelines
+        ]:
+            self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])
+        return self._sequence_of
+
+    def _is_violated(self, item: str | UserProperty, locals_: list[int]) -> bool:
+        space, decoder = self.space, self.decoder
+        models, pasts = space.locals.model[locals_].tolist(), space.locals.past[locals_].tolist()
+        if item == "Agreement":
+            down = [p for p, model in enumerate(models, 1) if model == CRASHED_ID]
+            return find_disagreement([decoder.delivered_set(past) for past in pasts], down) is not None
+        values: dict[str, Callable[[], Any]] = {
+            "model": lambda: space.calls.model,
+            "states": lambda: tuple(None if model == CRASHED_ID else space.model.states[model] for model in models),
+            "pasts": lambda: tuple(map(decoder.decode_past, pasts)),
+            "deliveries": lambda: tuple(map(decoder.delivery_sequence, space.pasts.timeline[pasts].tolist())),
+        }
+        if isinstance(item, UserProperty):
+            return not item.judge(**{name: values[name]() for name in item.needs})
+        deliveries = values["deliveries"]()
+        if self._max_senders < 2:
+            shared = [common for _, _, common, _ in common_messages(deliveries) if len(common) > 1]
+            self._max_senders = max([self._max_senders, *(len({m.sender for m in common}) for common in shared)])
+        return find_inversion(deliveries) is not None
+
+
+MINIMALITY_PARTS = {
+    "missing in states": STATE_MISSING,
+    "redundant in states": STATE_REDUNDANT,
+    "missing in packets": PACKET_MISSING,
+    "redundant in packets": PACKET_REDUNDANT,
+}
+MAX_PYTHON_PROPERTIES = 23
+"""The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
+
+BUILT_IN_BITS = {
+    "CausalOrder": CAUSAL_ORDER,
+    "Delivery": DEADLOCK,
+    "Integrity": INTEGRITY,
+    "NoNeedlessDelay": NEEDLESS_DELAY,
+    "Minimality": STATE_MISSING | STATE_REDUNDANT | PACKET_MISSING | PACKET_REDUNDANT,
+}
+
+
+def assign_bits(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
+    """Map each property's name to its violation bits. Raises UsageError for too many Python properties."""
+    if sum(isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES for item in properties) > MAX_PYTHON_PROPERTIES:
+        raise UsageError(f"--property: at most {MAX_PYTHON_PROPERTIES} properties of your own in one search")
+    bits = {}
+    own = 0
+    for item in properties:
+        if isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES:
+            bits[property_name(item)] = FIRST_USER_BIT << own
+            own += 1
+        else:
+            bits[item] = BUILT_IN_BITS[item]
+    return bits
+
+
+class CachedProperty(NamedTuple):
+    """A user's property with its bit and its cached results (True: violated). `key_of` gives the cache key."""
+
+    item: UserProperty
+    bit: int
+    key_of: Callable[[dict[str, Any]], Any]
+    results: dict[Any, bool]
+
+
+class PropertyMonitor:
+    """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list."""
+
+    def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...]) -> None:
+        self.decoder = decoder
+        self.space = decoder.space
+        bits = assign_bits(properties)
+        own = [p for p in properties if isinstance(p, UserProperty)]
+        self.by_kind = {
+            kind: [
+                CachedProperty(
+                    p, bits[p.name], itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs)), {}
+                )
+                for p in own
+                if p.kind == kind
+            ]
+            for kind in ("state", "packet", "step")
+        }
+        self.active = any(self.by_kind.values())
+        self.by_name = {property_name(item): item for item in properties}
+        self.global_monitor = GlobalMonitor(decoder, properties, bits)
+        if any(map(depends_on_delivery_order, properties)):
+            self.space.track_delivery_order()
+        self._locals = 0
+        self._packets = 1
+        self._joint_steps = 0
+
+    def _evaluate(self, kind: str, values: dict[str, Callable[[], Any]], key: dict[str, Any]) -> int:
+        """Return the bits of the violated properties of one kind; `key` has a number for each of the `values`."""
+        bits = 0
+        for item, bit, key_of, answers in self.by_kind[kind]:
+            asked = key_of(key)
+            violates = answers.get(asked)
+            if violates is None:
+                violates = answers[asked] = not item.judge(**{name: values[name]() for name in item.needs})
+            if violates:
+                bits |= bit
+        return bits
+
+    def check_new_objects(self) -> None:
+        """Check the local states and packets that are new since the last call."""
+        space = self.space
+        for number in range(self._locals, int(space.locals.size[0])):
+            if self.by_kind["state"] and space.locals.model[number] != CRASHED_ID:
+                space.locals.flags[number] |= self._evaluate("state", *self._state_arguments(number))
+        self._locals = int(space.locals.size[0])
+        for number in range(self._packets, int(space.packets.size[0])):
+            if self.by_kind["packet"] and space.packets.event[number]:
+                space.packets.flags[number] |= self._evaluate("packet", *self._packet_arguments(number))
+        self._packets = int(space.packets.size[0])
+
+    def check_new_steps(self, missing: MissingSteps) -> None:
+        """Check the newly computed local steps, with their local states and packets."""
+        self.check_new_objects()
+        known = self.space.known_steps
+        for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
+            self._check_step(local, packet, int(known.values[find_slot(known.keys, pair_key(local, packet))]))
+        self.check_sends_and_internals(
+            missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
+        )
+        joint = self.space.joint_steps
+        new, self._joint_steps = slice(self._joint_steps, int(joint.size[0])), int(joint.size[0])
+        for after in joint.next[new].T:
+            joint.flags[new] |= self.space.locals.flags[after]
+
+    def check_sends_and_internals(self, senders: Array, others: Array) -> None:
+        """Check the send steps of the local states `senders`, and the internal steps of the local states `others`."""
+        self.check_new_objects()
+        space = self.space
+        for local in others.tolist():
+            self._check_step(local, None, int(space.locals.internal[local]))
+            if (fault := space.locals.fault[local]) >= 0:  # a restart is no step of the model, but leads to a state
+                space.steps.flags[fault] |= space.locals.flags[space.steps.next[fault]]
+        for local in senders.tolist():
+            process = int(space.pasts.owner[space.locals.past[local]])
+            for choice, dests in enumerate(space.choices[process].tolist()):
+                if dests >= 0:
+                    message = Message(
+                        process + 1, int(space.locals.sent[local] - space.locals.earlier[local]) + 1, space.sets[dests]
+                    )
+                    self._check_step(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
+
+    def check_receipts(self, pairs: Array, results: Array) -> None:
+        """Check the receipts of (local state, packet) pairs; `results` has the first step of each pair."""
+        self.check_new_objects()
+        for (local, packet), step in zip(pairs.tolist(), results.tolist(), strict=True):
+            self._check_step(local, packet, step)
+
+    def _check_step(self, before: int, event: Message | int | None, step: int) -> None:
+        """Check one local step and its alternatives. `event` is the message sent, the number of the packet or signal,
+        or None for an internal step."""
+        space = self.space
+        while step >= 0:
+            flags = int(space.locals.flags[space.steps.next[step]])
+            first = int(space.steps.first[step])
+            for packet in space.local_packets.items[first : first + space.steps.length[step]]:
+                flags |= int(space.packets.flags[packet])
+            if self.by_kind["step"]:
+                flags |= self._evaluate("step", *self._step_arguments(before, event, int(space.steps.next[step])))
+            space.steps.flags[step] |= flags
+            step = int(space.steps.alternative[step])
+
+    def _state_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+        locals_, pasts = self.space.locals, self.space.pasts
+        model, past = int(locals_.model[number]), int(locals_.past[number])
+        process = int(pasts.owner[past]) + 1
+        values: dict[str, Callable[[], Any]] = {
+            "model": lambda: self.space.calls.model,
+            "process": lambda: process,
+            "state": lambda: self.space.model.states[model],
+            "past": lambda: self.decoder.decode_past(past),
+        }
+        return values, {"model": 0, "process": process, "state": model, "past": past}
+
+    def _packet_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+        packets = self.space.packets
+        copy, past = int(packets.copy[number]), int(self.space.sends.past[packets.event[number]])
+        values: dict[str, Callable[[], Any]] = {
+            "model": lambda: self.space.calls.model,
+            "packet": lambda: self.space.model.copies[copy],
+            "past": lambda: self.decoder.decode_past(past),
+        }
+        return values, {"model": 0, "packet": copy, "past": past}
+
+    def _step_arguments(
+        self, before: int, event: Message | int | None, after: int
+    ) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+        values, key = self._state_arguments(after)
+        model = int(self.space.locals.model[before])
+        values["before"] = lambda: self.space.model.states[model]
+        values["after"] = values["state"]
+        if isinstance(event, int):
+            copy = int(self.space.packets.copy[event])
+            values["event"] = lambda: self.space.model.copies[copy]
+            return values, key | {"before": model, "after": key["state"], "event": copy}
+        values["event"] = lambda: event
+        return values, key | {"before": model, "after": key["state"], "event": event}

@@ -1,0 +1,82 @@
+"""Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.result import Schedule
+from precede.checker.support.stop_reason import Stopped
+from .search import Search, ViolationSite, pad_states, split_bits
+from .successors import walk_at_random
+from .tables import Array
+
+STEPS_PER_BATCH = 256
+"""Steps between two checks of the limits."""
+
+MAX_WALK_LENGTH = 1000
+"""If runs can go on for ever, a walk is cut off after this many steps."""
+
+
+class RandomWalks(Search):
+    """Takes `walks` walks, chosen by `seed`. It stores no states, so it cannot count them."""
+
+    walks = 10_000
+    seed = 0
+
+    def run(self) -> None:
+        """Walk until all walks are taken, a limit is reached or every property is decided."""
+        longest = self.space.bounds.sends + self.space.max_packets + 1
+        if not self.space.graded:
+            longest = MAX_WALK_LENGTH
+        self.path = np.zeros(longest, np.int64)
+        self.length = np.zeros(1, np.int64)
+        self.random = np.array([seed_generator(self.seed)], np.uint64)
+        self.row = self.initial.copy()
+        self.workers = (self.new_buffers(1),)
+        self.paths: dict[int, list[int]] = {}
+        taken = 0
+        while taken < self.walks and not self.is_decided:
+            if self._continue_walk():
+                taken += 1
+                self.depth = max(self.depth, int(self.length[0]))
+                self.length[0] = 0
+                self.row[:] = self.initial
+            if self.watch.must_stop(0, self.transitions, 0, self.depth):
+                return
+        self.watch.reason = Stopped(f"all {taken:,} random walks are taken: evidence, not proof")
+
+    def _continue_walk(self) -> bool:
+        """Continue the walk; return whether it has ended."""
+        self.check_global(self.row[None], lambda _: ViolationSite(int(self.length[0]), 0, -1))
+        for bit in (self.violations.keys() & self.monitor.global_monitor.items.keys()) - self.paths.keys():
+            self.paths[bit] = self.path[: self.length[0]].tolist()
+        budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
+        worker = self.workers[0]
+        self.reset_buffers(worker, 1)
+        taken, found = int(self.length[0]), worker.found
+        over = walk_at_random(self.row, self.path, self.length, self.random, *self.kernel_arguments(worker), budget)
+        self.transitions += int(self.length[0]) - taken
+        for bit in split_bits(int(found.mask[0])):
+            if bit not in self.violations:
+                self.violations[bit] = ViolationSite(int(self.length[0]), 0, int(found.action[bit.bit_length() - 1]))
+                self.depth = max(self.depth, self.violations[bit].steps)
+                self.paths[bit] = self.path[: self.length[0]].tolist()
+        if worker.missing.row_count[0]:
+            self.compute_missing(worker.missing)
+        return bool(over)
+
+    def widen(self, length: int) -> None:
+        """Lengthen the state vector to hold more packets in transit."""
+        super().widen(length)
+        self.row = pad_states(self.row, len(self.initial))
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        bit = next(bit for bit, own in self.violations.items() if own is hit)
+        actions = self.paths.get(bit, []) + ([hit.action] if hit.action >= 0 else [])
+        return self.replay_actions(actions)
+
+
+def seed_generator(seed: int) -> int:
+    """Return a state for the random generator that is never 0 and differs for every seed."""
+    return (seed * 0x9E3779B97F4A7C15 + 0x2545F4914F6CDD1D) % 2**64 or 1

@@ -1,0 +1,364 @@
+"""The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
+
+A `row` is a state vector (see `state_vectors`). Kernels expand states from cached local steps. If a step is not cached,
+the search calls the Python model and expands the state again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.properties import LIVENESS
+from precede.checker.core.result import Schedule
+from precede.checker.support.errors import ModelError
+from .decoding import Decoder
+from .enabled_actions import RENDEZVOUS, MissingSteps
+from .property_monitors import PropertyMonitor
+from .state_space import StateSpace
+from .state_vectors import FirstViolations, Scratch, Successors
+from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
+from .tables import CRASHED_ID, MAX_LOAD, Array, StateStore, new_hash_index, reserve
+from .visited import rehash_states
+
+BLOCK_SIZE = 8192
+"""The number of states expanded before the search checks its limits and computes missing local steps."""
+
+PROPERTY_BITS = 31
+
+MAX_IN_TRANSIT = 500
+"""The most packets that one state may have in transit."""
+
+
+class ThreadBuffers(NamedTuple):
+    """The arrays that one thread writes while it expands states."""
+
+    missing: MissingSteps
+    found: FirstViolations
+    scratch: Scratch
+    successors: Successors
+
+
+class Lasso(NamedTuple):
+    """The number of a state, and the actions of a fair cycle through it."""
+
+    start: int
+    actions: list[int]
+
+
+CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
+"""A function like `fair_cycles.find_lasso`."""
+
+
+class ViolationSite:
+    """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
+
+    def __init__(self, depth: int, row: int, action: int) -> None:
+        self.depth = depth
+        self.row = row
+        self.action = action
+
+    @property
+    def steps(self) -> int:
+        """The length of the run to the violation."""
+        return self.depth + (self.action >= 0)
+
+
+class Search:
+    """One search of a state space. `wanted` has a bit mask for each property; the search stops if all are violated."""
+
+    def __init__(
+        self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int]
+    ) -> None:
+        self.space = space
+        self.decoder = decoder
+        self.monitor = monitor
+        self.watch = watch
+        self.wanted = wanted
+        self.initial = space.initial_state()
+        self.violations: dict[int, ViolationSite] = {}
+        self.states = 1
+        self.transitions = 0
+        self.depth = 0
+        self.complete = False
+        self.workers: tuple[ThreadBuffers, ...] = ()
+        self.block = max(1, min(BLOCK_SIZE, 200_000 // self.max_successors))
+
+    def check_initial_state(self) -> None:
+        """Record the violations in the initial state. Call this before `run`."""
+        if self.monitor.active:
+            self.monitor.check_new_objects()
+        flags = int(np.bitwise_or.reduce(self.space.locals.flags[self.initial[: self.space.processes]]))
+        for bit in split_bits(flags):
+            self.violations[bit] = ViolationSite(0, 0, -1)
+
+    def run(self) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        raise NotImplementedError
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the run to a violation, and the state vectors before and after its last event."""
+        raise NotImplementedError
+
+    @property
+    def orbits(self) -> int | None:
+        """The number of states stored under symmetry reduction; None without it."""
+        return None
+
+    @property
+    def omission(self) -> float | None:
+        """An upper bound on the probability that a fingerprint collision hid a state; None without fingerprints."""
+        return None
+
+    def multiplicities(self, table: str) -> Array:
+        """Return how often each entry of the table `locals` or `packets` counts: 1 if it was reached, else 0."""
+        objects = getattr(self.space, table)
+        reached: Array = objects.reached[: objects.size[0]]
+        return reached
+
+    def search_lasso(self, find: CycleFinder) -> tuple[list[int], list[int]] | None:
+        """Return the actions of the prefix and of the cycle that `find` finds; None if there is no cycle."""
+        return None
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether there are requested properties and each has been violated."""
+        return bool(self.wanted) and all(any(bit & bits for bit in self.violations) for bits in self.wanted)
+
+    @property
+    def max_successors(self) -> int:
+        """An upper bound on the number of successors of a state."""
+        space = self.space
+        actions = 3 * space.max_packets + space.processes * (int(space.choices.shape[1]) + 3) + 1
+        if space.graded:
+            actions = space.max_packets + space.processes * (int(space.choices.shape[1]) + 1)
+        ways = space.model.max_alternatives
+        if space.system.channel == RENDEZVOUS:
+            combinations: int = min(MAX_ALTERNATIVES, ways ** (1 + space.model.max_transmitted))
+            return actions * ways + int(space.choices.size) * (combinations - ways) + 1
+        return actions * ways + 1
+
+    def block_size(self, stored: int) -> int:
+        """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
+        if self.space.system.channel == RENDEZVOUS:  # alternatives multiply, and are known only as the search goes on
+            self.block = max(1, min(self.block, 1_000_000 // self.max_successors))
+        if self.watch.limits.states is None:
+            return self.block
+        return max(1, min(self.block, (self.watch.limits.states - stored) // self.max_successors))
+
+    def kernel_arguments(self, worker: ThreadBuffers) -> tuple[Any, ...]:
+        """Return the arguments that all kernels of `successors` share."""
+        return expansion_arguments(self.space, self.space, worker)
+
+    def new_buffers(self, rows: int) -> ThreadBuffers:
+        """Allocate the buffers to expand `rows` states at a time."""
+        space = self.space
+        capacity = rows * self.max_successors
+        width = len(self.initial)
+        return ThreadBuffers(
+            space.new_missing(rows, self.max_successors),
+            FirstViolations(np.zeros(1, np.int64), np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64)),
+            Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
+            Successors(
+                np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),
+                np.zeros(capacity, np.int32), np.zeros(1, np.int64),
+            ),
+        )  # fmt: skip
+
+    def reset_buffers(self, worker: ThreadBuffers, rows: int) -> None:
+        """Empty a thread's buffers, and reserve capacity for the successors and missing steps of `rows` states."""
+        missing, space = worker.missing, self.space
+        for count in (
+            missing.pair_count, missing.local_count, missing.other_count, missing.joint_count, missing.row_count,
+            missing.length,
+        ):  # fmt: skip
+            count[0] = 0
+        worker.successors.size[0] = 0
+        worker.found.mask[0] = sum(self.violations)
+        reserve(worker.successors, rows * self.max_successors)
+        for array, each in (
+            (missing.pairs, space.max_missing_pairs(self.max_successors)), (missing.locals, space.processes),
+            (missing.others, space.processes), (missing.joints, 1), (missing.rows, 1),
+        ):  # fmt: skip
+            if len(array) < rows * each:
+                array.resize((rows * each, *array.shape[1:]), refcheck=False)
+
+    def compute_missing(self, missing: MissingSteps) -> bool:
+        """Compute the missing local steps; return False if interrupted."""
+        if missing.length[0]:
+            self.widen(int(missing.length[0]))
+        if not self.space.compute_missing(missing, self.watch.is_interrupted):
+            return False
+        if self.monitor.active:
+            self.monitor.check_new_steps(missing)
+        return True
+
+    def widen(self, length: int) -> None:
+        """Lengthen all state vectors to hold more packets in transit. Raises ModelError beyond `MAX_IN_TRANSIT`."""
+        if length == TOO_MANY_ALTERNATIVES:
+            raise ModelError(
+                f"{self.space.calls.loaded.name}: more than {MAX_ALTERNATIVES} alternatives in one rendezvous"
+            )
+        if length - self.space.system.head > MAX_IN_TRANSIT:
+            raise ModelError(
+                f"{self.space.calls.loaded.name}: more than {MAX_IN_TRANSIT} packets in transit: does a step transmit "
+                "without end? Bound what it repeats"
+            )
+        length += 8
+        self.space.max_packets = length - self.space.system.head
+        self.initial = pad_states(self.initial, length)
+        for worker in self.workers:
+            worker.successors.size[0] = 0
+        self.workers = tuple(self.new_buffers(1) for _ in self.workers)
+
+    def new_store(self, expected: int, spare: int = 0) -> StateStore:
+        """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
+        width, capacity = len(self.initial), expected + spare
+        return StateStore(
+            np.zeros((capacity, width), np.int32), np.zeros(capacity, np.int32), np.zeros(capacity, np.int32),
+            new_hash_index(expected, np.uint64), np.zeros(1, np.int64),
+        )  # fmt: skip
+
+    def new_initial_store(self) -> StateStore:
+        """Return a store that holds the initial state."""
+        rows = self.new_store(64)
+        rows.row[0] = self.initial
+        rows.parent[0] = rows.action[0] = -1
+        rows.size[0] = 1
+        rehash_states(rows.table, rows, self.space.system.head)
+        return rows
+
+    def reserve_store(self, rows: StateStore, extra: int) -> StateStore:
+        """Return the store with capacity for `extra` more states."""
+        reserve(rows, extra)
+        needed = int(rows.size[0]) + extra
+        if needed > len(rows.table) * MAX_LOAD:
+            table: Array = new_hash_index(needed, np.uint64)
+            rehash_states(table, rows, self.space.system.head)
+            rows = rows._replace(table=table)
+        return rows
+
+    def replay_actions(self, actions: list[int]) -> tuple[Schedule, Array, Array]:
+        """Return the events of a sequence of actions, and the state vectors before and after the last one."""
+        self.decoder.successor = self.successor
+        _, before = self.decoder.decode_path(self.initial, actions[:-1])
+        schedule, after = self.decoder.decode_path(self.initial, actions)
+        return schedule, before, after
+
+    def successor(self, row: Array, action: int) -> Array:
+        """Return the state vector to which an action leads."""
+        return next(new for other, new in self.successors(row) if other == action)
+
+    def successors(self, row: Array) -> list[tuple[int, Array]]:
+        """Return the enabled actions of a state, each with the state vector to which it leads."""
+        found = self._expand_on_demand(row[None]).successors
+        size = int(found.size[0])
+        return list(zip(found.action[:size].tolist(), found.row[:size].copy(), strict=True))
+
+    def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
+        """Expand these states outside the search's own order; return the buffers with their successors."""
+        while True:
+            rows = pad_states(rows, len(self.initial))
+            worker = self.workers[0]
+            self.reset_buffers(worker, len(rows))
+            worker.found.mask[0] = 0
+            expand_states(
+                rows, rows, 2 * np.arange(len(rows), dtype=np.int32), 0, len(rows), *self.kernel_arguments(worker)
+            )
+            if not worker.missing.row_count[0]:
+                return worker
+            if worker.missing.length[0]:
+                self.widen(int(worker.missing.length[0]))
+            self.space.compute_missing(worker.missing, lambda: False)
+            if self.monitor.active and self.monitor.global_monitor.items:
+                self.monitor.check_new_steps(worker.missing)
+
+    def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
+        """Check the global properties on reachable states; `site_at` builds the violation for an index in `rows`."""
+        across = self.monitor.global_monitor
+        for bit, item in across.items.items():
+            if bit in self.violations or not len(rows):
+                continue
+            if item == "SendProgress":
+                wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
+            else:
+                wrong = across.find_violations(bit, rows)
+            if item in LIVENESS and len(wrong):
+                across.pending.add(bit)
+                wrong = wrong[self._find_quiescent(rows[wrong])]
+            if len(wrong):
+                self.violations[bit] = site_at(int(wrong[0]))
+
+    def refused_sends(self, rows: Array) -> Array:
+        """Return the sends that the bound allows but that have no transition: Booleans (states, processes * width)."""
+        space, system = self.space, self.space.system
+        locals_, processes = rows[:, : system.processes], np.arange(system.processes)
+        sent = space.locals.sent[locals_]
+        may_send = (sent < system.most_sends_each) & (space.locals.model[locals_] != CRASHED_ID)
+        may_send &= sent.sum(axis=1, keepdims=True) < system.most_sends
+        choices = space.choices >= 0
+        if len(space.script.on):
+            line = processes, np.minimum(sent, system.most_sends_each - 1)
+            may_send &= ~(space.script.after[line] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
+            choices = space.script.choice[line][:, :, None] == np.arange(system.width)
+        refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
+        asking = np.flatnonzero(refused.any(axis=1))
+        found = self._expand_on_demand(rows[asking]).successors
+        place = found.action[: found.size[0]] // MAX_ALTERNATIVES
+        sends = np.flatnonzero(place < refused.shape[1])
+        refused[asking[found.parent[sends] >> 1], place[sends]] = False
+        return refused
+
+    def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
+        """Return all transitions except faults and unscripted sends: source indices, actions and successors."""
+        found, system = self._expand_on_demand(rows).successors, self.space.system
+        size, n = int(found.size[0]), system.processes
+        place = found.action[:size] // MAX_ALTERNATIVES - n * system.width  # the layout is described in `successors`
+        moves = np.where(place < 0, len(self.space.script.on) > 0, (place <= n) | ((place > 3 * n) & (place % 3 == 1)))
+        return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
+
+    def held_by_scenario(self, row: Array) -> list[int]:
+        """Return the packets of a state whose receipt only an `arrive` line of the scenario prevents."""
+        if not self.space.script.arrived.any():
+            return []
+        worker, system = self._expand_on_demand(row[None]), self.space.system
+        places = worker.successors.action[: worker.successors.size[0]] // MAX_ALTERNATIVES
+        first = system.processes * (system.width + 3) + 1
+        packets = enumerate(row[system.head :].tolist())
+        return [packet for i, packet in packets if packet and worker.scratch.allowed[i] and first + 3 * i not in places]
+
+    def _find_quiescent(self, rows: Array) -> list[int]:
+        """Return the indices of the states in which no progress step is enabled."""
+        still = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
+        return [index for index in still.tolist() if not self.held_by_scenario(rows[index])]
+
+    def collect_violations(self, found: FirstViolations, depth_of: Callable[[int], int]) -> None:
+        """Copy the violations that a kernel has recorded, for the properties that have none yet."""
+        for bit in split_bits(int(found.mask[0])):
+            if bit not in self.violations:
+                position = bit.bit_length() - 1
+                row = int(found.row[position])
+                self.violations[bit] = ViolationSite(depth_of(row), row, int(found.action[position]))
+
+
+def expansion_arguments(space: Any, marked: Any, worker: ThreadBuffers) -> tuple[Any, ...]:
+    """Return the arguments of the kernels of `successors`: `locals` and `packets` of `marked`, others of `space`."""
+    return (
+        space.pasts, space.sends, space.held, marked.locals, marked.packets, space.steps, space.known_steps,
+        space.send_steps, space.local_packets, space.joints, space.joint_steps, space.system, space.script,
+        worker.missing, worker.found, worker.scratch, worker.successors,
+    )  # fmt: skip
+
+
+def pad_states(rows: Array, length: int) -> Array:
+    """Return the state vectors padded with zeros to `length`."""
+    missing = length - rows.shape[-1]
+    return np.pad(rows, [(0, 0)] * (rows.ndim - 1) + [(0, missing)]) if missing > 0 else rows
+
+
+def split_bits(flags: int) -> list[int]:
+    """Split a mask into its single bits."""
+    return [1 << position for position in range(PROPERTY_BITS) if flags >> position & 1]

@@ -1,0 +1,373 @@
+"""The state space: it holds all interned objects, and calls the model for the local steps that the kernels lack.
+
+A step takes two phases: a `call_*` method caches the model's result, then a `build_*` method adds the causal past.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.scenario import Scenario
+from precede.checker.support.errors import ModelError, UsageError
+from precede.models import Message, Model, Packet, Step
+from .call_batches import (
+    INCARNATION_FACTOR,
+    cache_receive_results,
+    cache_send_results,
+    deduplicate_missing,
+    list_new_receives,
+    list_new_sends,
+    prepare_receives,
+    prepare_sends,
+    store_receive_steps,
+)
+from .call_results import ResultStore
+from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
+from .interning import intern_joint
+from .local_steps import (
+    IN_ORDER,
+    INTERNAL,
+    NONE,
+    NOT_ADDRESSED,
+    OTHER_DESTINATIONS,
+    UNKNOWN_EVENT,
+    StepBatch,
+    StepRules,
+    build_fault_steps,
+    build_joint_steps,
+    build_steps,
+    flag_needless_delays,
+    intern_start,
+)
+from .parallel_calls import ParallelCaller, do_nothing
+from .scenario_masks import build_scenario_masks, number_destination_sets
+from .tables import Array, Storage, append, reserve, reserve_hashed, reserve_map
+
+CHANNEL_RULES = {
+    "unordered": UNORDERED,
+    "fifo": FIFO,
+    "fifo-delivery": FIFO_DELIVERY,
+    "rendezvous": RENDEZVOUS,
+}
+COPY, MESSAGE = 0, 1
+"""The kinds of call for `ParallelCaller.call_all`: receive a copy, send a message."""
+
+CHUNK_SIZE = 100_000
+"""The number of local steps for which capacity is reserved at a time."""
+
+
+class StateSpace(Storage):
+    """All interned objects of one exploration. Process p of the model is index p - 1 here."""
+
+    def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, judge_facts: bool) -> None:
+        self.calls = calls
+        self.bounds = bounds
+        self.scenario = scenario
+        self.processes = bounds.processes
+        self.per_process = bounds.per_process
+        self.sets, self.choices = number_destination_sets(bounds, scenario)
+        self.script: ScenarioMasks = build_scenario_masks(bounds, scenario, self.sets, self.choices)
+        self.words = -(-self.processes * self.per_process // 64)
+        self.max_packets = bounds.sends * max(len(dests) for dests in self.sets) + bounds.duplicates
+        if bounds.restarts and self.per_process * INCARNATION_FACTOR * self.choices.size >= 2**31:
+            raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
+        self._orders_by_events = False
+        faulty = any(bounds.faults)
+        own = type(calls.model)
+        self.system = SystemConfig(
+            processes=self.processes,
+            channel=CHANNEL_RULES[calls.channel_rule],
+            queued=calls.channel_rule in ("fifo", "fifo-delivery"),
+            most_sends=bounds.sends,
+            most_sends_each=self.per_process,
+            width=self.choices.shape[1],
+            head=self.processes + faulty,
+            duplicates=bounds.duplicates,
+            losses=bounds.losses,
+            crashes=bounds.crashes,
+            restarts=bounds.restarts,
+            direct=calls.model.direct and not faulty,
+            has_internal=own.internal is not Model.internal,
+            has_joint=own.joint is not Model.joint,
+        )
+        self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
+        self.caller = ParallelCaller(self.model, (self.run_model_receive, self.run_model_send))
+        self.rules = StepRules(
+            dest_bits=np.array([sum(1 << (d - 1) for d in dests) for dests in self.sets], np.uint64),
+            per_process=self.per_process,
+            judge_facts=judge_facts,
+            has_internal=self.system.has_internal,
+            takes_own=bounds.self_addressed == "at-send",
+            error=np.zeros(2, np.int64),
+        )
+        self.starts = np.zeros(0, np.int32)
+        super().__init__(self.processes, self.words)
+
+    @property
+    def graded(self) -> bool:
+        """Whether all runs to a state have the same length, so that a search may discard earlier levels."""
+        return self.system.direct and not self.rules.takes_own  # an own copy that waits takes a step more
+
+    def track_delivery_order(self) -> None:
+        """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
+        if not self.calls.model.semantic:
+            self.model.no_dependency = IN_ORDER
+        elif not self.calls.model.direct:
+            raise UsageError("the order of deliveries cannot be judged for a model that is semantic and not direct")
+        else:
+            self._orders_by_events = True
+
+    def initial_state(self) -> Array:
+        """Intern the initial global state and return its state vector, which is always the same."""
+        row = np.zeros(self.system.head + self.max_packets, np.int32)
+        starts = []
+        for process in range(self.processes):
+            model = self.model.intern_state(self.calls.start(process + 1))
+            starts.append(model)
+            self.pasts = reserve_hashed(self.pasts, 2)
+            self.locals = reserve_hashed(self.locals, 2)
+            row[process] = intern_start(
+                model, process, self.pasts, self.sends, self.locals, self.rules, self.model.state_facts
+            )
+        if self.bounds.crashes:
+            self.starts = np.array(starts, np.int32)
+        return row
+
+    def new_missing(self, rows: int, successors: int) -> MissingSteps:
+        """Return empty lists for the missing steps of `rows` states with `successors` successors each."""
+        each = self.max_missing_pairs(successors)
+
+        def count() -> Array:
+            return np.zeros(1, np.int64)
+
+        def list_of(length: int, *shape: int) -> Array:
+            return np.zeros((length, *shape), np.int32)
+
+        n = self.processes
+        return MissingSteps(
+            list_of(rows * each, 2), count(), list_of(rows * n), count(), list_of(rows * n), count(),
+            list_of(rows, n), count(), np.zeros(rows, np.int32), count(), count(),
+        )  # fmt: skip
+
+    def max_missing_pairs(self, successors: int) -> int:
+        """Return an upper bound on the number of receipts that can be missing for one state."""
+        return self.max_packets + (successors if self.system.channel == RENDEZVOUS else 0)
+
+    def compute_missing(self, missing: MissingSteps, interrupted: Callable[[], bool]) -> bool:
+        """Remove duplicates from `missing` and compute all its local steps; return False if interrupted."""
+        self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
+        deduplicate_missing(missing, self.known_steps, self.locals)
+        pairs, locals_, others = (int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count))
+        if not self.call_receives(missing.pairs[:pairs], interrupted):
+            return False
+        if locals_ and not self.call_sends(missing.locals[:locals_], interrupted):
+            return False
+        internal = self.call_internals(missing.others[:others], interrupted)
+        if internal is None:
+            return False
+        store_receive_steps(missing.pairs, self.known_steps, self.build_receipts(missing.pairs[:pairs]))
+        if locals_:
+            self.build_sends(missing.locals[:locals_])
+        if others:
+            self.build_internals_and_faults(missing.others[:others], internal)
+        self._compute_joint_steps(missing.joints[: missing.joint_count[0]])
+        return True
+
+    def call_receives(
+        self, pairs: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = do_nothing
+    ) -> bool:
+        """Call the model for distinct (local state, packet) pairs; return False if interrupted.
+
+        `meanwhile` runs concurrently with the calls, or before them.
+        """
+        wanted = np.zeros((len(pairs), 2), np.int32)
+        self.receive_cache = reserve_map(self.receive_cache, len(pairs))
+        found = list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)
+        return self.call_receives_by_copy(wanted[:found], interrupted, meanwhile)
+
+    def call_receives_by_copy(
+        self, wanted: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None]
+    ) -> bool:
+        """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache."""
+        states, copies = self.model.states, self.model.copies
+        self._prefetch_from_program(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
+        values = self.caller.call_all(COPY, wanted, interrupted, meanwhile)
+        if values is None:
+            return False
+        self.model.flush()
+        cache_receive_results(self.receive_cache, wanted, np.array(values, np.int32))
+        return True
+
+    def call_sends(
+        self, senders: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = do_nothing
+    ) -> bool:
+        """Like `call_receives`, for the sends of distinct local states."""
+        wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
+        self.send_cache = reserve_map(self.send_cache, len(wanted))
+        found = list_new_sends(senders, len(senders), self.locals, self.pasts, self.choices, self.send_cache, wanted)
+        states = self.model.states
+        self._prefetch_from_program(
+            lambda: [(states[s], self._build_message(*m)) for s, *m in wanted[:found].tolist()], interrupted
+        )
+        values = self.caller.call_all(MESSAGE, wanted[:found], interrupted, meanwhile)
+        if values is None:
+            return False
+        self.model.flush()
+        cache_send_results(self.send_cache, wanted[:found], np.array(values, np.int32), self.choices)
+        return True
+
+    def _raise_model_error(self) -> None:
+        """Raise ModelError if a kernel found an error in the result of a model call."""
+        if not self.rules.error[0]:
+            return
+        name, process = self.calls.loaded.name, int(self.rules.error[1]) + 1
+        if self.rules.error[0] == UNKNOWN_EVENT:
+            raise ModelError(f"{name}: process {process} depends on an event that has not happened there yet")
+        if self.rules.error[0] == NOT_ADDRESSED:
+            raise ModelError(f"{name}: process {process} delivers its own message, which is not addressed to it")
+        what = "that it has neither sent nor received"
+        if self.rules.error[0] == OTHER_DESTINATIONS:
+            what = "with other destinations than those that it was sent to"
+        elif self.calls.program:
+            self.calls.program.answers.require_known_messages()
+            what += "; a packet carries the one message that it names, and at most that one's causal past"
+        raise ModelError(f"{name}: process {process} delivers or passes on a message {what}")
+
+    def run_model_receive(self, model: int, copy: int) -> Sequence[Step]:
+        """Return the model's steps when the model state number `model` is offered the packet number `copy`."""
+        packet = self.model.copies[copy]
+        if isinstance(packet, Packet):
+            return self.calls.receive(self.model.states[model], packet)
+        return self.calls.signal(self.model.states[model], packet)
+
+    def run_model_send(self, model: int, owner: int, number: int, choice: int) -> Sequence[Step]:
+        """Return the model's steps when the application sends message `number` to a chosen destination set."""
+        steps = self.calls.send(self.model.states[model], self._build_message(owner, number, choice))
+        if self._orders_by_events and self.rules.takes_own and any(p.to == p.sender for s in steps for p in s.packets):
+            raise UsageError(
+                "--self at-send: the order of deliveries cannot be judged for a semantic model whose own copy waits; "
+                "choose --self network"
+            )
+        return steps
+
+    def _build_message(self, owner: int, number: int, choice: int) -> Message:
+        earlier, number = divmod(number, INCARNATION_FACTOR)
+        return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
+
+    def _prefetch_from_program(
+        self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Callable[[], bool]
+    ) -> None:
+        """If the model is an external program, send it the `wanted` (state, input) pairs in one batch."""
+        if self.calls.program:
+            self.calls.program.ask_ahead(wanted(), interrupted)
+
+    def call_internals(self, locals_: Array, interrupted: Callable[[], bool]) -> Array | None:
+        """Call the model for internal steps; return the index of each result, or None if interrupted."""
+        if self.calls.program and not self.calls.program.answers.sets_timers:
+            return np.full(len(locals_), -1, np.int32)
+        states = self.model.states
+        self._prefetch_from_program(
+            lambda: [(states[s], None) for s in self.locals.model[locals_].tolist() if s], interrupted
+        )
+        keys = (
+            self.locals.model[locals_].astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
+        )
+        distinct, first, places = np.unique(keys, return_index=True, return_inverse=True)
+        values = np.zeros(len(distinct), np.int32)
+        for place in np.argsort(first).tolist():  # new states get their numbers in the order of the local states
+            if interrupted():
+                return None
+            model, owner = divmod(int(distinct[place]), self.processes)
+            values[place] = self.model.store(self.calls.internal(owner + 1, states[model]) if model else ())
+        self.model.flush()
+        return values[places]
+
+    def build_receipts(self, pairs: Array) -> Array:
+        """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY."""
+        work = new_step_batch(len(pairs))
+        prepare_receives(pairs, self.receive_cache, self.pasts, self.sends, self.locals, self.packets, self.rules, work)
+        self._build_batch(work)
+        return work.result
+
+    def build_sends(self, wanted: Array) -> None:
+        """Build the send steps of these local states from cached calls."""
+        width = self.choices.shape[1]
+        work = new_step_batch(len(wanted) * width)
+        prepare_sends(wanted, self.send_cache, self.pasts, self.locals, self.choices, work)
+        self._build_batch(work)
+        self.locals.sends[wanted] = int(self.send_steps.size[0]) + width * np.arange(len(wanted))
+        append(self.send_steps, work.result)
+
+    def build_internals_and_faults(self, wanted: Array, internal: Array) -> None:
+        """Build the internal steps and faults of these local states; `internal` has their result indices."""
+        work = new_step_batch(len(wanted))
+        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal, NONE
+        if self.system.has_internal:
+            flag_needless_delays(
+                wanted, internal, self.pasts, self.sends, self.held, self.locals, self.model.answers,
+                self.model.delivered, self.model.message_table,
+            )  # fmt: skip
+        self._build_batch(work)
+        self.locals.internal[wanted] = work.result
+        if len(self.starts):
+            self._reserve(len(wanted))
+            build_fault_steps(
+                wanted, self.starts, self.pasts, self.sends, self.locals, self.steps, self.rules, self.model.state_facts
+            )
+
+    def _build_batch(self, work: StepBatch) -> None:
+        """Build local steps in chunks, which limits the memory reserved for the worst case."""
+        model = self.model
+        chunk = max(1, CHUNK_SIZE // model.max_alternatives)
+        for begin in range(0, len(work.local), chunk):
+            end = min(begin + chunk, len(work.local))
+            self._reserve((end - begin) * model.max_alternatives)
+            build_steps(
+                work, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals, self.packets,
+                model.answers, model.delivered, model.message_table, model.copied, model.copy_table, self.steps,
+                self.local_packets, self.rules, model.state_facts, model.copy_facts,
+            )  # fmt: skip
+        self._raise_model_error()
+
+    def _reserve(self, steps: int) -> None:
+        held = 0 if self.system.direct else self.bounds.sends + 1
+        self.reserve_steps(steps, self.model.max_delivered, self.model.max_transmitted, held)
+
+    def _compute_joint_steps(self, wanted: Array) -> None:
+        distinct = np.unique(wanted, axis=0) if len(wanted) else wanted
+        self.joints = reserve_hashed(self.joints, len(distinct))
+        numbers: list[int] = []
+        first: list[int] = []
+        states: list[list[int]] = []
+        more: list[int] = []
+        for row in distinct:
+            numbers.append(intern_joint(self.joints, row, self.processes))
+            models = [int(self.locals.model[local]) for local in row]
+            up = all(models)
+            answers = self.model.store_joint(
+                self.calls.joint(tuple(self.model.states[m] for m in models)) if up else ()
+            )
+            first.append(len(states) if answers else -1)
+            states += answers
+            more += [1] * (len(answers) - 1) + [0] * bool(answers)
+        if not numbers:
+            return
+        self.model.flush()
+        total = len(states)
+        self.locals = reserve_hashed(self.locals, total * self.processes + 1)
+        reserve(self.joint_steps, total)
+        build_joint_steps(
+            np.array(numbers, np.int64), np.array(first, np.int64), self.joints, self.joint_steps,
+            np.array(states, np.int32).reshape(-1, self.processes), np.array(more, np.int32), self.pasts, self.sends,
+            self.locals, self.rules, self.model.state_facts,
+        )  # fmt: skip
+
+
+def new_step_batch(count: int) -> StepBatch:
+    """Return an empty batch of `count` local steps."""
+    return StepBatch(*(np.zeros(count, np.int64) for _ in StepBatch._fields))

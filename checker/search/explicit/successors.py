@@ -1,0 +1,386 @@
+"""Kernels that compute the successors of a global state, given as a state vector (`row`, see `state_vectors`).
+
+An action is the number index * MAX_ALTERNATIVES + alternative. The send of process p to its c-th destination set has
+the index p * width + c (see `SystemConfig`). Then follow n indices for internal steps, one for joint steps, n for
+crashes and n for restarts. Last come three indices for each packet in transit: receive, duplicate, lose.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from .causal_pasts import is_subset
+from .enabled_actions import (
+    RENDEZVOUS,
+    UNKNOWN_STEP,
+    has_spontaneous_step,
+    has_undelivered,
+    look_up_others,
+    look_up_receive,
+    look_up_receives,
+    look_up_sends,
+    prefetch_look_ups,
+    scenario_allows,
+    select_receives,
+)
+from .interning import find_joint
+from .local_checks import DEADLOCK, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
+from .local_steps import WAITS_NEEDLESSLY
+from .state_vectors import (
+    add_successor,
+    apply_step,
+    faults_used,
+    hash_item,
+    hash_state,
+    insert_packet,
+    is_repeated,
+    record_bits,
+    remove_packet,
+    start_successor,
+    transmit,
+    use_fault,
+)
+from .tables import CRASHED_ID
+
+MAX_ALTERNATIVES = 1024
+
+TOO_MANY_ALTERNATIVES = 1 << 30
+"""In `MissingSteps.length`: a rendezvous has more than `MAX_ALTERNATIVES` combinations."""
+
+
+@inlined
+def add_receives(
+    row, number, count, base, system, script, pasts, sends, held, locals, packets, steps, local_packets, missing, found,
+    scratch, successors,
+):  # fmt: skip
+    """Add the successors by the receipts that the channel allows. `base` is the hash of `row`."""
+    first = first_packet_action(system)
+    for index in range(count):
+        if not scratch.allowed[index]:
+            continue
+        if len(script.on) > 0 and not scenario_allows(
+            row, count, system.head, index, script, pasts, sends, held, locals, packets, scratch.allowed
+        ):
+            continue
+        packet = row[system.head + index]
+        step = scratch.status[index]
+        alternative = 0
+        while step >= 0:
+            action = (first + 3 * index) * MAX_ALTERNATIVES + alternative
+            # inlined by hand, since a call passes every array of every table
+            new = successors.row[successors.size[0]]
+            for place in range(system.head + index):
+                new[place] = row[place]
+            for place in range(system.head + index, len(row) - 1):
+                new[place] = row[place + 1]
+            new[len(row) - 1] = 0
+            process = packets.to[packet]
+            after = steps.next[step]
+            new[process] = after
+            locals.reached[after] = 1
+            hash = base - hash_item(system.head, packet) - hash_item(process, row[process]) + hash_item(process, after)
+            if steps.length[step] > 0:
+                hash += transmit(new, step, system, packets, steps, local_packets, missing)
+            record_bits(found, steps.flags[step], number, action)
+            add_successor(successors, hash, number, action)
+            alternative += 1
+            step = steps.alternative[step]
+
+
+@inlined
+def count_alternatives(steps, first):
+    """Return the number of alternatives of a local step. They have consecutive numbers from `first` on."""
+    count = 1
+    while steps.alternative[first + count - 1] >= 0:
+        count += 1
+    return count
+
+
+@kernel
+def add_rendezvous(
+    row, number, place, first, system, locals, packets, steps, known_steps, local_packets, missing, found, successors
+):  # fmt: skip
+    """Add every combination of an alternative of the send `first` with alternatives of the receipts of its packets.
+
+    Combinations are numbered as in `run.rendezvous`. Returns False if a receipt is not computed yet.
+    """
+    complete = True
+    ways = count_alternatives(steps, first)
+    alternative, end = 0, ways
+    is_enabled = False  # a combination is first tried without transmitting, so that a disabled one reaches nothing
+    while alternative < end and missing.length[0] == 0:
+        step, rest, product = first + alternative % ways, alternative // ways, ways
+        new = start_successor(row, successors)
+        new[place // system.width] = steps.next[step]
+        if is_enabled:
+            transmit(new, step, system, packets, steps, local_packets, missing)
+        flags = steps.flags[step] & ~locals.flags[steps.next[step]]  # only the states after the whole step count
+        flags &= ~(PACKET_MISSING | PACKET_REDUNDANT)  # these packets are never in transit
+        possible = missing.length[0] == 0
+        for process in range(system.processes):
+            for item in range(steps.first[step], steps.first[step] + steps.length[step]):
+                packet = local_packets.items[item]
+                if not possible or packets.event[packet] == 0 or packets.to[packet] != process:
+                    continue
+                receipt = np.int64(look_up_receive(new[process], packet, known_steps, missing))
+                if receipt < 0:
+                    complete = complete and receipt != UNKNOWN_STEP
+                    possible = False
+                    continue
+                count = count_alternatives(steps, receipt)
+                receipt, rest, product = receipt + rest % count, rest // count, product * count
+                if product > MAX_ALTERNATIVES:
+                    missing.length[0] = TOO_MANY_ALTERNATIVES
+                    return False
+                new[process] = steps.next[receipt]
+                flags |= steps.flags[receipt] & ~locals.flags[new[process]]
+                if is_enabled:
+                    index = system.head
+                    while new[index] != packet:
+                        index += 1
+                    remove_packet(new, index)
+                    transmit(new, receipt, system, packets, steps, local_packets, missing)
+        if possible and rest == 0:
+            is_enabled = not is_enabled
+            if is_enabled:
+                continue
+            for process in range(system.processes):
+                if new[process] != row[process]:
+                    locals.reached[new[process]] = 1
+                    flags |= locals.flags[new[process]]
+            action = place * MAX_ALTERNATIVES + alternative
+            record_bits(found, flags, number, action)
+            add_successor(successors, hash_state(new, system.head), number, action)
+        alternative, end = alternative + 1, max(end, product)
+    return complete
+
+
+@inlined
+def add_sends(
+    row, number, base, system, script, pasts, locals, packets, steps, known_steps, send_steps, local_packets, missing,
+    found, successors,
+):  # fmt: skip
+    """Add the successors by sends. Return False if a rendezvous needs a receipt that is not computed yet."""
+    scripted = len(script.on) > 0
+    complete = True
+    for process in range(system.processes):
+        local = row[process]
+        sent = locals.sent[local]
+        if sent >= system.most_sends_each:
+            continue
+        if scripted and not is_subset(script.after[process, sent], pasts.own[locals.past[local]]):
+            continue
+        for choice in range(system.width):
+            if scripted and script.choice[process, sent] != choice:
+                continue
+            step = send_steps.items[locals.sends[local] + choice]
+            if system.channel == RENDEZVOUS and step >= 0:
+                complete &= add_rendezvous(
+                    row, number, process * system.width + choice, step, system, locals, packets, steps, known_steps,
+                    local_packets, missing, found, successors,
+                )  # fmt: skip
+                continue
+            alternative = 0
+            while step >= 0:
+                action = (process * system.width + choice) * MAX_ALTERNATIVES + alternative
+                new = successors.row[successors.size[0]]
+                for place in range(len(row)):
+                    new[place] = row[place]
+                after = steps.next[step]
+                new[process] = after
+                locals.reached[after] = 1
+                hash = base - hash_item(process, local) + hash_item(process, after)
+                if steps.length[step] > 0:
+                    hash += transmit(new, step, system, packets, steps, local_packets, missing)
+                record_bits(found, steps.flags[step], number, action)
+                add_successor(successors, hash, number, action)
+                alternative += 1
+                step = steps.alternative[step]
+    return complete
+
+
+@kernel
+def add_others(
+    row, number, count, base, system, locals, packets, steps, local_packets, joints, joint_steps, missing, found,
+    successors,
+):  # fmt: skip
+    """Add the successors by internal steps, joint steps and faults."""
+    n = system.processes
+    internal = n * system.width
+    for process in range(n):
+        step = locals.internal[row[process]] if system.has_internal else -1
+        alternative = 0
+        while step >= 0:
+            action = (internal + process) * MAX_ALTERNATIVES + alternative
+            new = start_successor(row, successors)
+            hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
+            record_bits(found, steps.flags[step], number, action)
+            add_successor(successors, hash, number, action)
+            alternative += 1
+            step = steps.alternative[step]
+    if system.has_joint:
+        step = joints.first[find_joint(joints, row, n)]
+        alternative = 0
+        while step >= 0:
+            action = (internal + n) * MAX_ALTERNATIVES + alternative
+            new = start_successor(row, successors)
+            for process in range(n):
+                new[process] = joint_steps.next[step, process]
+                locals.reached[new[process]] = 1
+            record_bits(found, joint_steps.flags[step], number, action)
+            add_successor(successors, hash_state(new, system.head), number, action)
+            alternative += 1
+            step = step + 1 if joint_steps.more[step] != 0 else -1
+    if system.head == n:
+        return
+    for process in range(n):
+        kind = 3 if locals.model[row[process]] == CRASHED_ID else 2
+        if faults_used(row, system, kind) >= (system.restarts if kind == 3 else system.crashes):
+            continue
+        action = (internal + n + 1 + (n if kind == 3 else 0) + process) * MAX_ALTERNATIVES
+        step = locals.fault[row[process]]
+        new = start_successor(row, successors)
+        hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
+        hash += use_fault(new, system, kind)
+        record_bits(found, steps.flags[step], number, action)
+        add_successor(successors, hash, number, action)
+    for index in range(count):
+        packet = row[system.head + index]
+        if index > 0 and row[system.head + index - 1] == packet:
+            continue
+        place = first_packet_action(system) + 3 * index
+        if faults_used(row, system, 0) < system.duplicates and not is_repeated(row, system, packets, index):
+            new = start_successor(row, successors)
+            if not insert_packet(new, system.head, system.queued, packets.channel, packet):
+                missing.length[0] = max(missing.length[0], len(row) + 1)
+            hash = base + hash_item(system.head, packet) + use_fault(new, system, 0)
+            add_successor(successors, hash, number, (place + 1) * MAX_ALTERNATIVES)
+        if faults_used(row, system, 1) < system.losses:
+            new = start_successor(row, successors)
+            remove_packet(new, system.head + index)
+            hash = base - hash_item(system.head, packet) + use_fault(new, system, 1)
+            add_successor(successors, hash, number, (place + 2) * MAX_ALTERNATIVES)
+
+
+@kernel
+def first_packet_action(system):
+    """Return the action index of the first packet's receipt."""
+    return system.processes * system.width + 3 * system.processes + 1
+
+
+@inlined
+def expand_state(
+    row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
+    joint_steps, system, script, missing, found, scratch, successors,
+):  # fmt: skip
+    """Add all successors of the state `row`, whose number is `number`, to `successors`. If local steps are missing or
+    the state vector is too short, add nothing and return False."""
+    count = 0
+    while system.head + count < len(row) and row[system.head + count] != 0:
+        count += 1
+    complete = look_up_receives(row, count, system, packets, known_steps, missing, scratch.status)
+    sends_complete, may_send = look_up_sends(row, system, locals, missing)
+    others_complete = True
+    if not system.direct or system.has_internal:
+        others_complete = look_up_others(row, system, locals, joints, missing)
+    if not (complete and sends_complete and others_complete):
+        return False
+    first = successors.size[0]
+    for index in range(count):
+        prefetch(steps.next, scratch.status[index])
+        prefetch(steps.length, scratch.status[index])
+        prefetch(steps.flags, scratch.status[index])
+        prefetch(steps.alternative, scratch.status[index])
+        if scratch.status[index] == WAITS_NEEDLESSLY:
+            record_bits(found, NEEDLESS_DELAY, number, -1)
+    if not system.direct:
+        for process in range(system.processes):
+            record_bits(found, locals.flags[row[process]] & NEEDLESS_DELAY, number, -1)
+    receivable = select_receives(row, count, system, packets, scratch.status, scratch.allowed)
+    is_stuck = (
+        receivable == 0 and (count > 0 or not system.direct) and not has_spontaneous_step(row, system, locals, joints)
+    )
+    is_stuck = is_stuck and has_undelivered(row, system, pasts, locals)
+    base = hash_state(row, system.head)
+    add_receives(
+        row, number, count, base, system, script, pasts, sends, held, locals, packets, steps, local_packets, missing,
+        found, scratch, successors,
+    )  # fmt: skip
+    received = successors.size[0]
+    if may_send and not add_sends(
+        row, number, base, system, script, pasts, locals, packets, steps, known_steps, send_steps, local_packets,
+        missing, found, successors,
+    ):  # fmt: skip
+        successors.size[0] = first
+        return False
+    will_send = len(script.on) > 0 and successors.size[0] > received  # a scripted send is sure to happen
+    if is_stuck and not will_send:
+        record_bits(found, DEADLOCK, number, -1)
+    if not system.direct or system.head > system.processes or system.has_internal:
+        add_others(
+            row, number, count, base, system, locals, packets, steps, local_packets, joints, joint_steps, missing,
+            found, successors,
+        )  # fmt: skip
+    if missing.length[0] > 0:
+        successors.size[0] = first
+        return False
+    return True
+
+
+@kernel
+def expand_states(
+    even, odd, numbers, begin, end, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
+    joints, joint_steps, system, script, missing, found, scratch, successors,
+):  # fmt: skip
+    """Expand the states `numbers[begin:end]` of a level in two halves: state 2 i is even[i], and 2 i + 1 is odd[i].
+    List the states with missing local steps in `missing.rows`."""
+    for place in range(begin, end):
+        later = numbers[min(place + 12, end - 1)]
+        prefetch(even if later & 1 == 0 else odd, later >> 1)
+        soon = numbers[min(place + 4, end - 1)]
+        prefetch_look_ups(even[soon >> 1] if soon & 1 == 0 else odd[soon >> 1], system, locals, packets.to, known_steps)
+        number = numbers[place]
+        row = even[number >> 1] if number & 1 == 0 else odd[number >> 1]
+        if not expand_state(
+            row, number, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
+            joint_steps, system, script, missing, found, scratch, successors,
+        ):  # fmt: skip
+            missing.rows[missing.row_count[0]] = number
+            missing.row_count[0] += 1
+
+
+@kernel
+def walk_at_random(
+    row, path, length, random, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
+    joints, joint_steps, system, script, missing, found, scratch, successors, budget,
+):  # fmt: skip
+    """Take uniformly random steps, updating `row` and appending the actions to `path`; return whether the walk ended.
+
+    Stops at a state without successors, a missing local step or a new violation, or after `budget` steps. `random` is
+    the state of a 64-bit xorshift generator, never 0.
+    """
+    known = found.mask[0]
+    for _ in range(budget):
+        successors.size[0] = 0
+        if not expand_state(
+            row, 0, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets, joints,
+            joint_steps, system, script, missing, found, scratch, successors,
+        ):  # fmt: skip
+            missing.row_count[0] = 1
+            return False
+        if found.mask[0] != known:
+            return False
+        if successors.size[0] == 0 or length[0] == len(path):
+            return True
+        random[0] ^= random[0] << np.uint64(13)
+        random[0] ^= random[0] >> np.uint64(7)
+        random[0] ^= random[0] << np.uint64(17)
+        chosen = np.int64(random[0] % np.uint64(successors.size[0]))
+        for place in range(len(row)):
+            row[place] = successors.row[chosen, place]
+        path[length[0]] = successors.action[chosen]
+        length[0] += 1
+    return False

@@ -1,0 +1,269 @@
+"""Kernels for symmetry reduction: they hash objects and states under every permutation of the processes.
+
+The hash of a past, a send event or a packet covers its permuted content: sender, sequence number, destinations, known
+sends and deliveries. So an object and its permutation have the same hashes in another order. Objects with equal hashes
+count as equal; `fingerprints` bounds the probability of a collision. `find_asymmetry` tests whether permuted model
+calls give permuted results, as the reduction assumes.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from .causal_pasts import has_bit
+from .fingerprints import probe_fingerprint
+from .tables import MAX_LOAD, Array, find_slot, pair_key
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+SEMANTIC = 1
+STATE_AND_PAST = 2
+PACKET_AND_PAST = 3
+"""Codes of `ObjectHashes.error`: why the causal pasts do not identify a global state."""
+
+
+class Permutations(NamedTuple):
+    """All r = n! permutations, the identity first, applied to each process and each destination set (as bits)."""
+
+    process: Array  # (r, n)
+    dests: Array  # (number of destination sets, r)
+
+
+class ObjectHashes(NamedTuple):
+    """The hashes of all objects under every permutation.
+
+    `model` and `copies` serve to detect a past with two model states, or a send with two packets to one destination.
+    Either sets `error`.
+    """
+
+    past: Array  # (pasts, r)
+    event: Array  # (events, r)
+    packet: Array  # (packets, r)
+    model: Array  # (pasts): the model state seen with it; -1 for none
+    copies: Array  # (events, n): the packet of the event to each destination; 0 for none
+    size: Array  # pasts, events, packets, local states
+    error: Array
+
+
+@kernel
+def scramble(value):
+    """Apply a pseudo-random bijection to a 64-bit number (the finaliser of splitmix64)."""
+    z = np.uint64(value) + np.uint64(0x9E3779B97F4A7C15)
+    z = (z ^ (z >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
+    z = (z ^ (z >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)
+    return z ^ (z >> np.uint64(31))
+
+
+@kernel
+def hash_pair(digest, value):
+    """Return the hash of an ordered pair."""
+    return scramble(scramble(digest) + np.uint64(value))
+
+
+@kernel
+def hash_event(event, renamings, pasts, sends, hashed):
+    """Hash a send event under every permutation. Its past must be hashed already."""
+    for renaming in range(len(renamings.process)):
+        sender = renamings.process[renaming, sends.sender[event]]
+        digest = hash_pair(hash_pair(np.uint64(1), sender), sends.number[event])
+        digest = hash_pair(digest, renamings.dests[sends.dests[event], renaming])
+        hashed.event[event, renaming] = hash_pair(digest, hashed.past[sends.past[event], renaming])
+
+
+@kernel
+def hash_past(past, slots_per_process, renamings, pasts, hashed):
+    """Hash a past under every permutation. Its send events must be hashed already."""
+    n = pasts.newest.shape[1]
+    for renaming in range(len(renamings.process)):
+        known = np.uint64(0)
+        delivered = np.uint64(0)
+        for process in range(n):
+            if pasts.newest[past, process] > 0:
+                known += hashed.event[pasts.newest[past, process], renaming]
+            sender = hash_pair(np.uint64(2), renamings.process[renaming, process])
+            for number in range(slots_per_process):
+                if has_bit(pasts.own[past], process * slots_per_process + number):
+                    delivered += hash_pair(sender, number + 1)
+        owner = hash_pair(np.uint64(3), renamings.process[renaming, pasts.owner[past]])
+        hashed.past[past, renaming] = hash_pair(hash_pair(owner, known), delivered)
+
+
+@kernel
+def hash_objects(slots_per_process, renamings, pasts, sends, locals, packets, hashed):
+    """Hash all new pasts, events and packets. Set `error` if two states or packets share one past."""
+    pasts_done, events_done = hashed.size[0], max(1, hashed.size[1])
+    for past in range(pasts_done, pasts.size[0]):
+        if pasts.timeline[past] != 0:
+            hashed.error[0] = SEMANTIC
+        for process in range(pasts.newest.shape[1]):
+            while events_done <= pasts.newest[past, process]:
+                hash_event(events_done, renamings, pasts, sends, hashed)
+                events_done += 1
+        hash_past(past, slots_per_process, renamings, pasts, hashed)
+        hashed.model[past] = -1
+    while events_done < sends.size[0]:
+        hash_event(events_done, renamings, pasts, sends, hashed)
+        events_done += 1
+    for packet in range(max(1, hashed.size[2]), packets.size[0]):
+        event, to = packets.event[packet], packets.to[packet]
+        if event == 0 or hashed.copies[event, to] != 0:
+            hashed.error[0] = PACKET_AND_PAST
+        hashed.copies[event, to] = packet
+        for renaming in range(len(renamings.process)):
+            target = hash_pair(np.uint64(4), renamings.process[renaming, to])
+            hashed.packet[packet, renaming] = hash_pair(target, hashed.event[event, renaming])
+    for local in range(hashed.size[3], locals.size[0]):
+        past = locals.past[local]
+        if hashed.model[past] >= 0 and hashed.model[past] != locals.model[local]:
+            hashed.error[0] = STATE_AND_PAST
+        hashed.model[past] = locals.model[local]
+    hashed.size[0], hashed.size[1] = pasts.size[0], sends.size[0]
+    hashed.size[2], hashed.size[3] = packets.size[0], locals.size[0]
+
+
+@kernel
+def hash_orbit(images):
+    """Return the hash of an object's orbit, and the number of permutations that leave the object unchanged.
+
+    `images` has the object's hash under each permutation. They are summed, since their minimum would not be uniform.
+    """
+    total = np.uint64(0)
+    same = 0
+    for renaming in range(len(images)):
+        total += scramble(images[renaming])
+        same += images[renaming] == images[0]
+    total = scramble(total)
+    return (total if total != np.uint64(0) else np.uint64(1)), same
+
+
+@kernel
+def fingerprint_orbits(rows, count, processes, locals, hashed, images, hashes, orbits):
+    """Write the fingerprint of each state's orbit into `hashes`, and its size into `orbits`. `images` is scratch space
+    with one entry for each permutation."""
+    renamings = len(images)
+    for index in range(count):
+        images[:] = 0
+        for place in range(rows.shape[1]):
+            item = rows[index, place]
+            if place < processes:
+                past = locals.past[item]
+                for renaming in range(renamings):
+                    images[renaming] += hashed.past[past, renaming]
+            elif item == 0:
+                break
+            else:
+                for renaming in range(renamings):
+                    images[renaming] += hashed.packet[item, renaming]
+        hashes[index], same = hash_orbit(images)
+        orbits[index] = renamings // same
+
+
+@kernel
+def fingerprint_states(rows, count, head, hashes, orbits):
+    """Write the fingerprints of state vectors into `hashes`, without symmetry: every orbit has size 1."""
+    for index in range(count):
+        digest = np.uint64(5)
+        for place in range(rows.shape[1]):
+            item = rows[index, place]
+            if place >= head and item == 0:
+                break
+            digest = hash_pair(digest, item)
+        hashes[index] = digest if digest != np.uint64(0) else np.uint64(1)
+        orbits[index] = 1
+
+
+@kernel
+def hash_object_orbits(images, hashes, orbits):
+    """Write the hash and the size of each object's orbit, given its hashes under all permutations."""
+    for index in range(len(images)):
+        hashes[index], same = hash_orbit(images[index])
+        orbits[index] = images.shape[1] // same
+
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+MAX_STORED_CALLS = 1 << 20
+"""The size of the table of calls. Once it is full, new calls are compared but no longer stored."""
+
+
+class CallOutcomes(NamedTuple):
+    """A table from the hash of a call's orbit to the hash of its result."""
+
+    calls: Array
+    answers: Array
+    size: Array
+
+
+def new_call_outcomes() -> CallOutcomes:
+    """Return an empty table of call outcomes."""
+    return CallOutcomes(
+        np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(1, np.int64)
+    )
+
+
+@kernel
+def hash_result(first, call, locals, steps, hashed, images):
+    """Hash a call's result: the local states that its alternatives lead to, each with the call, and their flags.
+    `images` is scratch space with one entry for each permutation."""
+    if first < 0:
+        return scramble(np.uint64(1 - first))
+    total = np.uint64(0)
+    step = np.int64(first)
+    while step >= 0:
+        past = locals.past[steps.next[step]]
+        for renaming in range(len(call)):
+            images[renaming] = hash_pair(call[renaming], hashed.past[past, renaming])
+        digest, _ = hash_orbit(images)
+        total += hash_pair(hash_pair(digest, steps.flags[step]), steps.length[step])
+        step = np.int64(steps.alternative[step])
+    return total
+
+
+@kernel
+def agrees_with_orbit(agreed, call, answer):
+    """Return whether permutations of this call had the same result. Store an orbit's first result if it fits."""
+    digest, _ = hash_orbit(call)
+    place = probe_fingerprint(agreed.calls, digest)
+    if agreed.calls[place] != np.uint64(0):
+        return agreed.answers[place] == answer
+    if agreed.size[0] < len(agreed.calls) * MAX_LOAD:
+        agreed.calls[place] = digest
+        agreed.answers[place] = answer
+        agreed.size[0] += 1
+    return True
+
+
+@kernel
+def find_asymmetry(
+    pairs, pair_count, wanted, local_count, pasts, locals, packets, steps, known_steps, send_steps, choices, hashed,
+    renamings, agreed, call, images,
+):  # fmt: skip
+    """Return 1 + the index of the first receipt or send whose permutation had another result; 0 if all agree.
+
+    `call` and `images` are scratch arrays with one entry for each permutation.
+    """
+    for index in range(pair_count):
+        local, packet = pairs[index, 0], pairs[index, 1]
+        for renaming in range(len(call)):
+            call[renaming] = hash_pair(hashed.past[locals.past[local], renaming], hashed.packet[packet, renaming])
+        first = known_steps.values[find_slot(known_steps.keys, pair_key(local, packet))]
+        if not agrees_with_orbit(agreed, call, hash_result(first, call, locals, steps, hashed, images)):
+            return index + 1
+    for index in range(local_count):
+        local = wanted[index]
+        past = locals.past[local]
+        for choice in range(choices.shape[1]):
+            dests = choices[pasts.owner[past], choice]
+            if dests < 0:
+                continue
+            for renaming in range(len(call)):
+                call[renaming] = hash_pair(scramble(renamings.dests[dests, renaming]), hashed.past[past, renaming])
+            first = send_steps.items[locals.sends[local] + choice]
+            if not agrees_with_orbit(agreed, call, hash_result(first, call, locals, steps, hashed, images)):
+                return index + 1
+    return 0

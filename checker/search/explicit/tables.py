@@ -1,0 +1,401 @@
+"""The tables that hold the interned objects of a search, and the functions that create and grow them.
+
+A table is a struct of arrays: a named tuple of parallel arrays with one entry for each object. Kernels read and fill
+the arrays; only Python enlarges them. `size[0]` is the number of entries in use. A table that is searched by content
+also has `hash` (64 bits for each entry) and a hash index `table` (open addressing: entry number + 1, or 0 if free).
+Comments give the shape of one entry: n is the number of processes, and w the number of 64-bit words in a mask with one
+bit for each possible message. A *copy* is the model's packet for one destination.
+"""
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from precede.checker.support.native.kernels import kernel
+
+Array = NDArray[Any]
+MAX_LOAD = 0.6
+
+NON_COLUMN_FIELDS = ("table", "kinds", "weight", "size")
+"""The fields of a table that do not have one element for each entry."""
+
+REALLOCATE_ABOVE = 1 << 20
+"""Larger tables grow by moving to new arrays. Those get huge pages, and take no memory until they are written."""
+
+CRASHED_ID = 0
+"""The number of the model state that stands for a crashed process."""
+
+
+class Pasts(NamedTuple):
+    """Causal pasts, each stored as the newest known send of every process and the deliveries at its owner.
+
+    That is enough: older sends, and deliveries at other processes, lie in the pasts of those sends.
+    """
+
+    owner: Array  # process index 0..n-1
+    newest: Array  # (n): newest send event of each process, 0 for none
+    own: Array  # (w): messages delivered at the owner
+    known: Array  # (n, w): messages of this past addressed to each destination
+    cover: Array  # (n, w): known messages that causally precede another known message to the same destination
+    timeline: Array  # the owner's own events in their order, where the order is semantic; else 0
+    hash: Array
+    table: Array
+    size: Array
+
+
+class Timelines(NamedTuple):
+    """For semantic order: the events of one process as a linked list, newest first. Entry 0 is the empty list."""
+
+    earlier: Array
+    event: Array  # the send event sent or delivered, 0 for an internal event
+    delivery: Array
+    depends: Array  # number of the event it depends on
+    length: Array
+    behind: Array  # (w): the messages whose send it depends on, its own included
+    hash: Array
+    table: Array
+    size: Array
+
+
+class Sends(NamedTuple):
+    """Send events: the sender's past, the destinations and the semantic dependency. Event 0 means none."""
+
+    past: Array
+    dests: Array  # number of the destination set
+    depends: Array  # -1 where the order is causal
+    earlier: Array  # messages that the sender sent before its last restart: models count from there
+    sender: Array
+    number: Array
+    before: Array  # (w): the messages that must precede it, whatever their destinations; all bits for causal order
+    known_as: Array  # its representative in causal pasts: itself, unless pasts are abstracted
+    kind_hash: Array  # hash of the details that pasts keep about it
+    weight: Array  # (1): how much detail pasts keep: FULL or LIGHT of `abstraction_levels`
+    hash: Array
+    table: Array
+    kinds: Array  # like `table`, for representatives only
+    size: Array
+
+
+class HeldLists(NamedTuple):
+    """Messages received and not delivered, as lists with the youngest event first. Entry 0 is the empty list."""
+
+    event: Array
+    rest: Array
+    hash: Array
+    table: Array
+    size: Array
+
+
+class LocalStates(NamedTuple):
+    """Local states: a model state with a past, the messages held, and how many were sent before the last restart."""
+
+    model: Array
+    past: Array
+    held: Array
+    earlier: Array
+    sent: Array  # how many messages this process has sent
+    sends: Array  # first of its send steps, one for each destination set; negative while not computed
+    internal: Array  # its first internal step, NONE, or UNKNOWN
+    fault: Array  # the step in which it crashes or restarts; NONE, or UNKNOWN
+    flags: Array  # properties that this local state violates
+    reached: Array
+    hash: Array
+    table: Array
+    size: Array
+
+
+class Packets(NamedTuple):
+    """Packets: a send event (0 for a signal) and the number of the model's own packet (`copy`). Packet 0 means none."""
+
+    event: Array
+    copy: Array
+    to: Array
+    slot: Array  # -1 for a signal
+    channel: Array
+    flags: Array
+    reached: Array
+    hash: Array
+    table: Array
+    size: Array
+
+
+class LocalSteps(NamedTuple):
+    """Local steps: the resulting local state, and the transmitted packets as a slice of the pool `local_packets`."""
+
+    next: Array
+    flags: Array  # properties that this step, its new local state or its new packets violate
+    alternative: Array  # the next alternative of the same action, -1 at the last
+    first: Array
+    length: Array
+    size: Array
+
+
+class Pool(NamedTuple):
+    """A growing list of integers. Other tables refer to slices of it."""
+
+    items: Array
+    size: Array
+
+
+class IntMap(NamedTuple):
+    """An exact map from 64-bit keys (never 0) to 32-bit values."""
+
+    keys: Array
+    values: Array
+    size: Array
+
+
+class JointStates(NamedTuple):
+    """Combinations of the local states of all processes, each with its first joint step or NONE."""
+
+    locals: Array  # (n)
+    first: Array
+    hash: Array
+    table: Array
+    size: Array
+
+
+class JointSteps(NamedTuple):
+    """Steps of all processes together: their new local states, and whether another alternative follows."""
+
+    next: Array  # (n)
+    more: Array
+    flags: Array
+    size: Array
+
+
+class CallResults(NamedTuple):
+    """The steps that model calls returned, one entry for each alternative: the new model state, and slices of the pools
+    of transmitted copies and of delivered messages."""
+
+    state: Array
+    more: Array  # whether another alternative follows
+    depends: Array  # number of the event it depends on; -1 where the order is causal
+    first: Array
+    length: Array
+    first_delivered: Array
+    delivered: Array
+    size: Array
+
+
+class Messages(NamedTuple):
+    """Messages as models identify them: sender index, number, and the number of the destination set (-1 if it is not
+    among the sets that a process may choose)."""
+
+    sender: Array
+    number: Array
+    dests: Array
+    tag: Array  # see `incarnations.tag_of`
+    size: Array
+
+
+class FactMasks(NamedTuple):
+    """The assertions "d must still get M" of each model state or copy, as one mask of messages for each destination d.
+
+    `strange` is set if an assertion mentions a message or a process outside the bounds.
+    """
+
+    asserted: Array  # (n, w)
+    strange: Array
+    size: Array
+
+
+class StateStore(NamedTuple):
+    """Visited state vectors (see `state_vectors`), each with the parent and the action that first reached it."""
+
+    row: Array
+    parent: Array
+    action: Array
+    table: Array  # high half of the state's hash, and its number + 1
+    size: Array
+
+
+def new_hash_index(capacity: int, dtype: Any = np.int32) -> Array:
+    """Return an empty open-addressing hash index for `capacity` entries."""
+    length = 64
+    while length * MAX_LOAD < capacity:
+        length *= 2
+    return np.zeros(length, dtype)
+
+
+def reserve(struct: Any, extra: int) -> None:
+    """Reserve capacity for `extra` more entries. Resizes the arrays in place to save memory."""
+    needed = int(struct.size[0]) + extra
+    for name, array in zip(struct._fields, struct, strict=True):
+        if name in NON_COLUMN_FIELDS or len(array) >= needed:
+            continue
+        length = max(needed, len(array) + len(array) // 2)
+        array.resize((length, *array.shape[1:]), refcheck=False)
+
+
+def append(struct: Any, *columns: Array) -> None:
+    """Append entries, given as one column for each array, to a table without a hash index."""
+    size, extra = int(struct.size[0]), len(columns[0])
+    reserve(struct, extra)
+    for array, column in zip(struct[:-1], columns, strict=True):
+        array[size : size + extra] = column
+    struct.size[0] += extra
+
+
+def reserve_hashed(struct: Any, extra: int) -> Any:
+    """Like `reserve`, for a table with a hash index. Return the table that replaces it."""
+    needed = int(struct.size[0]) + extra
+    if needed <= len(struct.table) * MAX_LOAD:
+        reserve(struct, extra)
+        return struct
+    table = new_hash_index(needed)
+    if needed > REALLOCATE_ABOVE:
+        struct = _reallocate(struct, int(len(table) * MAX_LOAD) + 1)
+    reserve(struct, extra)
+    rehash(table, struct.hash, int(struct.size[0]))
+    if not isinstance(struct, Sends) or struct.weight[0] == 0:  # full pasts need no representatives
+        return struct._replace(table=table)
+    kinds = new_hash_index(needed)
+    rehash_representatives(kinds, struct.kind_hash, struct.known_as, int(struct.size[0]))
+    return struct._replace(table=table, kinds=kinds)
+
+
+def _reallocate(struct: Any, length: int) -> Any:
+    """Move the table to new arrays of `length` entries, freeing each old array as soon as it is copied."""
+    size, columns = int(struct.size[0]), {}
+    for name, array in zip(struct._fields, struct, strict=True):
+        if name not in NON_COLUMN_FIELDS:
+            columns[name] = np.zeros((length, *array.shape[1:]), array.dtype)
+            columns[name][:size] = array[:size]
+            array.resize((0, *array.shape[1:]), refcheck=False)
+    return struct._replace(**columns)
+
+
+def reserve_map(struct: IntMap, extra: int) -> IntMap:
+    """Return the map with capacity for `extra` more keys."""
+    needed = int(struct.size[0]) + extra
+    if needed <= len(struct.keys) * MAX_LOAD:
+        return struct
+    keys = new_hash_index(needed, np.uint64)
+    values = np.zeros(len(keys), np.int32)
+    rehash_map(keys, values, struct.keys, struct.values)
+    return IntMap(keys, values, struct.size)
+
+
+@kernel
+def mix(hash, value):  # type: ignore[no-untyped-def]
+    """Apply one round of a multiplicative 64-bit hash."""
+    h = (hash ^ np.uint64(value)) * np.uint64(0x9E3779B97F4A7C15)
+    h ^= h >> np.uint64(29)
+    h *= np.uint64(0xBF58476D1CE4E5B9)
+    return h ^ (h >> np.uint64(32))
+
+
+@kernel
+def rehash(table, hashes, size):  # type: ignore[no-untyped-def]
+    """Insert all entries into an empty hash index."""
+    mask = np.uint64(len(table) - 1)
+    for entry in range(size):
+        slot = hashes[entry] & mask
+        while table[slot] != 0:
+            slot = (slot + np.uint64(1)) & mask
+        table[slot] = entry + 1
+
+
+@kernel
+def find_slot(keys, key):  # type: ignore[no-untyped-def]
+    """Return the slot that holds `key`, or the free slot where it belongs."""
+    mask = np.uint64(len(keys) - 1)
+    slot = mix(np.uint64(0), key) & mask
+    while keys[slot] != np.uint64(0) and keys[slot] != key:
+        slot = (slot + np.uint64(1)) & mask
+    return slot
+
+
+@kernel
+def rehash_representatives(table, hashes, known_as, size):  # type: ignore[no-untyped-def]
+    """Insert the send events that are their own representatives into an empty hash index."""
+    mask = np.uint64(len(table) - 1)
+    for entry in range(1, size):
+        if known_as[entry] == entry:
+            slot = hashes[entry] & mask
+            while table[slot] != 0:
+                slot = (slot + np.uint64(1)) & mask
+            table[slot] = entry + 1
+
+
+@kernel
+def rehash_map(keys, values, old_keys, old_values):  # type: ignore[no-untyped-def]
+    """Insert all keys of an old map into an empty one."""
+    for old in range(len(old_keys)):
+        if old_keys[old] != np.uint64(0):
+            slot = find_slot(keys, old_keys[old])
+            keys[slot] = old_keys[old]
+            values[slot] = old_values[old]
+
+
+@kernel
+def pair_key(first, second):  # type: ignore[no-untyped-def]
+    """Pack two 31-bit numbers into one key, which is never 0."""
+    return (np.uint64(first + 1) << np.uint64(32)) | np.uint64(second)
+
+
+class Storage:
+    """All tables of one exploration. They start small and grow on demand."""
+
+    def __init__(self, processes: int, words: int) -> None:
+        """Create the tables, empty except for the entries that stand for "none"."""
+        n, w, capacity = processes, words, 256
+
+        def ints(*shape: int) -> Array:
+            return np.zeros((capacity, *shape), np.int32)
+
+        def hashes() -> Array:
+            return np.zeros(capacity, np.uint64)
+
+        def masks(*shape: int) -> Array:
+            return np.zeros((capacity, *shape, w), np.uint64)
+
+        def bytes_() -> Array:
+            return np.zeros(capacity, np.uint8)
+
+        def size(start: int = 0) -> Array:
+            return np.array([start], np.int64)
+
+        def table() -> Array:
+            return new_hash_index(capacity)
+
+        def new_map() -> IntMap:
+            keys = new_hash_index(capacity, np.uint64)
+            return IntMap(keys, np.zeros(len(keys), np.int32), size())
+
+        self.pasts = Pasts(ints(), ints(n), masks(), masks(n), masks(n), ints(), hashes(), table(), size())
+        self.timelines = Timelines(ints(), ints(), ints(), ints(), ints(), masks(), hashes(), table(), size(1))
+        self.sends = Sends(
+            ints(), ints(), ints(), ints(), ints(), ints(), masks(), ints(), hashes(), np.zeros(1, np.int32), hashes(),
+            table(), table(), size(1),
+        )  # fmt: skip
+        self.sends.past[0] = -1
+        self.held = HeldLists(ints(), ints(), hashes(), table(), size(1))
+        self.locals = LocalStates(
+            ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), bytes_(), hashes(), table(), size()
+        )
+        self.packets = Packets(ints(), ints(), ints(), ints(), ints(), ints(), bytes_(), hashes(), table(), size(1))
+        self.packets.copy[0] = -1
+        self.packets.channel[0] = -1
+        self.steps = LocalSteps(ints(), ints(), ints(), ints(), ints(), size())
+        self.send_steps = Pool(ints(), size())
+        self.local_packets = Pool(ints(), size())
+        self.joints = JointStates(ints(n), ints(), hashes(), table(), size())
+        self.joint_steps = JointSteps(ints(n), ints(), ints(), size())
+        self.known_steps, self.receive_cache, self.send_cache = new_map(), new_map(), new_map()
+
+    def reserve_steps(self, steps: int, delivered: int, transmitted: int, held: int) -> None:
+        """Reserve capacity for `steps` local steps. The other arguments are upper bounds for a single step."""
+        pasts = steps * (delivered + 1) + 1
+        self.pasts = reserve_hashed(self.pasts, pasts)
+        self.timelines = reserve_hashed(self.timelines, pasts)
+        self.held = reserve_hashed(self.held, steps * held + 1)
+        self.sends = reserve_hashed(self.sends, steps + 1)
+        self.locals = reserve_hashed(self.locals, steps + 1)
+        self.packets = reserve_hashed(self.packets, steps * transmitted + 1)
+        reserve(self.steps, steps)
+        reserve(self.local_packets, steps * transmitted)

@@ -1,0 +1,356 @@
+"""Computes the closure: all local states and packets that sends and compatible receipts reach from the initial states.
+
+A local state and a packet are *compatible* if their causal pasts can occur in one run. A *frontier* is a process with
+the newest send that it knows of each process; the index (`tables`) groups local states by frontier.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.core.limits import LimitMonitor
+from ..explicit.abstraction_levels import FULL
+from ..explicit.enabled_actions import FIFO, UNORDERED
+from ..explicit.parallel_calls import do_nothing
+from ..explicit.property_monitors import PropertyMonitor
+from ..explicit.state_space import StateSpace
+from ..explicit.tables import Array, reserve, reserve_hashed
+from .index import index_events, index_locals, index_packets
+from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
+from .symmetry import (
+    EVERY_ORBIT,
+    MAX_FULL_CHECK_PAIRS,
+    checksum_receipts,
+    checksum_sends,
+    count_represented,
+    drop_unsampled,
+    hash_events,
+    new_checksums,
+    new_symmetry,
+    reserve_symmetry,
+)
+from .tables import CHECK_ONLY, PairBuffer, new_index
+from .violations import (
+    any_unjustified_wait,
+    new_violation_log,
+    record_initial,
+    record_internals,
+    record_receives,
+    record_sends,
+)
+
+BATCH_SIZE = 1 << 14
+"""The number of (local state, packet) pairs in one batch."""
+
+FRONTIER_CHUNK = 1 << 16
+"""The number of frontiers for which capacity is reserved at a time."""
+
+
+class PendingRanges(NamedTuple):
+    """The ranges of local states, packets and send events that are not processed yet."""
+
+    locals: tuple[int, int]
+    packets: tuple[int, int]
+    events: tuple[int, int]
+
+
+class Closure:
+    """Computes the closure in rounds: index the new objects, let new local states send, and try all new pairs."""
+
+    def __init__(
+        self,
+        space: StateSpace,
+        monitor: PropertyMonitor,
+        watch: LimitMonitor,
+        level: int,
+        by_symmetry: bool = False,
+        assume_symmetry: bool = False,
+    ) -> None:
+        """Start on an empty `space`, with pasts at the abstraction level `level`.
+
+        With `by_symmetry`, local states that know as many sends as the bound allows are reduced to one frontier for
+        each orbit. The symmetry check makes the calls of all other members, or with `assume_symmetry` a sample.
+        """
+        self.space = space
+        self.monitor = monitor
+        self.assume_symmetry = assume_symmetry
+        self.watch = watch
+        self.violations = new_violation_log()
+        self.index = new_index(space.processes)
+        self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
+        self.checksums = new_checksums(self.symmetry, space.processes)
+        self.pairs = 0
+        self.check_only_pairs = 0
+        self.rounds = 0
+        self.complete = False
+        self.has_blocked = False
+        """Whether the order of a channel has prevented a receipt."""
+        self.has_unjustified_wait = False
+        """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
+        self.buffer = PairBuffer(
+            np.zeros((MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64)
+        )
+        self._indexed_locals = 0
+        self._indexed_packets = 1
+        self._indexed_events = 1
+        self._late = 0
+        """The number of late packets among those indexed last; see `index_packets`."""
+        self._pending_build: Callable[[], None] = do_nothing
+        space.sends.weight[0] = level
+        space.initial_state()
+        if monitor.active:
+            monitor.check_new_objects()
+        record_initial(self.violations, space.locals, space.processes)
+
+    def run(self) -> None:
+        """Run rounds until nothing new appears or a limit is reached."""
+        while not self._must_stop():
+            new = self._take_pending()
+            if new.locals[0] == new.locals[1] and new.packets[0] == new.packets[1]:
+                self.complete = True
+                return
+            self.rounds += 1
+            if not (self._call_sends(new) and self._process_pairs(new)):
+                return
+
+    def _must_stop(self) -> bool:
+        space = self.space
+        sizes = int(space.locals.size[0]), self.pairs, int(space.packets.size[0]) - 1
+        return self.watch.must_stop(*sizes, self.rounds, "histories")
+
+    def _take_pending(self) -> PendingRanges:
+        space = self.space
+        locals_ = self._indexed_locals, int(space.locals.size[0])
+        packets = self._indexed_packets, int(space.packets.size[0])
+        events = self._indexed_events, int(space.sends.size[0])
+        self._indexed_locals, self._indexed_packets, self._indexed_events = locals_[1], packets[1], events[1]
+        return PendingRanges(locals_, packets, events)
+
+    def _add_to_index(self, new: PendingRanges) -> None:
+        """Add the new events, local states and packets to the index."""
+        space = self.space
+        locals_, packets, events = new
+        self._grow_index()
+        index_events(self.index, *events, space.pasts, space.sends)
+        self.symmetry = reserve_symmetry(self.symmetry, events[1])
+        hash_events(
+            space.pasts, space.sends, space.rules.dest_bits, space.per_process, self.symmetry, *events,
+        )  # fmt: skip
+        begin = locals_[0]
+        while True:
+            index = self.index
+            reserve(index.cells, max(len(index.cells.item) // 2, 4 * len(index.frontiers.owner)))
+            extra = min(locals_[1] - begin, FRONTIER_CHUNK)
+            index = self.index = index._replace(frontiers=reserve_hashed(index.frontiers, extra))
+            begin = index_locals(
+                index, begin, locals_[1], int(index.frontiers.size[0]) + extra, space.pasts, space.sends, space.locals,
+                self.symmetry,
+            )  # fmt: skip
+            if begin == locals_[1]:
+                break
+        self._late = int(index_packets(self.index, *packets, events[0], space.pasts, space.sends, space.packets))
+
+    def _grow_index(self) -> None:
+        """Give the index one entry for each local state, packet and event."""
+        for entries, objects in (
+            (self.index.locals, self.space.locals),
+            (self.index.packets, self.space.packets),
+            (self.index.events, self.space.sends),
+        ):
+            size = int(objects.size[0])
+            reserve(entries, size - int(entries.size[0]))
+            entries.size[0] = size
+
+    def _call_sends(self, new: PendingRanges) -> bool:
+        """Call the model for the sends and internal steps of new local states, and index them; False if stopped."""
+        space = self.space
+        begin, end = new.locals
+        own = np.arange(begin, end, dtype=np.int32)
+        known = space.sends.number[space.pasts.newest[space.locals.past[begin:end]]].sum(axis=1)
+        senders = own[(known < space.bounds.sends) & (space.locals.sent[begin:end] < space.per_process)]
+        first, *rest = np.array_split(senders, 1 + len(senders) * space.system.width // 10_000)  # to report progress
+        if not space.call_sends(first, self.watch.is_interrupted, partial(self._add_to_index, new)):
+            return False
+        if any(self._must_stop() or not space.call_sends(part, self.watch.is_interrupted) for part in rest):
+            return False
+        others = own[self.index.locals.frontier[begin:end] != 0] if space.system.has_internal else own[:0]
+        internal = space.call_internals(others, self.watch.is_interrupted)
+        if internal is None:
+            return False
+        self._pending_build = partial(self._build_sends, senders, others, internal)
+        return True
+
+    def _build_sends(self, senders: Array, others: Array, internal: Array) -> None:
+        """Build and check the sends of the local states `senders`, and the internal steps of `others`."""
+        space = self.space
+        first_new = int(space.locals.size[0])
+        space.build_sends(senders)
+        others, internal = others[internal >= 0], internal[internal >= 0]
+        space.build_internals_and_faults(others, internal)
+        self._grow_index()
+        if self.monitor.active:
+            self.monitor.check_sends_and_internals(senders, others)
+        if self.symmetry.one_in:
+            checksum_sends(
+                self.checksums, self.symmetry, senders, space.choices, space.send_steps, space.rules.dest_bits,
+                space.pasts, space.locals, space.steps, space.per_process,
+            )  # fmt: skip
+        record_sends(
+            senders, space.choices.shape[1], space.send_steps, first_new, self.index.locals, self.violations, space.steps,
+            space.pasts, space.sends, space.packets, space.local_packets, space.locals,
+        )  # fmt: skip
+        record_internals(
+            others, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends, space.packets,
+            space.locals,
+        )  # fmt: skip
+
+    def _process_pairs(self, new: PendingRanges) -> bool:
+        """Compute the receipts of all compatible pairs with a new member; return False if stopped.
+
+        While the worker process calls the model for one batch, this one stores the previous batch and finds the next.
+        """
+        batches = self._iter_batches(new)
+        pairs = next(batches, None)
+        is_done = True
+        while pairs is not None and is_done:
+            following: list[Array | None] = []
+
+            def meanwhile(following: list[Array | None] = following) -> None:
+                self._build_pending()
+                following.append(next(batches, None))
+
+            is_done = self.space.call_receives(pairs, self.watch.is_interrupted, meanwhile)
+            if is_done:
+                self._pending_build = partial(self._build_receipts, pairs)
+                is_done = not self._must_stop()
+            (pairs,) = following
+        self._build_pending()
+        return is_done and not self._must_stop()
+
+    def _build_pending(self) -> None:
+        """Build the local steps for the latest batch of model calls."""
+        enter, self._pending_build = self._pending_build, do_nothing
+        enter()
+
+    def _build_receipts(self, pairs: Array) -> None:
+        space = self.space
+        first_new, first_step = int(space.locals.size[0]), int(space.steps.size[0])
+        pairs = self._filter_by_channel(pairs)
+        results = space.build_receipts(pairs)
+        self._grow_index()
+        if self.monitor.active:
+            self.monitor.check_receipts(pairs, results)
+        self.pairs += len(pairs)
+        if self.symmetry.one_in:
+            only_compared = checksum_receipts(
+                self.checksums, self.symmetry, pairs, results, self.index.locals, space.pasts, space.sends,
+                space.packets, space.locals, space.steps, space.per_process,
+            )  # fmt: skip
+            self.check_only_pairs += only_compared
+            self.pairs -= only_compared
+            if (
+                self.assume_symmetry
+                and self.symmetry.one_in == EVERY_ORBIT
+                and self.pairs + self.check_only_pairs > MAX_FULL_CHECK_PAIRS
+            ):
+                self._switch_to_sampling()
+        record_receives(
+            pairs, results, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends,
+            space.packets, space.locals,
+        )  # fmt: skip
+        self.has_unjustified_wait |= any_unjustified_wait(
+            pairs, results, space.pasts, space.sends, space.packets, space.locals
+        )
+        space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
+
+    def _filter_by_channel(self, pairs: Array) -> Array:
+        """Return the pairs that the channels allow. FIFO needs full pasts to know the packets ahead."""
+        space, channel = self.space, self.space.system.channel
+        if channel == UNORDERED or (channel == FIFO and space.sends.weight[0] != FULL):
+            return pairs
+        kept = drop_blocked(
+            self.index, pairs, channel, space.receive_cache, space.pasts, space.sends, space.locals, space.packets,
+            space.rules,
+        )  # fmt: skip
+        self.has_blocked |= kept < len(pairs)
+        return pairs[:kept]
+
+    def _switch_to_sampling(self) -> None:
+        """From now on, check symmetry on a sample of the orbits only."""
+        space = self.space
+        self.symmetry = self.symmetry._replace(one_in=self.checksums.one_in)
+        drop_unsampled(self.index.locals, self.symmetry, space.pasts, space.locals)
+        self.buffer = PairBuffer(np.zeros((BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64))
+
+    def _iter_batches(self, new: PendingRanges) -> Iterator[Array]:
+        """Yield all compatible pairs with a new member, in batches that fit the buffer."""
+        locals_, packets = new.locals, new.packets
+        space, dest_bits = self.space, self.space.rules.dest_bits
+        scratch = np.zeros(space.processes, np.int32)
+
+        def new_locals(begin: int) -> int:
+            return int(pair_locals(
+                self.index, self.buffer, begin, locals_[1], space.pasts, space.sends, space.locals, space.packets,
+                dest_bits, space.per_process, self.symmetry, scratch,
+            ))  # fmt: skip
+
+        def new_packets(begin: int) -> int:
+            return int(pair_packets(
+                self.index, self.buffer, begin, packets[1], locals_[0], space.pasts, space.sends, space.packets,
+                self.symmetry, scratch,
+            ))  # fmt: skip
+
+        def late_packets(begin: int) -> int:
+            return int(pair_late(
+                self.index, self.buffer, begin, locals_[0], packets[0], space.pasts, space.sends, space.locals,
+                space.packets,
+            ))  # fmt: skip
+
+        yield from self._fill_batches(new_locals, *locals_)
+        yield from self._fill_batches(new_packets, *packets)
+        if self._late:
+            yield from self._fill_batches(late_packets, 0, locals_[0])
+
+    def _fill_batches(self, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
+        """Yield the pairs of the objects `begin` to `end - 1`, in batches.
+
+        `add_pairs(i)` fills the buffer starting with object i, and returns the first object that it has not finished.
+        """
+        while begin < end:
+            stopped_at = add_pairs(begin)
+            if self.buffer.size[0] == 0 and stopped_at == begin:
+                self.buffer = PairBuffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
+                continue
+            begin = stopped_at
+            if self.buffer.size[0]:
+                yield self.buffer.pairs[: self.buffer.size[0]].copy()
+            self.buffer.size[0] = 0
+
+    @property
+    def retained(self) -> Array:
+        """A mask of the local states that symmetry reduction retains. Those not yet indexed count as retained."""
+        kept = np.ones(int(self.space.locals.size[0]), bool)
+        filed = self.index.locals.frontier[: self._indexed_locals]
+        kept[: self._indexed_locals] = (filed != 0) & (filed != CHECK_ONLY)
+        return kept
+
+    @property
+    def local_states(self) -> int:
+        """The number of retained local states."""
+        return int(np.count_nonzero(self.retained))
+
+    def count_unreduced(self) -> int | None:
+        """Return the number of local states without symmetry reduction; None if the symmetry check failed."""
+        compared = self.checksums.every if self.symmetry.one_in == EVERY_ORBIT else self.checksums.sampled
+        if len(np.unique(compared)) > 1:
+            return None
+        counts = np.zeros(len(self.symmetry.names), np.uint64)
+        total = count_represented(
+            self.symmetry, self.index.frontiers, self.index.locals, self.space.pasts, self.space.locals,
+            self._indexed_locals, counts,
+        )  # fmt: skip
+        return int(total) if len(np.unique(counts)) == 1 else None

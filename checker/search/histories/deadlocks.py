@@ -1,0 +1,171 @@
+"""Kernels that search a closure by transmissions for ways in which a message stays undelivered.
+
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
+*deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a parcel
+that the others have transmitted, and a message is undelivered at a process that has not crashed.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from ..explicit.causal_pasts import is_deliverable, is_subset
+from ..explicit.enabled_actions import FIFO_DELIVERY
+from ..explicit.tables import CRASHED_ID
+from .compatibility import can_coexist
+from .transmission_faults import faults_allowed, find_receive_step, newest_unreceived
+from .violations import count_deliveries
+
+
+@kernel
+def may_stay_buffered(pasts, sends, held, locals, steps):
+    """Return whether a process that holds a deliverable message has an internal step that delivers nothing."""
+    for local in range(locals.size[0]):
+        past = locals.past[local]
+        is_held = False
+        item = locals.held[local]
+        while item > 0:
+            is_held = is_held or is_deliverable(pasts, sends, past, held.event[item])
+            item = held.rest[item]
+        step = locals.internal[local] if is_held else -1
+        while step >= 0:
+            after = locals.past[steps.next[step]]
+            if count_deliveries(pasts, after) == count_deliveries(pasts, past):
+                return True
+            step = steps.alternative[step]
+    return False
+
+
+@kernel
+def has_idle_cycle(locals, steps, ends):
+    """Return whether internal steps that transmit nothing form a cycle. `ends` is zeroed scratch space."""
+    left, before = len(ends), -1
+    while left != before:
+        before = left
+        for local in range(len(ends) - 1, -1, -1):
+            step = locals.internal[local]
+            while step >= 0 and (steps.length[step] > 0 or ends[steps.next[step]] != 0):
+                step = steps.alternative[step]
+            if step < 0 and ends[local] == 0:
+                ends[local] = 1
+                left -= 1
+    return left > 0
+
+
+@kernel
+def can_receive(net, node, event, known_steps):
+    """Return whether a node can receive a parcel of this transmission or of its process's earlier ones."""
+    known = net.parts.knowledge[node]
+    parcel = newest_unreceived(net, known, event, net.parcels.size[0])
+    is_accepted = False
+    while parcel > 0:
+        is_accepted = find_receive_step(net, node, parcel, known_steps) >= 0
+        if is_accepted and net.channel != FIFO_DELIVERY:
+            return True
+        parcel = newest_unreceived(net, known, net.parcels.transmission[parcel], parcel)
+    return is_accepted
+
+
+@kernel
+def mark_quiescent(net, known_steps, locals, quiescent):
+    """Mark the nodes that have no internal step and can receive none of the parcels that they know of."""
+    for node in range(len(quiescent)):
+        moves = locals.internal[net.parts.state[node]] >= 0
+        for event in net.knowledge.newest[net.parts.knowledge[node]]:
+            moves = moves or can_receive(net, node, event, known_steps)
+        quiescent[node] = not moves
+
+
+@kernel
+def is_quiescent_with(net, chosen, count, node, known_steps, max_sends):
+    """Return whether a node can coexist with the first `count` chosen ones, with no receipt between them."""
+    frontiers, events = net.frontiers, net.events
+    frontier = net.parts.frontier[node]
+    newest = frontiers.newest[frontier, frontiers.owner[frontier]]
+    sent, faults = events.sent[newest], net.knowledge.faults[net.parts.knowledge[node]]
+    for other in chosen[:count]:
+        there = net.parts.frontier[other]
+        theirs = frontiers.newest[there, frontiers.owner[there]]
+        sent += events.sent[theirs]
+        faults += net.knowledge.faults[net.parts.knowledge[other]]
+        if not can_coexist(
+            frontiers.owner, frontiers.newest, events.previous, events.number, events.sent, frontier, there, max_sends
+        ):
+            return False
+        if can_receive(net, node, theirs, known_steps) or can_receive(net, other, newest, known_steps):
+            return False
+    return sent <= max_sends and faults_allowed(faults, net.most_faults)
+
+
+@kernel
+def lowest_unchosen(net, chosen, count):
+    """Return the lowest process to which none of the first `count` chosen nodes belongs."""
+    owners = process = 0
+    for node in chosen[:count]:
+        owners |= 1 << net.frontiers.owner[net.parts.frontier[node]]
+    while (owners >> process) & 1:
+        process += 1
+    return process
+
+
+@kernel
+def extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends):
+    """Return whether quiescent nodes of all other processes complete the first two chosen ones, by backtracking.
+
+    The candidates come from the shorter of the two lists of coexisting frontiers. `cells` has each level's cursor.
+    """
+    frontiers, nodes = net.frontiers, net.parts
+    one, other = nodes.frontier[chosen[0]], nodes.frontier[chosen[1]]
+    first = frontiers.coexisting[one if frontiers.length[one] < frontiers.length[other] else other]
+    level, is_new = 2, True
+    while 2 <= level < len(chosen):
+        process = lowest_unchosen(net, chosen, level)
+        cell = first if is_new else cells[level]
+        node = -1 if is_new else nodes.rest[chosen[level]] - 1
+        while node >= 0 or cell > 0:
+            if node < 0:
+                frontier = net.cells.item[cell]
+                node = frontiers.locals[frontier] - 1 if frontiers.owner[frontier] == process else -1
+                cell = net.cells.rest[cell]
+            elif quiescent[node] and is_quiescent_with(net, chosen, level, node, known_steps, max_sends):
+                break
+            else:
+                node = nodes.rest[node] - 1
+        chosen[level], cells[level], is_new = node, cell, node >= 0
+        level += 1 if is_new else -1
+    return level == len(chosen)
+
+
+@kernel
+def has_deadlock(net, begin, end, chosen, cells, quiescent, known_steps, pasts, locals, max_sends):
+    """Return whether one of the nodes `begin` to `end - 1` lacks a message in a deadlock.
+
+    The second node to be chosen is one that knows of that message. `chosen` and `cells` are scratch space, one entry
+    for each process.
+    """
+    nodes = net.parts
+    for node in range(begin, end):
+        if not quiescent[node] or locals.model[nodes.state[node]] == CRASHED_ID:
+            continue
+        chosen[0] = node
+        past = locals.past[nodes.state[node]]
+        owner, delivered = pasts.owner[past], pasts.own[past]
+        knows_itself = not is_subset(pasts.known[past, owner], delivered)
+        cell = net.frontiers.coexisting[nodes.frontier[node]]
+        while cell > 0:
+            other = net.frontiers.locals[net.cells.item[cell]] - 1
+            while other >= 0:
+                chosen[1] = other
+                if (
+                    quiescent[other]
+                    and (knows_itself or not is_subset(pasts.known[locals.past[nodes.state[other]], owner], delivered))
+                    and is_quiescent_with(net, chosen, np.int64(1), other, known_steps, max_sends)
+                    and extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends)
+                ):
+                    return True
+                other = nodes.rest[other] - 1
+            cell = net.cells.rest[cell]
+    return False

@@ -1,0 +1,82 @@
+"""Decides the liveness property Delivery from a closure, by sufficient conditions (README.md, "Delivery").
+
+The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".
+"""
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.core.limits import Aborted
+from precede.checker.core.result import PropertyResult
+from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from ..explicit.enabled_actions import FIFO_DELIVERY
+from ..explicit.local_checks import NEEDLESS_DELAY
+from .closure import Closure
+from .deadlocks import has_deadlock, has_idle_cycle, mark_quiescent, may_stay_buffered
+from .transmission_closure import TransmissionClosure
+
+NO_DELAY_NOTE = "holds because no message is held back needlessly"
+CAUSAL_WAIT_NOTE = "holds because a message waits only for messages in its causal past"
+NO_DEADLOCK_NOTE = "holds because every run ends, and none ends with a message undelivered"
+
+BLOCK_SIZE = 1 << 10
+"""The deadlock search checks the limits after this many nodes (see `transmission_tables`)."""
+
+
+def check_delivery(closure: Closure | TransmissionClosure) -> PropertyResult:
+    """Return the verdict on Delivery. Violations are left to the explicit-state engine, which finds shortest runs."""
+    if not closure.complete:
+        return PropertyResult("Delivery", "incomplete")
+    if closure.space.calls.bounds.losses:
+        return _undecided_result("a packet may be lost")
+    if isinstance(closure, TransmissionClosure):
+        return _check_by_transmissions(closure)
+    if closure.has_unjustified_wait:
+        return _undecided_result("a message waits needlessly or is relayed")
+    return PropertyResult(
+        "Delivery", "holds", note=CAUSAL_WAIT_NOTE if closure.space.calls.model.semantic else NO_DELAY_NOTE
+    )
+
+
+def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
+    space, system = closure.space, closure.space.system
+    if system.channel == FIFO_DELIVERY and system.duplicates:
+        return _undecided_result("a duplicate may block its channel")
+    waits_needlessly = bool(closure.violations.met[NEEDLESS_DELAY.bit_length() - 1])
+    may_idle = has_idle_cycle(space.locals, space.steps, np.zeros(int(space.locals.size[0]), np.uint8))
+    may_be_blocked = system.channel == FIFO_DELIVERY or (system.queued and may_idle)
+    may_not_arrive = closure.net.passes_on[0] or may_be_blocked or system.restarts
+    may_stay_held = may_stay_buffered(space.pasts, space.sends, space.held, space.locals, space.steps)
+    if not (waits_needlessly or may_not_arrive or may_stay_held):
+        return PropertyResult("Delivery", "holds", note=NO_DELAY_NOTE)
+    if may_idle:
+        return _undecided_result("a process may take internal steps for ever")
+    try:
+        return _check_by_deadlock_search(closure.link_all_frontiers())
+    except (Aborted, MemoryError):
+        closure.watch.reason = closure.watch.reason or OUT_OF_MEMORY
+        return PropertyResult("Delivery", "incomplete")
+
+
+def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
+    if not closure.complete:
+        return PropertyResult("Delivery", "incomplete")
+    space, net = closure.space, closure.net
+    quiescent = np.zeros(int(net.parts.size[0]), np.uint8)
+    mark_quiescent(net, space.known_steps, space.locals, quiescent)
+    chosen, cells = np.zeros(space.processes, np.int64), np.zeros(space.processes, np.int64)
+    for begin in range(0, len(quiescent), BLOCK_SIZE):
+        if closure.watch.is_interrupted():
+            return PropertyResult("Delivery", "incomplete")
+        if has_deadlock(
+            net, begin, min(begin + BLOCK_SIZE, len(quiescent)), chosen, cells, quiescent, space.known_steps, space.pasts,
+            space.locals, space.bounds.sends,
+        ):  # fmt: skip
+            return _undecided_result("a run may end with a message undelivered")
+    return PropertyResult("Delivery", "holds", note=NO_DEADLOCK_NOTE)
+
+
+def _undecided_result(reason: str) -> PropertyResult:
+    note = f"{reason}, so this must be judged on global states (`--engine states`)"
+    return PropertyResult("Delivery", "incomplete", note=note)

@@ -1,0 +1,384 @@
+"""Runs one check with the histories engine: computes a closure, confirms its violations, and builds the result.
+
+The *closure* holds all local states and packets that compatible receipts reach. It covers every run, and is *exact* if
+everything in it also occurs in a run. Cheaper abstraction levels of causal pasts are tried first.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.loading.digest import model_result_fields
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import UserProperty, property_name, require_local
+from precede.checker.core.result import Counterexample, LabelCount, PropertyResult, Result
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.vacuity import downgrade_vacuous
+from precede.checker.support.errors import ModelError, PropertyError, UsageError
+from precede.checker.support.native.kernels import compilation_notes
+from precede.checker.support.portable import peak_memory
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import OUT_OF_MEMORY
+from ..explicit.abstraction_levels import FULL
+from ..explicit.decoding import Decoder
+from ..explicit.enabled_actions import FIFO
+from ..explicit.event_counts import count_events, may_have_refused_send
+from ..explicit.explore import MINIMALITY_NEEDS_FACTS
+from ..explicit.local_checks import NEEDLESS_DELAY
+from ..explicit.property_monitors import MINIMALITY_PARTS, PropertyMonitor, assign_bits
+from ..explicit.state_space import StateSpace
+from .applicability import explain_no_symmetry, explain_unsupported, needs_transmissions, select_abstraction_levels
+from .closure import Closure
+from .confirmation import MAX_SHORTENING_STATES, AnyClosure, Confirmation, confirm_violation, shorten_counterexamples
+from .delivery import check_delivery
+from .dependencies import MERGED_NOTE, MergingSpace, may_merge
+from .label_coverage import confirm_labels
+from .symmetry import EVERY_ORBIT
+from .transmission_closure import TransmissionClosure
+
+
+def is_exact_closure(closure: Closure | TransmissionClosure) -> bool:
+    """Return whether everything in the closure occurs in some run.
+
+    A `Closure` needs full pasts, one state for each past, and one copy of a message for each destination. A
+    `TransmissionClosure` is exact except with duplicates on ordered channels.
+    """
+    space = closure.space
+    if isinstance(closure, TransmissionClosure):
+        return not (space.system.queued and space.system.duplicates)
+    is_full = space.sends.weight[0] == FULL
+    return bool(is_full and count_distinct_pasts(space) == space.locals.size[0] and _has_single_copies(space))
+
+
+def may_miss_runs(closure: Closure) -> bool:
+    """Return whether a FIFO channel may have blocked a packet because of a copy that belongs to another run."""
+    return closure.has_blocked and closure.space.system.channel == FIFO and not _has_single_copies(closure.space)
+
+
+def count_distinct_pasts(space: StateSpace) -> int:
+    """Return the number of causal pasts that belong to local states."""
+    seen = np.zeros(int(space.pasts.size[0]), bool)
+    seen[space.locals.past[: int(space.locals.size[0])]] = True
+    return int(np.count_nonzero(seen))
+
+
+def _has_single_copies(space: StateSpace) -> bool:
+    size = int(space.packets.size[0])
+    seen = np.zeros((int(space.sends.size[0]), space.processes), bool)
+    seen[space.packets.event[1:size], space.packets.to[1:size]] = True
+    return int(np.count_nonzero(seen)) == size - 1
+
+
+LIGHT_PASTS_NOTE = (
+    "light pasts were used: every run is covered, but some of the counted local states and packets may be in no run"
+)
+INEXACT_NOTE = (
+    "a past may have several states, or a message several copies to one process: every run is covered; some local "
+    "states and packets may be in no run, so that counts may be too large"
+)
+DUPLICATES_NOTE = (
+    "a duplicate was allowed to arrive at any time after its original: every run is covered, but counts, also those of "
+    "labelled steps, may include what no run has"
+)
+SAMPLED_SYMMETRY_NOTE = (
+    "symmetry is tested, not proved: among states that know all sends, one orbit in {:,} was compared under renaming"
+)
+CONFIRMATION_SECONDS = 10.0
+"""Seconds allowed for confirming violations after the closure was stopped early."""
+LABEL_COUNTS_NOTE = (
+    "each labelled step that was executed is taken in a real run, but its count may include calls that no run makes"
+)
+LABELS_UNCHECKED_NOTE = (
+    "the counts of labelled steps may include calls that no run makes; the search stopped before it could check that"
+)
+UNCONFIRMED_LABELS_NOTE = "not counted, because no real run was found that confirms them: {}"
+
+
+class UnconfirmedCallError(ModelError):
+    """A model or a property failed in a call that may not occur in any real run."""
+
+    def __init__(self, failure: ModelError | PropertyError) -> None:
+        super().__init__(f"{failure} - this call may not occur in any real run; use --engine states to find out")
+        self.exit_code = failure.exit_code
+
+
+class HistoriesCheck:
+    """The state of one check: its latest closure, and the violations confirmed from it."""
+
+    def __init__(
+        self,
+        calls: ModelCalls,
+        bounds: Bounds,
+        properties: tuple[str | UserProperty, ...],
+        watch: LimitMonitor,
+        by_symmetry: bool,
+        scenario: Scenario | None,
+        assume_symmetry: bool = False,
+    ) -> None:
+        self.assume_symmetry = assume_symmetry
+        self.scenario = scenario
+        self.calls = calls
+        self.bounds = bounds
+        self.properties = properties
+        self.watch = watch
+        self.by_symmetry = by_symmetry
+        self.unreduced_states: int | None = None
+        self.bits = assign_bits(properties)
+        self.level = FULL
+        self.is_exact = False
+        self.closure: AnyClosure
+        self.confirmed: dict[int, Confirmation] = {}
+        self.failure: ModelError | PropertyError | None = None
+
+    def try_level(self, level: int) -> bool:
+        """Compute the closure at one abstraction level and confirm its violations; False if it is too coarse."""
+        self.level = level
+        self._compute_closure(needs_transmissions(self.calls, self.bounds, self.scenario))
+        if isinstance(self.closure, Closure) and self.closure.complete and may_miss_runs(self.closure):
+            if self.by_symmetry:
+                raise UsageError("--symmetry does not apply: on FIFO channels a causal past must fix what is sent")
+            self._compute_closure(by_transmissions=True)
+        self.is_exact = is_exact_closure(self.closure)
+        if self.failure is not None:
+            return False
+        if self.by_symmetry and self.closure.complete:
+            self.unreduced_states = self.closure.count_unreduced()
+            if self.unreduced_states is None:
+                raise UsageError(
+                    "--symmetry does not apply: the model behaves differently when its processes are renamed"
+                )
+        self._confirm()
+        real = all(found.witness is not None for found in self.confirmed.values())
+        return level == FULL or (real and not self._has_unconfirmed_delays()) or not self.closure.complete
+
+    def _confirm(self) -> None:
+        """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
+        watch = self.watch if self.watch.reason is None else LimitMonitor(Limits(seconds=CONFIRMATION_SECONDS), None)
+        self.confirmed = {bit: Confirmation(None, 0) for bit in self._violated_properties()}
+        try:
+            with self.calls.marks_apart():
+                for bit, item in self._violated_properties().items():
+                    self.confirmed[bit] = confirm_violation(self.closure, bit, item, watch, self.scenario)
+        except (Aborted, MemoryError):  # what was found so far stays
+            self.watch.reason = self.watch.reason or OUT_OF_MEMORY
+
+    def raise_failure(self) -> None:
+        """Re-raise an error of the model or a property; as `UnconfirmedCallError` if the call may be spurious."""
+        if self.failure is not None and not self.is_exact:
+            raise UnconfirmedCallError(self.failure)
+        if self.failure is not None:
+            raise self.failure
+
+    def _compute_closure(self, by_transmissions: bool) -> None:
+        self.failure = None
+        judge_facts = "Minimality" in self.properties and self.level == FULL
+        # where causal pasts suffice, a loss or a crash only removes steps
+        bounds = self.bounds if by_transmissions else replace(self.bounds, losses=0, crashes=0, restarts=0)
+        merges = not by_transmissions and may_merge(self.calls, self.properties)
+        try:
+            space = (MergingSpace if merges else StateSpace)(self.calls, bounds, self.scenario, judge_facts)
+        except Aborted:
+            raise ModelError(f"{self.calls.loaded.name}: start does not return") from None
+        monitor = PropertyMonitor(Decoder(space), self.properties)
+        if not by_transmissions:
+            self.closure = Closure(space, monitor, self.watch, self.level, self.by_symmetry, self.assume_symmetry)
+        else:
+            self.closure = TransmissionClosure(space, monitor, self.watch)
+        self.calls.forget_marks()
+        try:
+            self.closure.run()
+        except MemoryError:
+            self.watch.reason = OUT_OF_MEMORY
+        except Aborted as broken:
+            self.watch.record(broken)
+        except (ModelError, PropertyError) as error:
+            self.failure = error
+
+    def _violated_properties(self) -> dict[int, str | UserProperty]:
+        """Map each bit that the closure violates to its property."""
+        return {bit: item for item in self.properties for bit in self._violated_bits(self.bits[property_name(item)])}
+
+    def shorten(self, max_states: int) -> bool:
+        """Replace counterexamples by shorter ones; return whether all are now known to be shortest."""
+        found = {bit: c.witness for bit, c in self.confirmed.items() if c.witness is not None}
+        at_send = self.bounds.self_addressed == "at-send"  # a send is then a delivery too, and counted twice
+        exact = isinstance(self.closure, Closure) and self.closure.complete and self.is_exact
+        if not found or (exact and not at_send and not np.any(self.closure.space.locals.internal > 0)):
+            return True
+        try:
+            with self.calls.marks_apart():
+                is_shortest = shorten_counterexamples(
+                    self.calls, self._violated_properties(), found, self.watch, max_states, self.scenario
+                )
+        except (MemoryError, Aborted):
+            is_shortest = False
+        self.confirmed |= {bit: replace(self.confirmed[bit], witness=witness) for bit, witness in found.items()}
+        return is_shortest
+
+    def label_counts(self) -> tuple[tuple[LabelCount, ...] | None, tuple[str, ...]]:
+        """Return the label counts of the latest closure, with notes if real runs do not confirm all of them."""
+        labels = self.calls.labels()
+        if not labels or not isinstance(self.closure, Closure) or not self.closure.complete or self.is_exact:
+            return labels, ()
+        try:
+            labels, unreal = confirm_labels(self.closure, self.watch)
+        except (Aborted, MemoryError):
+            return labels, (LABELS_UNCHECKED_NOTE,)
+        in_no_run = (UNCONFIRMED_LABELS_NOTE.format(", ".join(unreal)),) if unreal else ()
+        return labels, (LABEL_COUNTS_NOTE, *in_no_run)
+
+    def count_local_states(self) -> int:
+        """Count the local states. A closure that omits crashes represents one crashed state for each past."""
+        left_out = self.bounds.crashes and isinstance(self.closure, Closure)
+        return self.closure.local_states + (count_distinct_pasts(self.closure.space) if left_out else 0)
+
+    def _violated_bits(self, bits: int) -> list[int]:
+        return [1 << i for i, count in enumerate(self.closure.violations.met.tolist()) if count and bits >> i & 1]
+
+    def _has_unconfirmed_delays(self) -> bool:
+        """Return whether unconfirmed needless delays prevent a verdict on Delivery."""
+        return (
+            "Delivery" in self.bits
+            and bool(self._violated_bits(NEEDLESS_DELAY))
+            and NEEDLESS_DELAY not in self.confirmed
+        )
+
+    def build_result(self, item: str | UserProperty) -> PropertyResult:
+        """Return the verdict on one property."""
+        name = property_name(item)
+        if name == "Delivery":
+            return check_delivery(self.closure)
+        counts = self._count_minimality_violations() if name == "Minimality" else {}
+        found = {bit: self.confirmed[bit] for bit in self._violated_bits(self.bits[name]) if bit in self.confirmed}
+        real: dict[int, Counterexample] = {bit: c.witness for bit, c in found.items() if c.witness is not None}
+        if real:
+            notes = [f"{part}: {real[bit].explanation} ({len(real[bit].schedule)} steps)"
+                     for part, bit in MINIMALITY_PARTS.items() if bit in real]  # fmt: skip
+            shortest = min(real.values(), key=lambda witness: len(witness.schedule))
+            return PropertyResult(name, "violated", shortest, counts, "; ".join(notes))
+        if found:
+            met = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
+            searched = sum(c.searched for c in found.values())
+            note = (
+                f"{met:,} apparent violations, but no run was found that shows one ({searched} sets of sends were "
+                "explored)"
+            )
+            if not searched:
+                note = f"{met:,} apparent violations; the search stopped before it could look for a run that shows one"
+            return PropertyResult(name, "incomplete", counts=counts, note=note)
+        return PropertyResult(name, "holds" if self.closure.complete else "incomplete", counts=counts)
+
+    def _count_minimality_violations(self) -> dict[str, int | None]:
+        space = self.closure.space
+        counts: dict[str, int | None] = {}
+        is_counted = self.closure.complete and not self.by_symmetry
+        for part, bit in MINIMALITY_PARTS.items():
+            objects: Any = space.locals if part.endswith("states") else space.packets
+            size = int(objects.size[0])
+            flags = objects.flags[:size][objects.reached[:size] != 0]
+            counts[part] = int(np.count_nonzero(flags & bit)) if is_counted else None
+        return counts
+
+    def notes(self) -> tuple[str, ...]:
+        """Return notes that say how the counts of the closure relate to real runs."""
+        if not self.closure.complete:
+            return ()
+        if isinstance(self.closure, TransmissionClosure):
+            return (self.closure.note,) if self.is_exact else (self.closure.note, DUPLICATES_NOTE)
+        found: tuple[str, ...] = (MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
+        if self.unreduced_states is not None:
+            found += (f"by symmetry: the reduced search stands for {self.unreduced_states:,} process states",)
+            one_in = self.closure.symmetry.one_in
+            found += (SAMPLED_SYMMETRY_NOTE.format(one_in),) if one_in > EVERY_ORBIT else ()
+        if self.level != FULL:
+            return (*found, LIGHT_PASTS_NOTE)
+        return found if self.is_exact else (*found, INEXACT_NOTE)
+
+
+LEVEL_NAMES = ("full", "light", "settled")
+
+
+def explore_histories(
+    calls: ModelCalls,
+    bounds: Bounds,
+    properties: tuple[str | UserProperty, ...],
+    *,
+    limits: Limits | None = None,
+    on_progress: Callable[[Progress], None] | None = None,
+    weight: int | None = None,
+    by_symmetry: bool = False,
+    assume_symmetry: bool = False,
+    shorter_within: int = MAX_SHORTENING_STATES,
+    scenario: Scenario | None = None,
+) -> Result:
+    """Check the properties on the closure of local states and packets.
+
+    `weight` fixes the abstraction level of pasts; by default the cheapest level that gives a verdict is used.
+    `by_symmetry` switches on symmetry reduction. A counterexample that is not known to be shortest is compared with the
+    runs in the first `shorter_within` global states. With `assume_symmetry`, symmetry is tested on a sample only.
+
+    Raises UsageError if the engine or symmetry does not apply, and ModelError or PropertyError if the model or a
+    property fails. If the failing call may not occur in any real run, the error is `UnconfirmedCallError`.
+    """
+    require_local(properties, "--engine histories")
+    if reason := explain_unsupported(calls, bounds, scenario):
+        raise UsageError(f"--engine histories does not apply: {reason}; --engine states does")
+    if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
+        raise UsageError(f"--symmetry does not apply: {reason}")
+    checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
+    levels = (FULL,) if needs_transmissions(calls, bounds, scenario) else select_abstraction_levels(calls, checked)
+    if weight is not None and weight != FULL and levels == (FULL,):
+        raise UsageError(f"{LEVEL_NAMES[weight]} pasts do not decide these properties; they need full pasts")
+    with LimitMonitor(limits or Limits(), on_progress) as watch:
+        check = HistoriesCheck(calls, bounds, checked, watch, by_symmetry, scenario, assume_symmetry)
+        for chosen in (weight,) if weight is not None else levels:
+            if check.try_level(chosen):
+                break
+        check.raise_failure()
+        is_shortest = check.shorten(shorter_within)
+        labels, label_notes = check.label_counts()
+        results = tuple(
+            PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
+            if item == "Minimality" and item not in checked
+            else check.build_result(item)
+            for item in properties
+        )
+        watch.finished = True
+        space = check.closure.space
+        complete = check.closure.complete
+        event_counts = count_events(space, check.closure.retained)
+        results = downgrade_vacuous(results, properties, event_counts, calls.model)
+        complete = complete and all(result.verdict != "incomplete" or result.empty for result in results)
+        return Result(
+            engine="histories",
+            search="closure",
+            **model_result_fields(calls.loaded),
+            bounds=bounds,
+            complete=complete,
+            stopped=None if complete else watch.reason,
+            properties=results,
+            distinct_states=None,
+            transitions=None,
+            depth=None,
+            local_states=check.count_local_states(),
+            packets=int(np.count_nonzero(space.packets.reached[: int(space.packets.size[0])])),
+            seconds=watch.seconds,
+            peak_memory_bytes=peak_memory(),
+            labels=labels,
+            scenario=scenario.name if scenario else None,
+            pairs=check.closure.pairs,
+            pasts=LEVEL_NAMES[check.level],
+            symmetry="assumed" if assume_symmetry else None if check.unreduced_states is None else "verified",
+            shortest=is_shortest,
+            notes=(*compilation_notes(), *check.notes(), *label_notes),
+            judged=event_counts,
+            exhaustive=check.closure.complete,
+            refuses_sends=may_have_refused_send(space),
+            effort=check.closure.effort if isinstance(check.closure, TransmissionClosure) else 0,
+        )

@@ -1,0 +1,235 @@
+"""Kernels that index local states and packets by frontier, and link the frontiers that can coexist in a global state.
+
+A *frontier* is a process with the newest send that it knows of each process. `tables` describes the arrays.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from ..explicit.abstraction_levels import previous_send
+from ..explicit.tables import mix
+from .compatibility import can_coexist
+from .symmetry import is_in_sample, is_representative
+from .tables import CHECK_ONLY, SATURATED
+
+
+@kernel
+def add_cell(cells, heads, place, item):
+    """Prepend an item to the linked list whose head is `heads[place]`."""
+    new = cells.size[0]
+    cells.item[new] = item
+    cells.rest[new] = heads[place]
+    heads[place] = new
+    cells.size[0] = new + 1
+
+
+@kernel
+def find_frontier(frontiers, owner, newest):
+    """Return the number of the frontier with this owner and these newest events (0 if absent), and its hash."""
+    hash = mix(np.uint64(9), owner)
+    for event in newest:
+        hash = mix(hash, event)
+    mask = np.uint64(len(frontiers.table) - 1)
+    place = hash & mask
+    while frontiers.table[place] != 0:
+        old = frontiers.table[place] - 1
+        if frontiers.hash[old] == hash and frontiers.owner[old] == owner:
+            same = True
+            for process in range(len(newest)):
+                same = same and frontiers.newest[old, process] == newest[process]
+            if same:
+                return old, hash
+        place = (place + np.uint64(1)) & mask
+    return 0, hash
+
+
+@kernel
+def add_frontier(frontiers, owner, newest, sent, hash):
+    """Add a frontier and return its number; `sent` counts the sends up to each event."""
+    new = frontiers.size[0]
+    frontiers.owner[new] = owner
+    frontiers.total[new] = 0
+    for process in range(len(newest)):
+        frontiers.newest[new, process] = newest[process]
+        frontiers.sent[new, process] = 0
+        frontiers.total[new] += sent[newest[process]]
+    frontiers.locals[new] = frontiers.coexisting[new] = frontiers.length[new] = 0
+    mask = np.uint64(len(frontiers.table) - 1)
+    place = hash & mask
+    while frontiers.table[place] != 0:
+        place = (place + np.uint64(1)) & mask
+    frontiers.hash[new] = hash
+    frontiers.table[place] = new + 1
+    frontiers.size[0] = new + 1
+    return new
+
+
+@kernel
+def link_if_coexisting(index, numbers, sent, new, other, max_sends):
+    """Link two frontiers with each other if they can coexist."""
+    frontiers = index.frontiers
+    if can_coexist(frontiers.owner, frontiers.newest, index.events.previous, numbers, sent, new, other, max_sends):
+        add_cell(index.cells, frontiers.coexisting, new, other)
+        add_cell(index.cells, frontiers.coexisting, other, new)
+        frontiers.length[new] += 1
+        frontiers.length[other] += 1
+
+
+@kernel
+def link_from_list(index, numbers, sent, new, cell, process, number, max_sends):
+    """Link `new` with the frontiers in the list `cell` that can coexist with it.
+
+    Only frontiers that know fewer than `number` events of `process` are tried.
+    """
+    while cell > 0:
+        other = index.cells.item[cell]
+        if numbers[index.frontiers.newest[other, process]] < number:
+            link_if_coexisting(index, numbers, sent, new, other, max_sends)
+        cell = index.cells.rest[cell]
+
+
+@kernel
+def link_from_event(index, numbers, sent, new, event, max_sends):
+    """Link `new` with the frontiers that know `event` and can coexist with it."""
+    cell = index.events.told[event]
+    while cell > 0:
+        link_if_coexisting(index, numbers, sent, new, index.cells.item[cell], max_sends)
+        cell = index.cells.rest[cell]
+
+
+@kernel
+def link_coexisting(index, numbers, sent, new, origin, received, sender, max_sends):
+    """Link the frontier `new` with all older frontiers that can coexist with it.
+
+    `new` was first reached by a step from the frontier `origin` (0: none). If that step received the event `received`
+    (0: none), `sender` is the sender's frontier just after that event.
+
+    Knowledge only grows, so either of two lists contains all partners; the shorter one is searched. The first has the
+    partners of `origin` and, if the step was a send, the frontiers that know this send. The second has the partners of
+    `sender` and the frontiers that know `received`.
+    """
+    frontiers, events = index.frontiers, index.events
+    owner = frontiers.owner[new]
+    if origin == 0:
+        for other in range(1, new):
+            link_if_coexisting(index, numbers, sent, new, other, max_sends)
+    elif received > 0 and frontiers.length[sender] + events.length[received] < frontiers.length[origin]:
+        before = numbers[received]
+        link_from_list(
+            index, numbers, sent, new, frontiers.coexisting[sender], frontiers.owner[sender], before, max_sends
+        )
+        link_from_event(index, numbers, sent, new, received, max_sends)
+    else:
+        newest = frontiers.newest[new, owner]
+        link_from_list(index, numbers, sent, new, frontiers.coexisting[origin], owner, numbers[newest] + 1, max_sends)
+        if newest != frontiers.newest[origin, owner]:
+            link_from_event(index, numbers, sent, new, newest, max_sends)
+    for event in frontiers.newest[new]:
+        while event > 0:
+            add_cell(index.cells, events.told, event, new)
+            events.length[event] += 1
+            event = events.previous[event]
+
+
+@kernel
+def count_known_sends(numbers, newest):
+    """Return the number of known sends, given the newest known send of each process."""
+    total = 0
+    for event in newest:
+        total += numbers[event]
+    return total
+
+
+@kernel
+def find_frontier_with(frontiers, owner, newest, event):
+    """Return the frontier `newest` with the owner's entry replaced by `event`; 0 if it is not in the index.
+
+    The entry after the last frontier serves as scratch space and must exist.
+    """
+    changed = frontiers.newest[frontiers.size[0]]
+    for process in range(len(newest)):
+        changed[process] = newest[process]
+    changed[owner] = event
+    frontier, _ = find_frontier(frontiers, owner, changed)
+    return frontier
+
+
+@kernel
+def frontier_after(frontiers, pasts, sends, event):
+    """Return the frontier of the sender just after a send."""
+    return find_frontier_with(frontiers, sends.sender[event], pasts.newest[sends.past[event]], sends.known_as[event])
+
+
+@kernel
+def index_locals(index, begin, end, max_frontiers, pasts, sends, locals, symmetry):
+    """Index the local states `begin` to `end - 1` by frontier, except those that symmetry reduction drops.
+
+    Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed local state.
+    """
+    frontiers, cells, entries = index.frontiers, index.cells, index.locals
+    for local in range(begin, end):
+        past = locals.past[local]
+        if count_known_sends(sends.number, pasts.newest[past]) == symmetry.most_sends:
+            if is_representative(symmetry, sends, pasts.owner[past], pasts.newest[past]):
+                entries.frontier[local] = SATURATED
+            elif is_in_sample(symmetry, pasts.owner[past], pasts.newest[past]):
+                entries.frontier[local] = CHECK_ONLY
+            continue
+        owner, newest = pasts.owner[past], pasts.newest[past]
+        frontier, hash = find_frontier(frontiers, owner, newest)
+        if frontier == 0:
+            needed = 2 * frontiers.size[0] + symmetry.most_sends
+            if cells.size[0] + needed > len(cells.item) or frontiers.size[0] >= max_frontiers:
+                return local
+            received = entries.received[local]
+            sender = frontier_after(frontiers, pasts, sends, received) if received > 0 else 0
+            frontier = add_frontier(frontiers, owner, newest, sends.number, hash)
+            link_coexisting(
+                index, sends.number, sends.number, frontier, entries.origin[local],
+                sends.known_as[received] if sender > 0 else 0, sender, symmetry.most_sends - 1,
+            )  # fmt: skip
+        entries.frontier[local] = frontier
+        entries.rest[local] = frontiers.locals[frontier]
+        frontiers.locals[frontier] = local + 1
+    return end
+
+
+@kernel
+def index_events(index, begin, end, pasts, sends):
+    """Index send events under their representatives."""
+    events = index.events
+    for event in range(begin, end):
+        events.previous[event] = previous_send(pasts, sends, event)
+        representative = sends.known_as[event]
+        events.rest_alike[event] = events.alike[representative]
+        events.alike[representative] = event
+
+
+@kernel
+def index_packets(index, begin, end, first_event, pasts, sends, packets):
+    """Index the packets `begin` to `end - 1` by send event and by the sender's frontier.
+
+    Returns the number of *late* packets: those whose event has a representative from an earlier round, that is, before
+    `first_event`.
+    """
+    frontiers, entries, events = index.frontiers, index.packets, index.events
+    late = 0
+    for packet in range(begin, end):
+        event = packets.event[packet]
+        past = sends.past[event]
+        frontier, _ = find_frontier(frontiers, pasts.owner[past], pasts.newest[past])
+        to = packets.to[packet]
+        entries.rest_sent[packet] = frontiers.sent[frontier, to]
+        frontiers.sent[frontier, to] = packet
+        entries.rest_event[packet] = events.packets[event]
+        events.packets[event] = packet
+        representative = sends.known_as[event]
+        if representative < first_event:
+            entries.rest_late[packet] = events.late[representative, to]
+            events.late[representative, to] = packet
+            late += 1
+    return late

@@ -1,0 +1,376 @@
+"""Kernels for symmetry reduction in the histories engine, and for testing that the model treats all processes alike.
+
+An *orbit* is a set of frontiers (see `tables`) that differ only by a permutation (`renaming`) of processes. Each send
+event gets a hash (`codes`) under each permutation. The representative of an orbit belongs to process 1 and has the
+other processes sorted by the number of their known sends; the smallest hash breaks ties. This makes representatives
+similar to each other, so they share many model calls.
+
+Only frontiers that know as many sends as the bound allows are reduced. They cannot send, and can receive only messages
+that they know of, so no other frontier needs them as partners.
+
+Some orbits stay unreduced for the test. It has one checksum for each of three permutations that generate all others:
+the identity, a swap and a rotation. Each local step in these orbits adds a hash of the permuted call and its outcome to
+each checksum. If permuted calls have the same outcomes, the checksums are equal.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.kernels import kernel
+from ..explicit.abstraction_levels import FULL, LIGHT, previous_send
+from ..explicit.tables import Array, mix
+from .tables import CHECK_ONLY, SATURATED
+from .violations import newest_known_send
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+MAX_PROCESSES = 6
+
+
+class Symmetry(NamedTuple):
+    """The tables for symmetry reduction.
+
+    - `names[r, k]`: the image of process k under permutation r. The identity is first; empty without symmetry.
+    - `codes[r, e]`: the hash of send event e under permutation r.
+    - `alike[e]`: a hash that all permutations of e share.
+    - `most_sends`: the bound on sends.
+    - `one_in`: one orbit in this many stays unreduced.
+    """
+
+    names: Array
+    codes: Array
+    alike: Array
+    most_sends: int
+    one_in: int
+
+
+def new_symmetry(processes: int, max_sends: int, one_in: int) -> Symmetry:
+    """Return the tables for all permutations; one orbit in `one_in` stays unreduced. 0 switches symmetry off."""
+    names = np.array(list(permutations(range(processes))) if one_in else [], np.int64).reshape(-1, processes)
+    return Symmetry(names, np.zeros((len(names), 256), np.uint64), np.zeros(256, np.uint64), max_sends, one_in)
+
+
+def reserve_symmetry(symmetry: Symmetry, events: int) -> Symmetry:
+    """Return the tables with capacity for the hashes of `events` events."""
+    old = symmetry.codes
+    if len(symmetry.names) == 0 or events <= old.shape[1]:
+        return symmetry
+    codes = np.zeros((len(old), events + events // 2), np.uint64)
+    codes[:, : old.shape[1]] = old
+    alike = np.zeros(codes.shape[1], np.uint64)
+    alike[: len(symmetry.alike)] = symmetry.alike
+    return symmetry._replace(codes=codes, alike=alike)
+
+
+@kernel
+def permute_set(bits, renaming):
+    """Return a destination set, as bits, with its members permuted."""
+    result = np.uint64(0)
+    for process in range(len(renaming)):
+        if (bits >> np.uint64(process)) & np.uint64(1) != np.uint64(0):
+            result |= np.uint64(1) << np.uint64(renaming[process])
+    return result
+
+
+@kernel
+def hash_messages(words, processes, per_process, renaming, salt):
+    """Hash a set of messages under a permutation, independently of their order."""
+    total = np.uint64(0)
+    for process in range(processes):
+        for number in range(per_process):
+            slot = process * per_process + number
+            if (words[slot >> 6] >> np.uint64(slot & 63)) & np.uint64(1) != np.uint64(0):
+                total += mix(mix(salt, renaming[process]), number)
+    return total
+
+
+@kernel
+def hash_event(pasts, sends, dest_bits, per_process, codes, which, renaming, event):
+    """Hash an event under a permutation, from the hashes of the events that its abstracted past knows."""
+    past = sends.past[event]
+    code = mix(mix(np.uint64(21), renaming[sends.sender[event]]), permute_set(dest_bits[sends.dests[event]], renaming))
+    earlier = previous_send(pasts, sends, event)
+    code = mix(code, codes[which, earlier] if earlier > 0 else np.uint64(0))
+    if sends.weight[0] == LIGHT:
+        return code
+    processes = len(renaming)
+    code = mix(code, hash_messages(pasts.own[past], processes, per_process, renaming, np.uint64(22)))
+    for process in range(processes):
+        if sends.weight[0] == FULL:
+            newest = pasts.newest[past, process]
+            if newest > 0 and process != sends.sender[event]:
+                code += mix(mix(np.uint64(23), renaming[process]), codes[which, newest])
+        elif (dest_bits[sends.dests[event]] >> np.uint64(process)) & np.uint64(1) != np.uint64(0):
+            known = hash_messages(pasts.known[past, process], processes, per_process, renaming, np.uint64(24))
+            code += mix(mix(np.uint64(25), renaming[process]), known)
+    return mix(np.uint64(26), code)
+
+
+@kernel
+def hash_events(pasts, sends, dest_bits, per_process, symmetry, begin, end):
+    """Store the hashes, under all permutations, of the representatives among the events `begin` to `end - 1`."""
+    names, codes = symmetry.names, symmetry.codes
+    if len(names) == 0:
+        return
+    for event in range(begin, end):
+        if sends.known_as[event] == event:
+            alike = np.uint64(0)
+            for which in range(len(names)):
+                codes[which, event] = hash_event(
+                    pasts, sends, dest_bits, per_process, codes, which, names[which], event
+                )
+                alike += mix(np.uint64(30), codes[which, event])
+            symmetry.alike[event] = alike
+
+
+@kernel
+def hash_frontier(codes, which, renaming, owner, newest):
+    """Hash a frontier under a permutation."""
+    code = mix(np.uint64(27), renaming[owner])
+    for process in range(len(newest)):
+        if newest[process] > 0:
+            code += mix(mix(np.uint64(28), renaming[process]), codes[which, newest[process]])
+    return code
+
+
+@kernel
+def rank_frontier(sends, renaming, owner, newest):
+    """Return the rank of a permuted frontier; an orbit's representative has the smallest.
+
+    Ranks compare the owner's image first, then the number of known sends of each other process, larger ones first.
+    """
+    rank = np.int64(renaming[owner])
+    for name in range(len(newest)):
+        for process in range(len(newest)):
+            if renaming[process] == name and process != owner:
+                rank = rank * 4096 + 4095 - sends.number[newest[process]]
+    return rank
+
+
+@kernel
+def is_representative(symmetry, sends, owner, newest):
+    """Return whether no permutation of a frontier has a smaller rank, or equal rank and a smaller hash."""
+    codes, names = symmetry.codes, symmetry.names
+    if len(names) == 0:
+        return True
+    if owner != 0:
+        return False
+    rank = rank_frontier(sends, names[0], owner, newest)
+    own = hash_frontier(codes, 0, names[0], owner, newest)
+    for which in range(1, len(names)):
+        other = rank_frontier(sends, names[which], owner, newest)
+        if other < rank:
+            return False
+        if other == rank and hash_frontier(codes, which, names[which], owner, newest) < own:
+            return False
+    return True
+
+
+@kernel
+def hash_orbit(symmetry, owner, newest):
+    """Return a hash of a frontier that is the same for all members of its orbit."""
+    code = mix(np.uint64(31), symmetry.alike[newest[owner]])
+    for process in range(len(newest)):
+        code += mix(np.uint64(32), symmetry.alike[newest[process]])
+    return mix(np.uint64(33), code)
+
+
+@kernel
+def is_in_sample(symmetry, owner, newest):
+    """Return whether this frontier's orbit stays unreduced for the symmetry test."""
+    return symmetry.one_in > 0 and hash_orbit(symmetry, owner, newest) % np.uint64(symmetry.one_in) == np.uint64(0)
+
+
+@kernel
+def is_pruned(symmetry, frontiers, frontier, other, event, sends, scratch):
+    """Return whether symmetry reduction drops the result when `frontier` receives `event`, sent from `other`.
+
+    It does if the new frontier knows all sends, is no representative and is not needed for the symmetry test. `scratch`
+    has one entry for each process.
+    """
+    if len(symmetry.names) == 0:
+        return False
+    total = 0
+    for process in range(len(scratch)):
+        mine, theirs = frontiers.newest[frontier, process], frontiers.newest[other, process]
+        if process == sends.sender[event]:
+            theirs = sends.known_as[event]
+        scratch[process] = theirs if sends.number[theirs] > sends.number[mine] else mine
+        total += sends.number[scratch[process]]
+    owner = frontiers.owner[frontier]
+    return (
+        total == symmetry.most_sends
+        and not is_representative(symmetry, sends, owner, scratch)
+        and not is_in_sample(symmetry, owner, scratch)
+    )
+
+
+@kernel
+def orbit_size(symmetry, owner, newest):
+    """Return the number of frontiers in this frontier's orbit, itself included."""
+    names, codes = symmetry.names, symmetry.codes
+    same = 0
+    own = hash_frontier(codes, 0, names[0], owner, newest)
+    for which in range(len(names)):
+        same += hash_frontier(codes, which, names[which], owner, newest) == own
+    return len(names) // same
+
+
+@kernel
+def count_represented(symmetry, frontiers, entries, pasts, locals, end, counts):
+    """Return how many local states the first `end` ones represent, all permutations included.
+
+    Also writes one checksum for each permutation into `counts`. The checksums are equal if the unreduced frontiers,
+    with their numbers of local states and their verdicts, are closed under permutation.
+    """
+    names, codes = symmetry.names, symmetry.codes
+    total = 0
+    for local in range(end):
+        if entries.frontier[local] == SATURATED:
+            past = locals.past[local]
+            total += orbit_size(symmetry, pasts.owner[past], pasts.newest[past])
+        elif entries.frontier[local] > 0:
+            total += 1
+    for frontier in range(1, frontiers.size[0]):
+        here = 0
+        verdicts = 0
+        local = frontiers.locals[frontier]
+        while local > 0:
+            here += 1
+            verdicts |= locals.flags[local - 1]
+            local = entries.rest[local - 1]
+        for which in range(len(names)):
+            code = hash_frontier(codes, which, names[which], frontiers.owner[frontier], frontiers.newest[frontier])
+            counts[which] += mix(mix(mix(np.uint64(29), code), here), verdicts)
+    return total
+
+
+# mypy: disable-error-code="no-untyped-def"
+
+
+EVERY_ORBIT = 1
+"""The value of `one_in` that checks symmetry on every orbit."""
+
+MAX_FULL_CHECK_PAIRS = 4000
+"""Every orbit is checked as long as the closure has at most this many pairs."""
+
+SAMPLING_FACTOR = 8
+"""After that, one orbit in `SAMPLING_FACTOR` * n! is checked, which adds about an eighth to the work."""
+
+
+class Checksums(NamedTuple):
+    """The checksums for the permutations `which`: `every` over all orbits, `sampled` over one orbit in `one_in`.
+
+    `codes` and `newest` are scratch space.
+    """
+
+    which: Array
+    every: Array
+    sampled: Array
+    codes: Array
+    newest: Array
+    one_in: int
+
+
+def new_checksums(symmetry: Symmetry, processes: int) -> Checksums:
+    """Return checksums that are all zero."""
+    own = list(range(processes))
+    chosen = [own, [*own[1::-1], *own[2:]], [*own[1:], 0]] if len(symmetry.names) else []
+    which = np.array([symmetry.names.tolist().index(names) for names in chosen], np.int64)
+    every, sampled, codes = (np.zeros(len(which), np.uint64) for _ in range(3))
+    return Checksums(which, every, sampled, codes, np.zeros(processes, np.int32), SAMPLING_FACTOR * len(symmetry.names))
+
+
+@kernel
+def hash_local(checksums, symmetry, pasts, per_process, past):
+    """Write into `checksums.codes` the hashes of a local state's frontier and deliveries."""
+    processes = len(checksums.newest)
+    for place in range(len(checksums.which)):
+        which = checksums.which[place]
+        renaming = symmetry.names[which]
+        own = hash_messages(pasts.own[past], processes, per_process, renaming, np.uint64(41))
+        frontier = hash_frontier(symmetry.codes, which, renaming, pasts.owner[past], pasts.newest[past])
+        checksums.codes[place] = mix(frontier, own)
+
+
+@kernel
+def hash_outcome(step, steps):
+    """Hash a call's outcome: whether the packet waits, or which properties the alternatives violate."""
+    if step < 0:
+        return mix(np.uint64(42), np.uint64(-step))
+    total = np.uint64(0)
+    while step >= 0:
+        total += mix(np.uint64(43), steps.flags[step])
+        step = steps.alternative[step]
+    return total
+
+
+@kernel
+def add_checksum(checksums, place, code, is_sampled):
+    """Add a hash to the checksums of one permutation."""
+    checksums.every[place] += code
+    if is_sampled:
+        checksums.sampled[place] += code
+
+
+@kernel
+def checksum_receipts(checksums, symmetry, pairs, results, entries, pasts, sends, packets, locals, steps, per_process):
+    """Add receipts to the checksums; `results` has the first step of each pair.
+
+    Returns how many of the pairs were computed only for this check.
+    """
+    check_only = 0
+    newest = checksums.newest
+    last = -1
+    for index in range(len(pairs)):
+        local, packet = pairs[index, 0], pairs[index, 1]
+        past, event = locals.past[local], sends.known_as[packets.event[packet]]
+        owner = pasts.owner[past]
+        total = 0
+        for process in range(len(newest)):
+            newest[process] = sends.known_as[newest_known_send(pasts, sends, packets, past, packet, process)]
+            total += sends.number[newest[process]]
+        is_sampled = True
+        if total == symmetry.most_sends:
+            check_only += not is_representative(symmetry, sends, owner, newest)
+            is_sampled = hash_orbit(symmetry, owner, newest) % np.uint64(checksums.one_in) == np.uint64(0)
+            if not is_sampled and symmetry.one_in != EVERY_ORBIT:
+                continue
+        if local != last:
+            hash_local(checksums, symmetry, pasts, per_process, past)
+            last = local
+        outcome = hash_outcome(results[index], steps)
+        for place in range(len(checksums.which)):
+            code = mix(checksums.codes[place], symmetry.codes[checksums.which[place], event])
+            add_checksum(checksums, place, mix(code, outcome), is_sampled)
+    return check_only
+
+
+@kernel
+def checksum_sends(checksums, symmetry, wanted, choices, send_steps, dest_bits, pasts, locals, steps, per_process):
+    """Add the sends of local states to the checksums. Symmetry never drops a state that can send."""
+    for local in wanted:
+        past = locals.past[local]
+        hash_local(checksums, symmetry, pasts, per_process, past)
+        for choice in range(choices.shape[1]):
+            dests = choices[pasts.owner[past], choice]
+            if dests < 0:
+                continue
+            outcome = hash_outcome(send_steps.items[locals.sends[local] + choice], steps)
+            for place in range(len(checksums.which)):
+                named = permute_set(dest_bits[dests], symmetry.names[checksums.which[place]])
+                add_checksum(checksums, place, mix(mix(checksums.codes[place], named), outcome), True)
+
+
+@kernel
+def drop_unsampled(entries, symmetry, pasts, locals):
+    """Drop the local states that exist only for the symmetry test and are outside the new sample."""
+    for local in range(entries.size[0]):
+        past = locals.past[local]
+        if entries.frontier[local] == CHECK_ONLY and not is_in_sample(symmetry, pasts.owner[past], pasts.newest[past]):
+            entries.frontier[local] = 0

@@ -1,0 +1,129 @@
+"""The tables (structs of arrays) of the histories engine: an index of local states and packets by frontier.
+
+A *frontier* is a process (the owner) with the newest send that it knows of each process. Frontiers alone decide whether
+two local states can coexist. A local state that knows as many sends as the bound allows can receive only messages that
+it knows of, so its frontier is not indexed.
+
+Lists are linked: each item points to the next (`rest`). 0 ends a list, so lists store a local state as its number + 1.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from ..explicit.tables import Array, new_hash_index
+
+SendScript = tuple[tuple[frozenset[int], ...], ...]
+"""For each process, the destinations of its messages in the order of their sends."""
+
+SATURATED = -1
+"""Stored instead of the frontier for a local state that knows as many sends as the bound allows."""
+
+CHECK_ONLY = -2
+"""Like `SATURATED`, for a local state that is retained only for the symmetry test (see `symmetry`)."""
+
+
+class Frontiers(NamedTuple):
+    """Frontiers that allow another send. Entry 0 means none; entries 1 to n are those of the initial states."""
+
+    owner: Array
+    newest: Array  # (n): as in `Pasts`
+    total: Array  # number of messages that it knows
+    locals: Array  # its local states
+    sent: Array  # (n): the packets to each process that were sent by local states with this frontier
+    coexisting: Array  # linked list of the frontiers of other processes that can coexist
+    length: Array  # length of that list
+    hash: Array
+    table: Array
+    size: Array
+
+
+class Cells(NamedTuple):
+    """The cells of linked lists, for items that belong to several lists."""
+
+    item: Array
+    rest: Array
+    size: Array
+
+
+class LocalEntries(NamedTuple):
+    """The index entry of each local state.
+
+    `frontier` is its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it. `origin` is the frontier before the
+    step that first led to it, and `received` the event received in that step (0: none). `rest` links the local states
+    of one frontier.
+    """
+
+    frontier: Array
+    origin: Array
+    received: Array
+    rest: Array
+    size: Array
+
+
+class PacketEntries(NamedTuple):
+    """Each packet's successor in three lists: same frontier and destination, same event, and late packets."""
+
+    rest_sent: Array
+    rest_event: Array
+    rest_late: Array
+    size: Array
+
+
+class EventEntries(NamedTuple):
+    """The index entry of each send event: the sender's `previous` send, and the list of its `packets`.
+
+    A representative also lists the events that it represents (`alike`, linked by `rest_alike`), the frontiers that know
+    it (`told`, `length` cells), and the packets indexed in later rounds (`late`, newest first).
+    """
+
+    previous: Array
+    packets: Array
+    alike: Array
+    rest_alike: Array
+    told: Array
+    length: Array
+    late: Array  # (n): one list for each destination
+    size: Array
+
+
+class PairBuffer(NamedTuple):
+    """(Local state, packet) pairs whose receipts are still to be computed."""
+
+    pairs: Array
+    size: Array
+
+
+class Index(NamedTuple):
+    """All tables of the index."""
+
+    frontiers: Frontiers
+    cells: Cells
+    locals: LocalEntries
+    packets: PacketEntries
+    events: EventEntries
+
+
+def new_index(processes: int) -> Index:
+    """Return an empty index."""
+    capacity = 256
+
+    def ints(*shape: int) -> Array:
+        return np.zeros((capacity, *shape), np.int32)
+
+    def size(start: int) -> Array:
+        return np.array([start], np.int64)
+
+    n = processes
+    return Index(
+        Frontiers(
+            ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), np.zeros(capacity, np.uint64), new_hash_index(capacity),
+            size(1),
+        ),
+        Cells(ints(), ints(), size(1)),
+        LocalEntries(ints(), ints(), ints(), ints(), size(0)),
+        PacketEntries(ints(), ints(), ints(), size(0)),
+        EventEntries(ints(), ints(), ints(), ints(), ints(), ints(), ints(n), size(0)),
+    )  # fmt: skip

@@ -1,0 +1,253 @@
+"""The closure by transmissions, for models that buffer messages or send protocol packets, and for faults.
+
+The explicit-state engine computes and checks the local steps. This module also tracks which transmitting steps each
+process knows of, so that it pairs only states and packets that meet in a real run (README.md, "Packets of the
+protocol"). A *node* (`parts`) is a local state with that knowledge; a *parcel* is a packet with its transmission.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from copy import copy
+from typing import Any
+
+import numpy as np
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.support.stop_reason import Stopped, StopReason
+from ..explicit.enabled_actions import MissingSteps
+from ..explicit.property_monitors import PropertyMonitor
+from ..explicit.state_space import StateSpace
+from ..explicit.tables import Array, reserve, reserve_hashed
+from .tables import PairBuffer
+from .transmission_faults import drop_excess_faults, take_crashes, take_receipts
+from .transmission_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
+from .transmission_steps import intern_knowledge, intern_node, take_internals, take_sends
+from .transmission_tables import new_transmission_tables
+from .violations import new_violation_log, record_initial
+
+BATCH_SIZE = 1 << 14
+"""The number of (node, parcel) pairs in one batch."""
+
+LINKED_COST = 6
+"""The measured time for a node, in global states, if frontiers that know all sends are linked; else it is 1."""
+
+ENDLESS_REASON = Stopped(
+    "a process may transmit the same packets again and again, so its history grows without end",
+    StopReason.UNBOUNDED_HISTORY,
+)
+
+
+class TransmissionClosure:
+    """Computes the closure with full pasts, in rounds: index the new objects, let new nodes act, try new pairs."""
+
+    def __init__(self, space: StateSpace, monitor: PropertyMonitor, watch: LimitMonitor) -> None:
+        """Start on an empty `space`."""
+        self.space = space
+        self.monitor = monitor
+        self.watch = watch
+        self.complete = False
+        self._was_linked = False
+        self.buffer = PairBuffer(np.zeros((BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64))
+        self.starts: list[int] = space.initial_state()[: space.processes].tolist()
+        if monitor.active:
+            monitor.check_new_objects()
+        self._restart(space.bounds.sends - 1)
+
+    def _restart(self, max_sends: int) -> None:
+        """Start again from the initial states. Coexisting frontiers may know at most `max_sends` sends together.
+
+        As long as only sends transmit, this is one less than the bound, since every unknown packet adds a send.
+        """
+        self.max_sends = max_sends
+        self.violations = new_violation_log()
+        self.net = new_transmission_tables(self.space.system)
+        self.pairs = self.rounds = 0
+        self._indexed = {"events": 1, "parts": 0, "parcels": 1}
+        for process, state in enumerate(self.starts):
+            self.net.knowledge.owner[process] = process
+            intern_node(self.net.parts, state, intern_knowledge(self.net.knowledge), 0, 0)
+        record_initial(self.violations, self.space.locals, self.space.processes)
+
+    def run(self) -> None:
+        """Run rounds until nothing new appears or a limit is reached."""
+        while not self._must_stop():
+            if self.net.has_others[0] and self.max_sends < self.space.bounds.sends:
+                self._restart(self.space.bounds.sends)
+            events, parts, parcels = (self._take_pending(name) for name in ("events", "parts", "parcels"))
+            if parts[0] == parts[1]:
+                self.complete = True
+                return
+            self._add_to_index(events, parts, parcels)
+            self.rounds += 1
+            if not (self._take_own_steps(*parts) and self._process_pairs(parts, parcels)):
+                return
+
+    def link_all_frontiers(self) -> TransmissionClosure:
+        """Return this closure with links also between frontiers that know all sends together. Calls no model."""
+        if self.max_sends == self.space.bounds.sends:
+            return self
+        self._was_linked = True
+        linked = copy(self)
+        linked.complete = False
+        linked._restart(self.space.bounds.sends)
+        linked.run()
+        return linked
+
+    def _must_stop(self) -> bool:
+        if self.net.endless[0]:
+            self.watch.reason = ENDLESS_REASON
+            return True
+        sizes = int(self.net.parts.size[0]), self.pairs, int(self.net.parcels.size[0]) - 1
+        return self.watch.must_stop(*sizes, self.rounds, "histories")
+
+    def _take_pending(self, name: str) -> tuple[int, int]:
+        begin, end = self._indexed[name], int(getattr(self.net, name).size[0])
+        self._indexed[name] = end
+        return begin, end
+
+    def _add_to_index(self, events: tuple[int, int], parts: tuple[int, int], parcels: tuple[int, int]) -> None:
+        self._index_range(index_transmissions, *events)
+        self._index_range(index_nodes, *parts)
+        index_parcels(self.net, *parcels)
+
+    def _index_range(self, index_kernel: Any, begin: int, end: int) -> None:
+        while begin < end:
+            net = self.net
+            extra = end - begin
+            reserve(net.cells, max(len(net.cells.item) // 2, 4 * (len(net.frontiers.owner) + extra)))
+            net = self.net = net._replace(frontiers=reserve_hashed(net.frontiers, extra))
+            most = int(net.frontiers.size[0]) + extra
+            begin = index_kernel(net, begin, end, most, self.max_sends)
+
+    def _take_own_steps(self, begin: int, end: int) -> bool:
+        """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""
+        space, parts = self.space, self.net.parts
+        own = np.arange(begin, end, dtype=np.int32)
+        states = parts.state[begin:end]
+        total = self.net.frontiers.total[parts.frontier[begin:end]]
+        senders = own[(total < space.bounds.sends) & (space.locals.sent[states] < space.per_process)]
+        others = own if space.system.has_internal or space.system.crashes else own[:0]
+        pairs = np.zeros((0, 2), np.int32)
+        if not self._compute_local_steps(pairs, np.unique(parts.state[senders]), np.unique(parts.state[others])):
+            return False
+        width = space.choices.shape[1]
+        for chosen in _split_batches(senders, BATCH_SIZE // width):
+            self._reserve(len(chosen) * width)
+            take_sends(
+                self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets, space.locals,
+                space.packets, space.pasts, space.sends, space.rules, space.script,
+            )  # fmt: skip
+        for chosen in _split_batches(others, BATCH_SIZE):
+            self._reserve(len(chosen))
+            take_internals(
+                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
+            )
+        for chosen in _split_batches(others, BATCH_SIZE) if space.system.crashes else ():
+            self._reserve(len(chosen))
+            take_crashes(
+                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
+            )
+        return True
+
+    def _process_pairs(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
+        """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
+        most = self.space.bounds.sends
+        return self._receive_in_batches(
+            lambda begin: int(pair_nodes(self.net, self.buffer, begin, parts[1], most)), *parts
+        ) and self._receive_in_batches(
+            lambda begin: int(pair_parcels(self.net, self.buffer, begin, parcels[1], parts[0], most)), *parcels
+        )
+
+    def _receive_in_batches(self, add_pairs: Callable[[int], int], begin: int, end: int) -> bool:
+        """Like `Closure._fill_batches`, but compute the receipts of each batch; return False if stopped."""
+        while begin < end:
+            stopped_at = add_pairs(begin)
+            if self.buffer.size[0] == 0 and stopped_at == begin:
+                self.buffer = PairBuffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
+                continue
+            begin = stopped_at
+            if not self._receive(self.buffer.pairs[: self.buffer.size[0]]):
+                return False
+            self.buffer.size[0] = 0
+        return True
+
+    def _receive(self, pairs: Array) -> bool:
+        """Compute the receipts of these (node, parcel) pairs; return False if stopped."""
+        space, net = self.space, self.net
+        if net.most_faults:
+            pairs = pairs[: drop_excess_faults(net, pairs)]
+        met = np.stack([net.parts.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
+        none = np.zeros(0, np.int32)
+        if not self._compute_local_steps(met, none, none) or self._must_stop():
+            return False
+        self.pairs += len(pairs)
+        self._reserve(len(pairs))
+        take_receipts(
+            self.net, pairs, self.violations, space.known_steps, space.steps, space.local_packets, space.locals,
+            space.packets,
+        )  # fmt: skip
+        return True
+
+    def _reserve(self, steps: int) -> None:
+        """Reserve capacity for the results of `steps` steps with all their alternatives."""
+        model, net = self.space.model, self.net
+        steps *= model.max_alternatives
+        lost = self.space.system.losses if self.space.system.queued else 0
+        longest = self.rounds + lost + 2  # a process receives at most one parcel in each round
+        received = steps * (1 + lost) * longest
+        reserve(net.parcels, steps * model.max_transmitted)
+        self.net = net._replace(
+            knowledge=reserve_hashed(net.knowledge, (2 + lost) * steps + 1),
+            events=reserve_hashed(net.events, steps),
+            parts=reserve_hashed(net.parts, steps),
+            received=reserve_hashed(net.received, received),
+        )
+
+    def _compute_local_steps(self, pairs: Array, senders: Array, others: Array) -> bool:
+        """Compute and check the local steps of these pairs and local states; return False if interrupted."""
+        space = self.space
+
+        def count(items: Array) -> Array:
+            return np.array([len(items)], np.int64)
+
+        none = np.zeros(0, np.int32)
+        missing = MissingSteps(
+            pairs.copy(), count(pairs), senders.copy(), count(senders), others.copy(), count(others),
+            np.zeros((0, space.processes), np.int32), count(none), none, count(none), count(none),
+        )  # fmt: skip
+        if not space.compute_missing(missing, self.watch.is_interrupted):
+            return False
+        if self.monitor.active:
+            self.monitor.check_new_steps(missing)
+        return True
+
+    @property
+    def retained(self) -> Array:
+        """A mask of the local states that the closure reached."""
+        met: Array = self.space.locals.reached[: int(self.space.locals.size[0])] != 0
+        return met
+
+    @property
+    def local_states(self) -> int:
+        """The number of local states that the closure reached."""
+        return int(np.count_nonzero(self.retained))
+
+    @property
+    def effort(self) -> int:
+        """The approximate number of global states that an explicit search visits in the time of this closure."""
+        return int(self.net.parts.size[0]) * (LINKED_COST if self._was_linked or self.net.has_others[0] else 1)
+
+    @property
+    def note(self) -> str:
+        """A note for the result, with the numbers of nodes and parcels."""
+        parts, parcels = int(self.net.parts.size[0]), int(self.net.parcels.size[0]) - 1
+        return f"counted separately for each history of transmissions: {parts:,} local states, {parcels:,} packets"
+
+    def count_unreduced(self) -> None:
+        """Return None: this closure has no symmetry reduction."""
+        return None
+
+
+def _split_batches(items: Array, size: int) -> list[Array]:
+    return [items[begin : begin + max(1, size)] for begin in range(0, len(items), max(1, size))]

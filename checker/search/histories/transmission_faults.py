@@ -1,0 +1,132 @@
+"""Kernels that apply channel order and faults to the closure by transmissions (terms: `transmission_tables`).
+
+Each fault is charged to one process: a crash or restart to its process, a duplicate or loss to the packet's receiver. A
+transmission records the faults of its process so far, so the faults in a past can be added up like its sends.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from ..explicit.enabled_actions import FIFO_DELIVERY, UNORDERED
+from ..explicit.local_steps import WAITS
+from ..explicit.tables import CRASHED_ID, find_slot, pair_key
+from .transmission_steps import copy_knowledge, has_received, insert_received, intern_knowledge, newest_known, take_step
+from .transmission_tables import CRASH, DUPLICATE, LOSS, RESTART
+
+BORROW_BITS = (DUPLICATE + LOSS + CRASH + RESTART) << 11
+"""The highest bit of each count. A subtraction sets one of them if a count becomes negative."""
+
+
+@kernel
+def faults_allowed(faults, max_faults):
+    """Return whether each of the four counts in `faults` is at most that in `max_faults`."""
+    return (max_faults - faults) & BORROW_BITS == 0
+
+
+@kernel
+def count_faults(net, known, parcel):
+    """Return the packed fault counts that the knowledge `known` and the parcel (0: none) know of together."""
+    knowledge = net.knowledge
+    total = knowledge.faults[known]
+    for process in range(knowledge.newest.shape[1]):
+        event = newest_known(net, known, parcel, process)
+        if event > 0 and process != knowledge.owner[known]:
+            total += knowledge.faults[net.events.before[event]]
+    return total
+
+
+@kernel
+def drop_excess_faults(net, pairs):
+    """Remove the (node, parcel) pairs that meet only after more faults than allowed; return how many are left."""
+    kept = 0
+    for place in range(len(pairs)):
+        node, parcel = pairs[place, 0], pairs[place, 1]
+        known = net.parts.knowledge[node]
+        again = DUPLICATE if has_received(net.received, net.knowledge.received[known], parcel) else 0
+        if faults_allowed(count_faults(net, known, parcel) + again, net.most_faults):
+            pairs[kept, 0], pairs[kept, 1] = node, parcel
+            kept += 1
+    return kept
+
+
+@inlined
+def find_receive_step(net, node, parcel, known_steps):
+    """Return the first local step in which a node receives a parcel; negative if it waits or is not computed."""
+    place = find_slot(known_steps.keys, pair_key(net.parts.state[node], net.parcels.packet[parcel]))
+    return known_steps.values[place] if known_steps.keys[place] != 0 else np.int32(WAITS)
+
+
+@kernel
+def newest_unreceived(net, known, event, end):
+    """Return the newest parcel in transit to the owner of `known` from `event` or its process's earlier ones.
+
+    Only parcels with numbers below `end` count; on one channel, older parcels have lower numbers. 0 if there is none.
+    """
+    parcels, knowledge = net.parcels, net.knowledge
+    found = 0
+    while event > 0 and found == 0:
+        parcel = net.events.first[event]
+        while parcel > 0 and parcel < end and parcels.transmission[parcel] == event:
+            is_addressed = parcels.to[parcel] == knowledge.owner[known]
+            if is_addressed and not has_received(net.received, knowledge.received[known], parcel):
+                found = parcel
+            parcel += 1
+        event = net.events.previous[event]
+    return found
+
+
+@kernel
+def add_fault(net, known, fault, lost):
+    """Return the knowledge with one more fault; `lost` is the parcel that the fault loses, or 0."""
+    new = copy_knowledge(net.knowledge, known)
+    net.knowledge.faults[new] += fault
+    if lost > 0:
+        net.knowledge.received[new] = insert_received(net.received, net.knowledge.received[known], lost)
+    return intern_knowledge(net.knowledge)
+
+
+@kernel
+def lose_parcels_ahead(net, node, parcel, known_steps):
+    """Return a node's knowledge after the loss of all parcels that a FIFO channel would hand over before `parcel`.
+
+    Returns -1 if the bound does not allow these losses. A duplicate has no fixed position, so nothing precedes it.
+    """
+    known = np.int64(net.parts.knowledge[node])
+    if has_received(net.received, net.knowledge.received[known], parcel):
+        return known
+    ahead = newest_unreceived(net, known, net.parcels.transmission[parcel], np.int64(parcel))
+    while ahead > 0:
+        if net.channel == FIFO_DELIVERY or find_receive_step(net, node, ahead, known_steps) >= 0:
+            if not faults_allowed(count_faults(net, known, parcel) + LOSS, net.most_faults):
+                return -1
+            known = add_fault(net, known, LOSS, ahead)
+        ahead = newest_unreceived(net, known, net.parcels.transmission[ahead], ahead)
+    return known
+
+
+@kernel
+def take_receipts(net, pairs, violations, known_steps, steps, local_packets, locals, packets):
+    """Take the receive steps of those (node, parcel) pairs that the channels allow."""
+    for index in range(len(pairs)):
+        node, parcel = pairs[index, 0], pairs[index, 1]
+        step = find_receive_step(net, node, parcel, known_steps)
+        known = np.int64(net.parts.knowledge[node])
+        if step >= 0 and net.channel != UNORDERED:
+            known = lose_parcels_ahead(net, node, parcel, known_steps)
+        if known >= 0:
+            take_step(net, node, known, parcel, step, 0, violations, steps, local_packets, locals, packets)
+
+
+@kernel
+def take_crashes(net, wanted, violations, steps, local_packets, locals, packets):
+    """Let the nodes `wanted` crash, or restart if they have crashed, as far as the bound allows."""
+    for node in wanted:
+        state, known = net.parts.state[node], net.parts.knowledge[node]
+        fault = RESTART if locals.model[state] == CRASHED_ID else CRASH
+        if faults_allowed(count_faults(net, known, 0) + fault, net.most_faults):
+            after = add_fault(net, known, fault, 0)
+            take_step(net, node, after, 0, locals.fault[state], 0, violations, steps, local_packets, locals, packets)

@@ -1,0 +1,173 @@
+"""Kernels that index nodes and parcels by frontier, and list each compatible pair once.
+
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
+parcel is indexed no later than any node that knows of its transmission. So a new parcel needs pairing only with older
+nodes that do not know of it.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from precede.checker.support.native.kernels import kernel
+from .compatibility import count_joint_sends
+from .index import add_frontier, find_frontier, find_frontier_with, link_coexisting
+from .pairing import add_pair
+from .transmission_faults import faults_allowed
+from .transmission_steps import has_received
+from .transmission_tables import DUPLICATE
+
+
+@kernel
+def frontier_after(net, event):
+    """Return the frontier of a process just after a transmission."""
+    events = net.events
+    newest = net.knowledge.newest[events.before[event]]
+    return find_frontier_with(net.frontiers, events.sender[event], newest, event)
+
+
+@kernel
+def intern_frontier(net, known, origin, received, max_sends):
+    """Return the frontier of the knowledge `known`, indexing it if it is new; -1 if cells may run out."""
+    frontiers, events = net.frontiers, net.events
+    owner, newest = net.knowledge.owner[known], net.knowledge.newest[known]
+    frontier, hash = find_frontier(frontiers, owner, newest)
+    if frontier > 0:
+        return frontier
+    needed = 2 * frontiers.size[0]
+    for event in newest:
+        needed += events.number[event]
+    if net.cells.size[0] + needed > len(net.cells.item):
+        return -1
+    sender = frontier_after(net, received) if received > 0 else 0
+    frontier = add_frontier(frontiers, owner, newest, events.sent, hash)
+    if frontiers.total[frontier] <= max_sends:
+        link_coexisting(net, events.number, events.sent, frontier, origin, received, sender, max_sends)
+    return frontier
+
+
+@kernel
+def index_transmissions(net, begin, end, max_frontiers, max_sends):
+    """Index the frontiers just before the transmissions `begin` to `end - 1`.
+
+    Stops early if cells may run out or there are `max_frontiers` frontiers. Returns the first unprocessed transmission.
+    Coexisting frontiers know at most `max_sends` sends together.
+    """
+    events = net.events
+    for event in range(begin, end):
+        if net.frontiers.size[0] >= max_frontiers:
+            return event
+        frontier = intern_frontier(net, events.before[event], events.origin[event], events.received[event], max_sends)
+        if frontier < 0:
+            return event
+        events.frontier[event] = frontier
+    return end
+
+
+@kernel
+def index_nodes(net, begin, end, max_frontiers, max_sends):
+    """Index the nodes `begin` to `end - 1` by frontier. Stop and return as `index_transmissions` does."""
+    nodes = net.parts
+    for node in range(begin, end):
+        if net.frontiers.size[0] >= max_frontiers:
+            return node
+        frontier = intern_frontier(net, nodes.knowledge[node], nodes.origin[node], nodes.received[node], max_sends)
+        if frontier < 0:
+            return node
+        nodes.frontier[node] = frontier
+        nodes.rest[node] = net.frontiers.locals[frontier]
+        net.frontiers.locals[frontier] = node + 1
+    return end
+
+
+@kernel
+def index_parcels(net, begin, end):
+    """Index the parcels `begin` to `end - 1` by the frontiers before their transmissions."""
+    parcels = net.parcels
+    for parcel in range(begin, end):
+        frontier = net.events.frontier[parcels.transmission[parcel]]
+        to = parcels.to[parcel]
+        parcels.rest_sent[parcel] = net.frontiers.sent[frontier, to]
+        net.frontiers.sent[frontier, to] = parcel
+
+
+@kernel
+def within_send_bound(net, frontier, event, max_sends):
+    """Return whether a frontier plus a transmission that it does not know of stays within the bound on sends."""
+    if net.events.is_send[event] == 0:
+        return True
+    frontiers = net.frontiers
+    before = net.events.frontier[event]
+    return count_joint_sends(frontiers.newest, net.events.sent, frontier, before) < max_sends
+
+
+@kernel
+def pair_with_known(net, buffer, node):
+    """Pair a node with the parcels to its process that it knows of and has not received.
+
+    If duplicates are allowed, offer the received ones again.
+    """
+    knowledge, parcels = net.knowledge, net.parcels
+    known = net.parts.knowledge[node]
+    again = faults_allowed(knowledge.faults[known] + DUPLICATE, net.most_faults)
+    for process in range(knowledge.newest.shape[1]):
+        event = knowledge.newest[known, process]
+        while event > 0:
+            parcel = net.events.first[event]
+            while parcel > 0 and parcel < parcels.size[0] and parcels.transmission[parcel] == event:
+                if parcels.to[parcel] == knowledge.owner[known] and (
+                    again or not has_received(net.received, knowledge.received[known], parcel)
+                ):
+                    add_pair(buffer, node, parcel)
+                parcel += 1
+            event = net.events.previous[event]
+
+
+@kernel
+def pair_nodes(net, buffer, begin, end, max_sends):
+    """Pair the nodes `begin` to `end - 1` with all indexed parcels.
+
+    Returns the first node whose pairs did not fit into the buffer, or `end`.
+    """
+    for node in range(begin, end):
+        size = buffer.size[0]
+        pair_with_known(net, buffer, node)
+        frontier = net.parts.frontier[node]
+        owner = net.frontiers.owner[frontier]
+        cell = net.frontiers.coexisting[frontier]
+        while cell > 0:
+            parcel = net.frontiers.sent[net.cells.item[cell], owner]
+            while parcel > 0:
+                if within_send_bound(net, frontier, net.parcels.transmission[parcel], max_sends):
+                    add_pair(buffer, node, parcel)
+                parcel = net.parcels.rest_sent[parcel]
+            cell = net.cells.rest[cell]
+        if buffer.size[0] > len(buffer.pairs):
+            buffer.size[0] = size
+            return node
+    return end
+
+
+@kernel
+def pair_parcels(net, buffer, begin, end, before, max_sends):
+    """Pair the parcels `begin` to `end - 1` with the nodes below `before`. Return as `pair_nodes` does."""
+    frontiers = net.frontiers
+    for parcel in range(begin, end):
+        size = buffer.size[0]
+        event = net.parcels.transmission[parcel]
+        cell = frontiers.coexisting[net.events.frontier[event]]
+        while cell > 0:
+            frontier = net.cells.item[cell]
+            if frontiers.owner[frontier] == net.parcels.to[parcel] and within_send_bound(
+                net, frontier, event, max_sends
+            ):
+                node = frontiers.locals[frontier]
+                while node > 0:
+                    if node - 1 < before:
+                        add_pair(buffer, node - 1, parcel)
+                    node = net.parts.rest[node - 1]
+            cell = net.cells.rest[cell]
+        if buffer.size[0] > len(buffer.pairs):
+            buffer.size[0] = size
+            return parcel
+    return end

@@ -1,0 +1,280 @@
+"""Kernels that apply local steps in the closure by transmissions: they update knowledge, and create nodes and parcels.
+
+A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`).
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from ..explicit.causal_pasts import is_subset
+from ..explicit.interning import intern_held
+from ..explicit.local_checks import NEEDLESS_DELAY
+from ..explicit.local_steps import WAITS_NEEDLESSLY
+from ..explicit.tables import mix
+from .transmission_tables import DUPLICATE
+from .violations import record_violation
+
+
+@kernel
+def copy_knowledge(knowledge, known):
+    """Write a copy of the entry `known` at index `size`, to be changed and interned."""
+    new = knowledge.size[0]
+    knowledge.owner[new] = knowledge.owner[known]
+    knowledge.received[new] = knowledge.received[known]
+    knowledge.faults[new] = knowledge.faults[known]
+    for process in range(knowledge.newest.shape[1]):
+        knowledge.newest[new, process] = knowledge.newest[known, process]
+    return new
+
+
+@kernel
+def intern_knowledge(knowledge):
+    """Intern the knowledge that was written at index `size`, and return its number."""
+    new = knowledge.size[0]
+    hash = mix(mix(mix(np.uint64(31), knowledge.owner[new]), knowledge.received[new]), knowledge.faults[new])
+    for process in range(knowledge.newest.shape[1]):
+        hash = mix(hash, knowledge.newest[new, process])
+    mask = np.uint64(len(knowledge.table) - 1)
+    slot = hash & mask
+    while knowledge.table[slot] != 0:
+        old = knowledge.table[slot] - 1
+        same = knowledge.owner[old] == knowledge.owner[new] and knowledge.received[old] == knowledge.received[new]
+        same = same and knowledge.faults[old] == knowledge.faults[new]
+        for process in range(knowledge.newest.shape[1]):
+            same = same and knowledge.newest[old, process] == knowledge.newest[new, process]
+        if same:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    knowledge.table[slot] = new + 1
+    knowledge.hash[new] = hash
+    knowledge.size[0] = new + 1
+    return new
+
+
+@kernel
+def insert_received(received, items, parcel):
+    """Return the descending list `items` with `parcel` inserted."""
+    rest = items
+    while rest > 0 and received.event[rest] > parcel:
+        rest = received.rest[rest]
+    result = intern_held(received, parcel, rest)
+    last = parcel
+    while True:
+        following = 0
+        item = items
+        while item > 0 and received.event[item] > last:
+            following = received.event[item]
+            item = received.rest[item]
+        if following == 0:
+            return result
+        result = intern_held(received, following, result)
+        last = following
+
+
+@kernel
+def has_received(received, items, parcel):
+    """Return whether a parcel is in the descending list `items`."""
+    while items > 0 and received.event[items] > parcel:
+        items = received.rest[items]
+    return items > 0 and received.event[items] == parcel
+
+
+@inlined
+def newest_known(net, known, parcel, process):
+    """Return the newest transmission of a process that `known` or the parcel (0: none) knows of."""
+    knowledge, events = net.knowledge, net.events
+    mine = knowledge.newest[known, process]
+    if parcel == 0:
+        return mine
+    event = net.parcels.transmission[parcel]
+    theirs = event if process == events.sender[event] else knowledge.newest[events.before[event], process]
+    return theirs if events.number[theirs] > events.number[mine] else mine
+
+
+@kernel
+def learn_receipt(net, known, parcel):
+    """Return the receiver's knowledge after a receipt: it gains the parcel and the sender's known transmissions.
+
+    A parcel that it has received before counts as a duplicate.
+    """
+    knowledge = net.knowledge
+    new = copy_knowledge(knowledge, known)
+    for process in range(knowledge.newest.shape[1]):
+        knowledge.newest[new, process] = newest_known(net, known, parcel, process)
+    if has_received(net.received, knowledge.received[known], parcel):
+        knowledge.faults[new] += DUPLICATE
+    else:
+        knowledge.received[new] = insert_received(net.received, knowledge.received[known], parcel)
+    return intern_knowledge(knowledge)
+
+
+@kernel
+def learn_transmission(net, known, event):
+    """Return the knowledge of a process just after its own transmission."""
+    new = copy_knowledge(net.knowledge, known)
+    net.knowledge.newest[new, net.knowledge.owner[known]] = event
+    return intern_knowledge(net.knowledge)
+
+
+@kernel
+def intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets):
+    """Return the number of the transmission by `step` with knowledge `known`; create its parcels if it is new."""
+    events, parcels = net.events, net.parcels
+    hash = mix(mix(np.uint64(32), known), step)
+    mask = np.uint64(len(events.table) - 1)
+    slot = hash & mask
+    while events.table[slot] != 0:
+        old = events.table[slot] - 1
+        if events.before[old] == known and events.step[old] == step:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = events.size[0]
+    sender = net.knowledge.owner[known]
+    previous = net.knowledge.newest[known, sender]
+    events.before[new] = known
+    events.step[new] = step
+    events.sender[new] = sender
+    events.number[new] = events.number[previous] + 1
+    events.sent[new] = events.sent[previous] + is_send
+    events.is_send[new] = is_send
+    events.previous[new] = previous
+    events.origin[new] = origin
+    events.received[new] = received
+    events.frontier[new] = events.told[new] = events.length[new] = 0
+    events.first[new] = parcels.size[0] if steps.length[step] > 0 else 0
+    events.hash[new] = hash
+    events.table[slot] = new + 1
+    events.size[0] = new + 1
+    repeats = 0
+    while previous > 0:
+        repeats += events.step[previous] == step
+        previous = events.previous[previous]
+    if repeats > net.most_repeats:
+        net.endless[0] = 1
+    for item in range(steps.first[step], steps.first[step] + steps.length[step]):
+        packet = local_packets.items[item]
+        parcel = parcels.size[0]
+        parcels.packet[parcel] = packet
+        parcels.transmission[parcel] = new
+        parcels.to[parcel] = packets.to[packet]
+        parcels.rest_sent[parcel] = 0
+        parcels.size[0] = parcel + 1
+        packets.reached[packet] = 1
+    return new
+
+
+@kernel
+def intern_node(nodes, state, known, origin, received):
+    """Return the number of a node, adding it if it is new. `origin` is the frontier before the step that leads to it,
+    and `received` the transmission received in that step."""
+    hash = mix(mix(np.uint64(33), state), known)
+    mask = np.uint64(len(nodes.table) - 1)
+    slot = hash & mask
+    while nodes.table[slot] != 0:
+        old = nodes.table[slot] - 1
+        if nodes.state[old] == state and nodes.knowledge[old] == known:
+            return old
+        slot = (slot + np.uint64(1)) & mask
+    new = nodes.size[0]
+    nodes.state[new] = state
+    nodes.knowledge[new] = known
+    nodes.origin[new] = origin
+    nodes.received[new] = received
+    nodes.frontier[new] = nodes.rest[new] = 0
+    nodes.hash[new] = hash
+    nodes.table[slot] = new + 1
+    nodes.size[0] = new + 1
+    return new
+
+
+@kernel
+def count_sends(net, known, parcel):
+    """Return the number of sends that `known` and the parcel (0: none) know of together."""
+    total = 0
+    for process in range(net.knowledge.newest.shape[1]):
+        total += net.events.sent[newest_known(net, known, parcel, process)]
+    return total
+
+
+@kernel
+def take_step(net, node, known, parcel, step, is_send, violations, steps, local_packets, locals, packets):
+    """Apply a local step and its alternatives to a node and a parcel (0: none), and record any violations.
+
+    `known` is the node's knowledge, with the losses, crash or restart that the step needs.
+    """
+    origin = net.parts.frontier[node]
+    if step == WAITS_NEEDLESSLY:
+        record_violation(violations, NEEDLESS_DELAY, count_sends(net, known, parcel), node, parcel, -1)
+    if step < 0:
+        return
+    received = net.parcels.transmission[parcel]
+    if parcel > 0:
+        known = learn_receipt(net, known, parcel)
+    while step >= 0:
+        after = known
+        if is_send != 0 or steps.length[step] > 0:
+            event = intern_transmission(net, known, step, is_send, origin, received, steps, local_packets, packets)
+            after = learn_transmission(net, known, event)
+            if is_send == 0:
+                net.has_others[0] = 1
+        new = intern_node(net.parts, steps.next[step], after, origin, received)
+        locals.reached[steps.next[step]] = 1
+        if steps.flags[step] != 0:
+            record_violation(violations, steps.flags[step], count_sends(net, after, 0), new, 0, new)
+        step = steps.alternative[step]
+
+
+@kernel
+def reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
+    """Return whether a send transmits to every destination, except a sender that takes its copy at once."""
+    past = locals.past[steps.next[step]]
+    owner = pasts.owner[past]
+    event = pasts.newest[past, owner]
+    missed = rules.dest_bits[sends.dests[event]]
+    if rules.takes_own:
+        missed &= ~(np.uint64(1) << np.uint64(owner))
+    for item in range(steps.first[step], steps.first[step] + steps.length[step]):
+        packet = local_packets.items[item]
+        if packets.event[packet] == event:
+            missed &= ~(np.uint64(1) << np.uint64(packets.to[packet]))
+    return missed == np.uint64(0)
+
+
+@kernel
+def take_sends(
+    net, wanted, width, violations, send_steps, steps, local_packets, locals, packets, pasts, sends, rules, script
+):
+    """Take the sends of the nodes `wanted` that the scenario allows. The local steps must be computed already."""
+    for node in wanted:
+        state = net.parts.state[node]
+        past, sent = locals.past[state], locals.sent[state]
+        owner = pasts.owner[past]
+        for choice in range(width):
+            if len(script.on) > 0 and not (
+                script.choice[owner, sent] == choice and is_subset(script.after[owner, sent], pasts.own[past])
+            ):
+                continue
+            step = send_steps.items[locals.sends[state] + choice]
+            take_step(
+                net, node, net.parts.knowledge[node], 0, step, 1, violations, steps, local_packets, locals, packets
+            )
+            while step >= 0:
+                if not reaches_all(step, steps, local_packets, locals, packets, pasts, sends, rules):
+                    net.passes_on[0] = 1
+                step = steps.alternative[step]
+
+
+@kernel
+def take_internals(net, wanted, violations, steps, local_packets, locals, packets):
+    """Take the internal steps of the nodes `wanted`, and record messages that they hold back needlessly."""
+    for node in wanted:
+        state = net.parts.state[node]
+        if locals.flags[state] & NEEDLESS_DELAY != 0:
+            cost = count_sends(net, net.parts.knowledge[node], 0)
+            record_violation(violations, NEEDLESS_DELAY, cost, node, 0, node)
+        step = locals.internal[state]
+        take_step(net, node, net.parts.knowledge[node], 0, step, 0, violations, steps, local_packets, locals, packets)

@@ -1,0 +1,214 @@
+"""Kernels that record the violating steps of the closure, and the step that first led to each local state.
+
+Each violation has a *cost*, and the cheapest ones are stored for each property bit. With full pasts the cost is the
+number of sends and deliveries in the causal past. That is the length of the shortest run to the violation, unless the
+model has internal events or a sender takes its own copy within the send. With abstracted pasts the cost is the number
+of sends.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from precede.checker.support.native.kernels import inlined, kernel
+from ..explicit.abstraction_levels import FULL
+from ..explicit.causal_pasts import is_subset
+from ..explicit.local_checks import NEEDLESS_DELAY
+from ..explicit.local_steps import WAITS_NEEDLESSLY
+from ..explicit.tables import Array
+
+PROPERTY_BITS = 31
+MAX_CANDIDATES = 64
+"""The number of violating steps stored for each property bit."""
+
+SEND_STEP = -1
+INTERNAL_STEP = -2
+"""Stored instead of the packet when the violating step is a send or an internal step."""
+
+
+class ViolationLog(NamedTuple):
+    """For each property bit: the number of violating steps (`met`) and the `kept` cheapest ones, with their cost, local
+    state, packet (or SEND_STEP, INTERNAL_STEP) and resulting local state (-1: the packet waits)."""
+
+    met: Array
+    kept: Array
+    cost: Array  # (MAX_CANDIDATES)
+    local: Array
+    packet: Array
+    after: Array
+
+
+def new_violation_log() -> ViolationLog:
+    """Return an empty record of violations."""
+
+    def ints() -> Array:
+        return np.zeros((PROPERTY_BITS, MAX_CANDIDATES), np.int32)
+
+    return ViolationLog(
+        np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64), ints(), ints(), ints(), ints()
+    )
+
+
+@kernel
+def popcount(word):
+    """Count the set bits of a word."""
+    count = 0
+    while word != np.uint64(0):
+        word &= word - np.uint64(1)
+        count += 1
+    return count
+
+
+@kernel
+def count_deliveries(pasts, past):
+    """Count the messages delivered at the owner of a past."""
+    count = 0
+    for word in range(pasts.own.shape[1]):
+        count += popcount(pasts.own[past, word])
+    return count
+
+
+@kernel
+def newest_known_send(pasts, sends, packets, past, packet, process):
+    """Return the newest send of a process that a past or a packet (0 for none) knows."""
+    mine = pasts.newest[past, process]
+    if packet <= 0:
+        return mine
+    event = packets.event[packet]
+    theirs = event if sends.sender[event] == process else pasts.newest[sends.past[event], process]
+    return theirs if sends.number[theirs] > sends.number[mine] else mine
+
+
+@kernel
+def count_past_events(pasts, sends, packets, past, packet):
+    """Count the sends, and with full pasts the deliveries, in a past and that of a packet (0 for none)."""
+    owner = pasts.owner[past]
+    total = 0
+    for process in range(pasts.newest.shape[1]):
+        newest = newest_known_send(pasts, sends, packets, past, packet, process)
+        total += sends.number[newest]
+        if sends.weight[0] == FULL:
+            if process == owner:
+                total += count_deliveries(pasts, past)
+            elif newest > 0:
+                total += count_deliveries(pasts, sends.past[newest])
+    return total
+
+
+@kernel
+def record_violation(log, bits, cost, local, packet, after):
+    """Record a violating step for each property in `bits`, if it is among the cheapest."""
+    for bit in range(PROPERTY_BITS):
+        if (bits >> bit) & 1 == 0:
+            continue
+        log.met[bit] += 1
+        rank = log.kept[bit]
+        if rank == MAX_CANDIDATES:
+            if cost >= log.cost[bit, MAX_CANDIDATES - 1]:
+                continue
+            rank = MAX_CANDIDATES - 1
+        else:
+            log.kept[bit] += 1
+        while rank > 0 and log.cost[bit, rank - 1] > cost:
+            log.cost[bit, rank] = log.cost[bit, rank - 1]
+            log.local[bit, rank] = log.local[bit, rank - 1]
+            log.packet[bit, rank] = log.packet[bit, rank - 1]
+            log.after[bit, rank] = log.after[bit, rank - 1]
+            rank -= 1
+        log.cost[bit, rank] = cost
+        log.local[bit, rank] = local
+        log.packet[bit, rank] = packet
+        log.after[bit, rank] = after
+
+
+@kernel
+def record_initial(log, locals, processes):
+    """Record the violations in the initial local states."""
+    for local in range(processes):
+        record_violation(log, locals.flags[local], 0, local, INTERNAL_STEP, local)
+
+
+@inlined
+def record_steps(step, local, packet, known_packet, first_new, entries, log, steps, pasts, sends, packets, locals):
+    """Record the violations of a step and its alternatives, and the origin of local states from `first_new` on.
+
+    `known_packet` is the received packet, or 0.
+    """
+    while step >= 0:
+        after = steps.next[step]
+        if after >= first_new:
+            if entries.origin[after] == 0:
+                entries.origin[after] = entries.frontier[local]
+                entries.received[after] = packets.event[known_packet]
+            locals.reached[after] = 1
+        if steps.flags[step] != 0:
+            if known_packet > 0:
+                cost = count_past_events(pasts, sends, packets, locals.past[local], known_packet)
+                if sends.weight[0] == FULL:
+                    cost += 1
+            else:
+                cost = count_past_events(pasts, sends, packets, locals.past[after], 0)
+            record_violation(log, steps.flags[step], cost, local, packet, after)
+        step = steps.alternative[step]
+
+
+@kernel
+def record_receives(pairs, results, first_new, entries, log, steps, pasts, sends, packets, locals):
+    """Record the receipts of pairs. `results` has each pair's first step, WAITS or WAITS_NEEDLESSLY."""
+    for index in range(len(results)):
+        local, packet = pairs[index, 0], pairs[index, 1]
+        step = results[index]
+        if step == WAITS_NEEDLESSLY:
+            cost = count_past_events(pasts, sends, packets, locals.past[local], packet)
+            record_violation(log, NEEDLESS_DELAY, cost, local, packet, -1)
+        record_steps(step, local, packet, packet, first_new, entries, log, steps, pasts, sends, packets, locals)
+
+
+@kernel
+def record_sends(
+    wanted, width, send_steps, first_new, entries, log, steps, pasts, sends, packets, local_packets, locals
+):
+    """Record the send steps of local states, and mark the packets that they transmit as reached."""
+    for local in wanted:
+        for choice in range(width):
+            step = send_steps.items[locals.sends[local] + choice]
+            record_steps(step, local, SEND_STEP, 0, first_new, entries, log, steps, pasts, sends, packets, locals)
+            while step >= 0:
+                for item in range(steps.first[step], steps.first[step] + steps.length[step]):
+                    packets.reached[local_packets.items[item]] = 1
+                step = steps.alternative[step]
+
+
+@kernel
+def record_internals(wanted, first_new, entries, log, steps, pasts, sends, packets, locals):
+    """Record the internal steps of local states."""
+    for local in wanted:
+        record_steps(
+            locals.internal[local],
+            local,
+            INTERNAL_STEP,
+            0,
+            first_new,
+            entries,
+            log,
+            steps,
+            pasts,
+            sends,
+            packets,
+            locals,
+        )
+
+
+@kernel
+def any_unjustified_wait(pairs, results, pasts, sends, packets, locals):
+    """Return whether a packet waits although its receiver has delivered all its causal predecessors."""
+    for index in range(len(results)):
+        if results[index] < 0:
+            past, before = locals.past[pairs[index, 0]], sends.past[packets.event[pairs[index, 1]]]
+            if is_subset(pasts.known[before, pasts.owner[past]], pasts.own[past]):
+                return True
+    return False

@@ -1,0 +1,25 @@
+"""Deprecated: `examine` with its signature from precede 0.1, so that old notebooks keep working."""
+
+from __future__ import annotations
+
+import warnings
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import ENGINES, Problem, SearchOptions
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.result import Result
+from . import dispatch
+from .dispatch import CALLED_IN_NO_RUN
+
+__all__ = ["CALLED_IN_NO_RUN", "ENGINES", "examine"]
+
+warnings.warn(f"{__name__} has moved to {dispatch.__name__}", DeprecationWarning, stacklevel=2)
+
+
+def examine(calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], **options: Any) -> Result:
+    """Build a `Problem` from the arguments and model-check it."""
+    scenario, limits, on_progress = (options.pop(name, None) for name in ("scenario", "limits", "on_progress"))
+    search = SearchOptions(order=options.pop("search", "bfs"), **options)
+    return dispatch.model_check(Problem(calls, bounds, properties, scenario, search, limits), on_progress)

@@ -1,0 +1,86 @@
+"""Plot a comparison: panels for bytes, latency and memory, with one row of panels for each mean delay."""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Sequence
+from typing import Any
+
+import matplotlib as mpl
+from matplotlib.axes import Axes
+from matplotlib.figure import Figure
+from matplotlib.lines import Line2D
+from matplotlib.ticker import LogLocator, NullLocator
+
+from ..plotting import style_of
+from .summary import Point
+
+PANELS = {"bytes": "bytes on the wire, per copy", "latency": "send to delivery, ms", "memory": "bytes in a process"}
+STYLE: Any = {
+    "svg.hashsalt": "precede",
+    "font.size": 10,
+    "axes.grid": True,
+    "grid.alpha": 0.3,
+    "text.parse_math": False,
+}
+
+
+def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, bytes]:
+    """Render the plot, and return the file contents under the keys "svg" and "png".
+
+    The horizontal axis shows the number of processes, or the delay if only that varies.
+    """
+    models = list(dict.fromkeys(point.model for point in points))
+    delays = sorted({point.delay for point in points})
+    if len({point.processes for point in points}) == 1 and len(delays) > 1:
+        x_field, rows = "delay", {f"{points[0].processes} processes": list(points)}
+    else:
+        x_field, rows = "processes", {f"mean delay {d:g} s": [p for p in points if p.delay == d] for d in delays}
+    if any(point.is_growing for point in points):
+        caption = [*caption, "Hollow marks: bytes or latency were still growing when the measurement ended."]
+    with mpl.rc_context(STYLE):
+        canvas = Figure(figsize=(10.5, 1.6 + 2.6 * len(rows)), layout="constrained")
+        grid = canvas.subplots(len(rows), len(PANELS), squeeze=False)
+        for panels, (title, row) in zip(grid, rows.items(), strict=True):
+            panels[0].set_ylabel(title, fontweight="bold")
+            for axes, name in zip(panels, PANELS, strict=True):
+                _draw_panel(axes, [point for point in row if name in point.means], name, x_field, models)
+        wrong = {point.model for point in points if point.has_violations}
+        labels = [f" {model}" + " (violated)" * (model in wrong) for model in models]
+        lines = [Line2D([], [], **style_of(model, models)) for model in models]
+        canvas.legend(lines, labels, loc="outside upper center", ncols=3, frameon=False)
+        canvas.supxlabel("\n".join(caption), fontsize=8)
+        svg, png = io.BytesIO(), io.BytesIO()
+        canvas.savefig(svg, format="svg", metadata={"Date": None})
+        canvas.savefig(png, format="png", dpi=120)
+    return {"svg": svg.getvalue(), "png": png.getvalue()}
+
+
+def _draw_panel(axes: Axes, points: Sequence[Point], name: str, x_field: str, models: list[str]) -> None:
+    axes.set_title(PANELS[name], fontsize=10)
+    if not points:
+        axes.text(0.5, 0.5, "not measured", ha="center")
+        axes.set(xticks=[], yticks=[])
+        return
+    for index, model in enumerate(models):
+        own = [point for point in points if point.model == model]
+        style: Any = style_of(model, models) | {"markersize": 8 - 0.6 * index}  # equal values stay visible
+        axes.plot([getattr(p, x_field) for p in own], [p.means[name].mean for p in own], **(style | {"marker": ""}))
+        for point in own:
+            mean, fill = point.means[name], "white" if point.is_growing else None
+            axes.errorbar(getattr(point, x_field), mean.mean, mean.high - mean.mean, capsize=2, mfc=fill, **style)
+    ticks = sorted({getattr(point, x_field) for point in points})
+    if ticks[0] > 0:
+        axes.set_xscale("log")
+    axes.set_xticks(ticks, [f"{x:g}" for x in ticks])
+    axes.set_xlabel("processes" if x_field == "processes" else "mean delay, s")
+    least, *_, most = sorted(2 * [point.means[name].mean for point in points])
+    if most > 10 * least > 0:
+        axes.set_yscale("log")
+        axes.set_ylim(least / 2, most * 2)
+        axes.yaxis.set_major_locator(LogLocator(subs=(1,) if most > 300 * least else (1, 3), numticks=20))
+    else:
+        axes.set_ylim(0, 1.1 * max(point.means[name].high for point in points) or 1)
+    axes.yaxis.set_major_formatter("{x:,.10g}")
+    for axis in (axes.xaxis, axes.yaxis):
+        axis.set_minor_locator(NullLocator())

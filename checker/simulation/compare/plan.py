@@ -1,0 +1,205 @@
+"""Plan and execute the runs of a comparison (every model under every workload), with an estimate of the time left.
+
+Finished runs of built-in models are cached in a folder.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import math
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import lru_cache
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.loading.digest import model_digest
+from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
+from precede.checker.support.errors import ModelError, PrecedeError
+from precede.checker.support.files import read_bytes, write_text
+from precede.checker.support.progress import REFRESH_SECONDS
+from precede.checker.support.version import TOOL
+from ..purity import require_pure
+from ..statistics import Row
+from ..workload import Workload, generate_schedule
+from .costs import choose_memory_samples, compute_metrics, measured_messages
+from .kernel_run import has_kernel, run_kernel
+from .model_run import MeasuredSimulation
+
+
+class RunSize(NamedTuple):
+    """The parameters that determine the duration of a run."""
+
+    model: str
+    processes: int
+    delay: float
+    copies: int
+
+
+def estimate_seconds(size: RunSize, known: dict[RunSize, float]) -> float:
+    """Scale the duration of the most similar finished run, assuming time proportional to copies times processes."""
+    like = min(known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay))
+    return known[like] * size.copies * size.processes / (like.copies * like.processes)
+
+
+def format_duration(seconds: float) -> str:
+    """Format a duration roughly, in seconds, minutes or hours."""
+    if seconds < 90:
+        return f"{max(1, round(seconds))} s"
+    return f"{seconds / 60:.0f} min" if seconds < 5400 else f"{seconds / 3600:.1f} h"
+
+
+class ProgressEstimator:
+    """Reports to `on_text` which of the runs `sizes` is in progress, and the estimated time left for all of them."""
+
+    def __init__(
+        self, sizes: Sequence[RunSize], on_text: Callable[[str], None], clock: Callable[[], float] = time.monotonic
+    ) -> None:
+        self.sizes, self.later = iter(sizes), Counter(sizes)
+        self.on_text, self.clock = on_text, clock
+        self.known: dict[RunSize, float] = {}
+        self.last_report = -REFRESH_SECONDS
+
+    def begin(self, count: str, what: str) -> None:
+        """Record the start of the next run."""
+        self.count, self.what, self.size, self.begun = count, what, next(self.sizes), self.clock()
+        self.later[self.size] -= 1
+        self.update(0.0)
+
+    def finish(self) -> None:
+        """Record the duration of the run that has just ended."""
+        self.known[self.size] = self.clock() - self.begun
+
+    def update(self, share: float) -> None:
+        """Report that the fraction `share` of the current run is done, at most once per refresh interval."""
+        now = self.clock()
+        if now - self.last_report < REFRESH_SECONDS:
+            return
+        known = self.known | ({self.size: (now - self.begun) / share} if share > 0.05 else {})
+        left = ""
+        if known:
+            runs = [(self.size, 1 - share), *self.later.items()]
+            left = f", about {format_duration(sum(count * estimate_seconds(size, known) for size, count in runs))} left"
+        self.on_text(f"{self.count}{left} ({self.what})")
+        self.last_report = self.clock()
+
+
+MAX_CACHE_FILE_BYTES = 2**16
+_cached_schedule = lru_cache(maxsize=1)(generate_schedule)
+
+
+class Task(NamedTuple):
+    """One run of one model. `engine` is "kernel" or "model"."""
+
+    name: str
+    loaded: LoadedModel
+    load: Workload
+    engine: str
+
+    @property
+    def size(self) -> RunSize:
+        """The parameters that determine the duration of the run."""
+        load = self.load
+        return RunSize(self.name, load.processes, load.delay, load.processes * (load.warmup + load.measured))
+
+    @property
+    def description(self) -> str:
+        """A description of the run for messages."""
+        return f"{self.name}, {self.load.processes} processes, delay {self.load.delay:g} s, seed {self.load.seed}"
+
+
+def with_run_length(load: Workload, warmup: int | None, measured: int | None) -> Workload:
+    """Return the workload with these numbers of warm-up and measured copies per process. Raises ConfigurationError.
+
+    The default warm-up is 30 copies plus those of 15 mean delays. By default, 3,000 copies are measured in total, but
+    at least 20 per process, and at least those of 5 mean delays.
+    """
+    per_interval = {"unicast": 1, "multicast": load.processes / 2, "broadcast": load.processes - 1}[load.load]
+    per_delay = per_interval * load.delay / load.interval
+    return replace(
+        load,
+        warmup=30 + round(15 * per_delay) if warmup is None else warmup,
+        measured=max(3000 // load.processes, 20, round(5 * per_delay)) if measured is None else measured,
+    )
+
+
+def plan_tasks(models: dict[str, LoadedModel], loads: Sequence[Workload], seeds: int, engine: str) -> list[Task]:
+    """List all runs seed by seed, so that an interrupted comparison still has every point, with fewer seeds."""
+    return [
+        Task(name, loaded, replace(load, seed=seed),
+             "kernel" if engine == "auto" and has_kernel(loaded, load.channel) else "model")
+        for seed in range(1, seeds + 1) for load in loads for name, loaded in models.items()
+    ]  # fmt: skip
+
+
+def run_tasks(tasks: Sequence[Task], folder: Path, on_text: Callable[[str], None]) -> Iterator[Row]:
+    """Yield a result row per task: first those cached in `folder`, then the others as they finish. Raises ModelError.
+
+    A user's model always runs again, because it may depend on files whose changes cannot be detected.
+    """
+    for task in {task.name: task for task in tasks}.values():
+        require_pure(task.loaded, task.load)
+    missing = []
+    for task in tasks:
+        metrics = _read_cached(_cache_path(task, folder)) if task.loaded.built_in else None
+        if metrics is None:
+            missing.append(task)
+        else:
+            yield _build_row(task, metrics)
+    remaining = ProgressEstimator([task.size for task in missing], on_text)
+    for number, task in enumerate(missing, len(tasks) - len(missing) + 1):
+        remaining.begin(f"run {number} of {len(tasks)}", task.description)
+        metrics = measure(task, remaining.update)
+        remaining.finish()
+        if task.loaded.built_in:
+            write_text(_cache_path(task, folder), json.dumps({"figures": metrics, "checksum": _digest(metrics)}))
+        yield _build_row(task, metrics)
+
+
+def measure(task: Task, on_progress: Callable[[float], None] = lambda share: None) -> dict[str, Any]:
+    """Execute one run and return its metrics. Raises ModelError if the model fails."""
+    schedule = _cached_schedule(task.load)
+    messages = measured_messages(schedule, task.load)
+    try:
+        if task.engine == "kernel":
+            run = run_kernel(task.loaded, schedule, choose_memory_samples(messages), on_progress)
+        else:
+            with redirect_stdout_to_stderr():
+                model, channel = task.loaded.model, task.load.channel
+                run = MeasuredSimulation(
+                    model, schedule, channel, choose_memory_samples(messages), on_progress
+                ).run_and_measure()
+    except (PrecedeError, MemoryError):
+        raise
+    except (Exception, SystemExit) as error:
+        raise ModelError(f"{task.description}: the model failed with {format_exception(error)}") from error
+    return compute_metrics(schedule, messages, run)
+
+
+def _build_row(task: Task, metrics: dict[str, Any]) -> Row:
+    where = {name: getattr(task.load, name) for name in ("processes", "delay", "seed", "warmup", "measured")}
+    return {"model": task.name, "engine": task.engine, **where, **metrics}
+
+
+def _digest(value: Any) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:16]
+
+
+def _cache_path(task: Task, folder: Path) -> Path:
+    key = _digest([TOOL, model_digest(task.loaded.model), task.engine, task.load.as_dict()])
+    return folder / f"{task.loaded.name}-n{task.load.processes}-{key}.json"
+
+
+def _read_cached(file: Path) -> dict[str, Any] | None:
+    """Return the metrics in a cache file, or None if it is missing or damaged."""
+    try:
+        stored = json.loads(read_bytes(file, "run", MAX_CACHE_FILE_BYTES))
+        metrics = dict(stored["figures"])
+        is_valid = stored["checksum"] == _digest(metrics) and all(math.isfinite(x or 0) for x in metrics.values())
+    except (PrecedeError, ValueError, TypeError, KeyError, RecursionError):
+        return None
+    return metrics if is_valid else None

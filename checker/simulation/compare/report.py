@@ -1,0 +1,101 @@
+"""Plans and runs a comparison of models under load, and reports it as a table, a figure and JSON."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.report import format_table
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, EnvironmentProblem, UsageError
+from precede.checker.support.files import require_writable, write_bytes, write_text
+from precede.checker.support.formats import STUDY_COMPARISON
+from ..statistics import Row
+from ..workload import Workload
+from . import candidates, plan, summary
+
+FILES = ("figure.svg", "figure.png", "table.csv")
+
+
+def prepare_folder(folder: Path) -> None:
+    """Create the folder, and raise EnvironmentProblem before the runs if its files cannot be written."""
+    try:
+        (folder / "runs").mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise EnvironmentProblem(f"--out {folder}: cannot be written: {error.strerror}") from None
+    for name in FILES:
+        require_writable(folder / name, "--out")
+
+
+class LoadComparison:
+    """Each model with each number of processes, mean delay in seconds, and seed. Call `run` first.
+
+    `workload` has the other fields of `Workload`; None selects a default. `header` is added to each packet, in bytes.
+    `verbose` adds columns to `lines`. Raises UsageError, SpecificationError or ConfigurationError.
+    """
+
+    trace = None
+
+    def __init__(
+        self, names: Sequence[str], sizes: Sequence[int], delays: Sequence[float], seeds: int, header: int,
+        engine: str, verbose: bool, warmup: int | None, measured: int | None, **workload: Any,
+    ) -> None:  # fmt: skip
+        models = candidates.load_candidates(names)
+        for name, loaded in models.items():
+            if loaded.model.semantic and workload["dependence"] is None:
+                hint = "give --dependence, such as 0.5"
+                raise UsageError(f"{name} orders only messages that depend on each other: {hint}")
+        workload["load"] = candidates.choose_load(models, workload["load"])
+        workload["channel"] = candidates.choose_channel(models, workload["channel"])
+        loads = [Workload(n, delay=mean, **workload) for n in sizes for mean in delays]
+        loads = [plan.with_run_length(load, warmup, measured) for load in loads]
+        self.names, self.header, self.workload = list(models), header, workload
+        self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
+        self.tasks = plan.plan_tasks(models, loads, seeds, engine)
+        self.caption = summary.format_caption(loads[0], seeds, header)
+        self.rows: list[Row] = []
+
+    def run(self, folder: Path, on_text: Callable[[str], None]) -> None:
+        """Simulate the runs that `folder` does not cache. Ctrl-C keeps the finished runs, if there are any."""
+        with suppress(KeyboardInterrupt):
+            for row in plan.run_tasks(self.tasks, folder / "runs", on_text):
+                self.rows.append(row)  # one by one, so that the rows so far survive Ctrl-C
+        if not self.rows:
+            raise KeyboardInterrupt
+        self.points = summary.aggregate_points(self.rows, self.names, self.header)
+        self.missing = len(self.tasks) - len(self.rows)
+        if self.missing:
+            done = f"{len(self.rows)} of {len(self.tasks)} runs"
+            self.caption.append(f"incomplete: stopped after {done}, so some means have fewer seeds.")
+
+    def write_files(self, folder: Path) -> list[Path]:
+        """Write the figure and the table, and return their files."""
+        from .figure import figure_of
+
+        for ending, content in figure_of(self.points, self.caption).items():
+            write_bytes(folder / f"figure.{ending}", content)
+        write_text(folder / "table.csv", summary.format_csv(self.points))
+        return [folder / name for name in FILES]
+
+    @property
+    def exit_code(self) -> int:
+        """12 for an early or repeated delivery, 11 for a missing one, 3 if a run is missing or was cut off, else 0."""
+        early, again, never = (summary.count_violations(self.rows, name) for name in summary.VIOLATION_LABELS)
+        is_short = self.missing or any(row["cut_off"] for row in self.rows)
+        return VIOLATED if early or again else STUCK if never else INCOMPLETE if is_short else HOLDS
+
+    def lines(self) -> list[Text | str]:
+        """Return the caption, the table of means, and the remarks."""
+        cells = format_table(
+            summary.table_rows(self.points, self.columns), right=[0, 1, *range(3, 3 + len(self.columns))]
+        )
+        return [*self.caption, "", *cells, "", *summary.format_remarks(self.points)]
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede study compare`."""
+        return STUDY_COMPARISON.document(
+            workload=self.workload, runs=self.rows, missing=self.missing, exit_code=self.exit_code
+        )

@@ -1,0 +1,136 @@
+"""Summarise a comparison: the means over its seeds as a table and as CSV, with a caption and warnings."""
+
+from __future__ import annotations
+
+import csv
+import io
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from precede.checker.support.files import escape_csv_formula
+from ..outcome import COUNTS
+from ..plotting import format_estimate
+from ..statistics import Estimate, Row, estimate_mean
+from ..workload import Workload
+
+COLUMNS = {
+    "bytes": ("bytes", 1),
+    "packets": ("packets", 1),
+    "latency": ("latency, ms", 1e3),
+    "latency_99": ("99th percentile, ms", 1e3),
+    "memory": ("memory, bytes", 1),
+    "processor_seconds": ("processor, us", 1e6),
+}
+"""The heading of each metric, and the factor that converts it to the unit of the heading."""
+MAIN_COLUMNS = ("bytes", "packets", "latency", "memory")
+GROWTH_THRESHOLD = 1.1
+"""A point is not in a steady state if, with every seed, bytes or latency grew by this factor while measured."""
+VIOLATION_LABELS = dict(zip(COUNTS, ("delivered too early", "delivered again", "never delivered"), strict=True))
+
+
+class Point(NamedTuple):
+    """One model under one workload: its runs (one per seed), and the mean of each metric that all runs measured."""
+
+    model: str
+    processes: int
+    delay: float
+    runs: list[Row]
+    means: dict[str, Estimate]
+
+    @property
+    def is_growing(self) -> bool:
+        """Whether the metrics were still rising, so that a longer run would give larger values."""
+        return all((run["growth"] or 0) > GROWTH_THRESHOLD for run in self.runs)
+
+    @property
+    def has_violations(self) -> bool:
+        """Whether any run delivered a copy too early, twice or never."""
+        return any(count_violations(self.runs, name) for name in COUNTS)
+
+
+def count_violations(runs: Sequence[Row], name: str) -> int:
+    """Sum one of `VIOLATION_COUNTS` over the runs. Undelivered copies of a run that was cut off do not count."""
+    return sum(run[name] or 0 for run in runs if not (name == "never_delivered" and run["cut_off"]))
+
+
+def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) -> list[Point]:
+    """Group the rows by delay, processes and model, in the units of `COLUMNS`. Add `header` bytes to each packet."""
+    grouped: dict[tuple[float, int, int], list[Row]] = {}
+    for row in rows:
+        size = None if row["bytes"] is None else row["bytes"] + header * row["packets"]
+        grouped.setdefault((row["delay"], row["processes"], models.index(row["model"])), []).append(
+            row | {"bytes": size}
+        )
+    points = []
+    for (delay, processes, index), runs in sorted(grouped.items()):
+        measured = [name for name in COLUMNS if all(run[name] is not None for run in runs)]
+        means = {name: estimate_mean(run[name] * COLUMNS[name][1] for run in runs) for name in measured}
+        points.append(Point(models[index], processes, delay, runs, means))
+    return points
+
+
+def format_caption(load: Workload, seeds: int, header: int) -> list[str]:
+    """Return lines that describe the simulated workload and explain the metrics."""
+    share = "" if load.dependence is None else f"; a share of {load.dependence:g} depends on the event before"
+    headers = f"{header} bytes of header for each packet" if header else "no headers (--header)"
+    means = f"Means of {seeds} seeds ± half the 95 % confidence interval" if seeds > 1 else "One seed, so no intervals"
+    return [
+        f"{load.load.capitalize()}s on {load.channel} channels with {load.delay_shape} delays; "
+        f"each process sends every {load.interval:g} s on average{share}.",
+        f"{means}.",
+        f"Bytes and packets are per copy of a message, with acknowledgements and the like, and {headers}.",
+        "Latency runs from the application's send to the delivery. Memory is per process.",
+    ]
+
+
+def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:
+    """Return the cells of the summary table. The first row holds the headings."""
+    cells = [["delay, s", "n", "model", *(COLUMNS[name][0] for name in columns), ""]]
+    for point in points:
+        values = [format_estimate(point.means[name]) if name in point.means else "not measured" for name in columns]
+        marks = ["violated"] * point.has_violations + ["growing"] * point.is_growing
+        marks += ["compiled"] * ("processor_seconds" in columns and point.runs[0]["engine"] == "kernel")
+        cells.append([f"{point.delay:g}", str(point.processes), point.model, *values, ", ".join(marks)])
+    return cells
+
+
+def format_remarks(points: Sequence[Point]) -> list[str]:
+    """Return lines on the models' violations, and on why any metrics are missing or provisional."""
+    lines = []
+    for model in dict.fromkeys(point.model for point in points):
+        runs = [run for point in points if point.model == model for run in point.runs]
+        if wrong := [
+            f"{count:,} were {words}"
+            for name, words in VIOLATION_LABELS.items()
+            if (count := count_violations(runs, name))
+        ]:
+            copies = sum(run["copies"] for run in runs)
+            lines.append(f"violated: {model}: of {copies:,} copies, {' and '.join(wrong)}. Try `precede check` on it.")
+        if any(run["cut_off"] for run in runs):
+            lines.append(f"incomplete: {model} sent so many packets that a run was cut off.")
+        if any(run["bytes_estimated"] for run in runs):
+            lines.append(f"{model} lacks control_bytes or signal_bytes, so each number in a packet counts as 4 bytes.")
+        if any(run["engine"] == "model" and run[COUNTS[0]] is None for run in runs):
+            lines.append(f"{model}: a run was too long for its order of deliveries to be judged.")
+    if any(point.is_growing for point in points):
+        lines.append(
+            "growing: bytes or latency rose by over a tenth during the measurement. If a longer --warmup raises them "
+            "again, the algorithm cannot keep up with this load."
+        )
+    return lines
+
+
+def format_csv(points: Sequence[Point]) -> str:
+    """Return CSV with one row per metric and point. `low` and `high` bound the interval (empty for one seed)."""
+    text = io.StringIO()
+    writer = csv.writer(text, lineterminator="\n")
+    writer.writerow(["delay", "processes", "model", "figure", "mean", "low", "high", "seeds", "growing", "violated"])
+    for point in points:
+        model = escape_csv_formula(point.model)
+        for name, mean in point.means.items():
+            bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (mean.low, mean.high)]
+            where = [f"{point.delay:g}", point.processes, model, COLUMNS[name][0]]
+            writer.writerow(
+                [*where, f"{mean.mean:.6g}", *bounds, mean.seeds, int(point.is_growing), int(point.has_violations)]
+            )
+    return text.getvalue()

@@ -1,0 +1,121 @@
+"""Run the points (single simulations) of a study on Spark, and save each as soon as it finishes.
+
+Points run group by group, the most expensive first.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable, Sequence
+from functools import partial
+from threading import Thread
+from typing import TYPE_CHECKING
+
+from precede.checker.spark.cluster_diagnostics import check_version, summarise_spark_error, warn_if_no_workers
+from precede.checker.spark.session import JobTag, spark_session
+from precede.checker.spark.storage import SHARED_FOLDER_HINT, StoragePath, remove
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.version import TOOL
+from .points import Point, point_from_dict, run_point
+from .tables import finished_keys, points_folder, write_point
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+POLL_SECONDS = 0.2
+MIN_TASKS = 60
+"""No task gets more than 1 / `MIN_TASKS` of the work, unless it is a single point."""
+ProgressCallback = Callable[[int, int, float], None]
+"""Receives the number of finished points, the total number, and the seconds since the start."""
+
+
+def run_points(
+    points: Sequence[Point],
+    out: StoragePath,
+    master: str | None = None,
+    memory: int = 2 * 2**30,
+    report: ProgressCallback = lambda finished, points, seconds: None,
+    session: SparkSession | None = None,
+) -> int:
+    """Run the points that `out` does not have yet, and return their number.
+
+    All workers must see `out` under this path. `session` is an already running session to use. Finished points survive
+    an interruption. Raises EnvironmentProblem if Spark or a point fails.
+    """
+    try:
+        points_folder(out).mkdir(parents=True, exist_ok=True)
+        for stale in points_folder(out).glob(".*"):
+            remove(stale)
+    except OSError as error:
+        raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
+    done = finished_keys(out)
+    groups = list(dict.fromkeys(point.group for point in points))
+    missing = sorted((p for p in points if p.key not in done), key=lambda p: (groups.index(p.group), -p.cost, p.key))
+    if not missing:
+        return 0
+    with spark_session("study", master, memory, None, session) as running:
+        _run(running, missing, out, len(points), report)
+    return len(missing)
+
+
+def _run(
+    session: SparkSession, missing: Sequence[Point], out: StoragePath, total: int, report: ProgressCallback
+) -> None:
+    """Run one Spark job over the missing points, and report progress by polling for their result files."""
+    wanted = {point.key for point in missing}
+    before = total - len(missing)
+    tasks = [[json.dumps(point.as_dict()) for point in batch] for batch in group_into_tasks(missing)]
+    context = session.sparkContext
+    work = partial(run_and_save, out=out.absolute(), tool=TOOL)
+    failure: list[BaseException] = []
+    tag = JobTag(context)
+
+    def collect() -> None:
+        try:
+            tag.attach()
+            with warn_if_no_workers(context):
+                context.parallelize(tasks, len(tasks)).map(work).collect()
+        except BaseException as error:
+            failure.append(error)
+
+    begun = time.monotonic()
+    job = Thread(target=collect, daemon=True)
+    job.start()
+    try:
+        while job.is_alive():
+            job.join(POLL_SECONDS)
+            report(before + len(finished_keys(out) & wanted), total, time.monotonic() - begun)
+    except BaseException:
+        tag.cancel()
+        raise
+    if failure:
+        why = summarise_spark_error(failure[0]).removeprefix("Spark: ")
+        raise EnvironmentProblem(f"Spark stopped before the study was finished: {why}")
+    if wanted - finished_keys(out):
+        raise EnvironmentProblem(
+            f"{out}: is not seen by all workers: {len(wanted - finished_keys(out))} points are missing"
+        )
+
+
+def group_into_tasks(points: Sequence[Point]) -> list[list[Point]]:
+    """Group consecutive points into tasks: an expensive point alone, cheap points together."""
+    max_cost = sum(point.cost for point in points) / MIN_TASKS
+    tasks: list[list[Point]] = []
+    cost = max_cost
+    for point in points:
+        if cost + point.cost > max_cost:
+            tasks.append([])
+            cost = 0.0
+        tasks[-1].append(point)
+        cost += point.cost
+    return tasks
+
+
+def run_and_save(texts: list[str], out: StoragePath, tool: str) -> None:
+    """Run one task: simulate the points given as JSON `texts` and save their rows. `tool` is the driver's version."""
+    check_version(tool)
+    if not points_folder(out).is_dir():
+        raise EnvironmentProblem(f"a worker cannot write {out}: {SHARED_FOLDER_HINT}")
+    for text in texts:
+        write_point(out, run_point(point_from_dict(json.loads(text))))

@@ -1,0 +1,92 @@
+"""The interface between the compiled event loop and the compiled algorithms, dispatched on the type of their state.
+
+An algorithm is a named tuple of arrays (argument `a`), registered with functions that update it in place. `i` (sender)
+and `j` (receiver) are processes from 0, `m` is a message, `c` a copy, and `slot` indexes m's control information.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+from precede.checker.support.native.kernels import KernelDispatch
+from .numba_helpers import kernel_helper
+
+OPERATIONS = {
+    "send": ("schedule", "out", "i", "m", "slot"),
+    "blocker": ("schedule", "j", "i", "m", "slot"),
+    "deliver": ("schedule", "j", "i", "m", "slot"),
+    "digest": ("schedule", "i", "j", "m", "slot"),
+    "emitted": (),
+    "emission": ("e",),
+    "signal_size": ("slot",),
+    "signal_blocker": ("j", "slot"),
+    "signal_receive": ("j", "i", "slot"),
+    "failed": (),
+}
+"""The functions of an algorithm, and their arguments after the state `a`.
+
+- send: store m's control information in `slot`, record each copy's units and bytes, and update i's state.
+- blocker: return READY, or a sender whose next delivery at j may unblock the copy, or ANY if any delivery may.
+- deliver: update j's state.
+- digest: hash the control information on the copy to j, as the sum of `hash_triple` over its items.
+- emitted: count the last step's signals. emission: (to, slot) of the e-th. signal_size: its (units, bytes).
+- failed: return whether an array overflowed, so that the run must restart with larger ones.
+"""
+
+READY = -1
+ANY = -3
+
+
+@kernel_helper
+def _no_signals(a: Any) -> int:
+    return 0
+
+
+@kernel_helper
+def _no_emission(a: Any, e: int) -> tuple[int, int]:
+    return 0, 0
+
+
+@kernel_helper
+def _no_signal_size(a: Any, slot: int) -> tuple[int, int]:
+    return 0, 0
+
+
+@kernel_helper
+def _never_blocked(a: Any, j: int, slot: int) -> int:
+    return READY
+
+
+@kernel_helper
+def _ignore_signal(a: Any, j: int, i: int, slot: int) -> None:
+    pass
+
+
+@kernel_helper
+def _never_fails(a: Any) -> bool:
+    return False
+
+
+DEFAULT_OPERATIONS: dict[str, Any] = {
+    "emitted": _no_signals,
+    "emission": _no_emission,
+    "signal_size": _no_signal_size,
+    "signal_blocker": _never_blocked,
+    "signal_receive": _ignore_signal,
+    "failed": _never_fails,
+}
+
+
+DISPATCHERS = {name: KernelDispatch(name, parameters) for name, parameters in OPERATIONS.items()}
+
+
+def register(state_type: type, **functions: Callable[..., Any]) -> None:
+    """Register `functions` as the operations of the algorithm whose state has the type `state_type`."""
+    for name, choice in DISPATCHERS.items():
+        choice.functions[state_type] = kernel_helper(functions[name]) if name in functions else DEFAULT_OPERATIONS[name]
+
+
+send, blocker, deliver, digest = (DISPATCHERS[name] for name in ("send", "blocker", "deliver", "digest"))
+emitted, emission, signal_size = (DISPATCHERS[name] for name in ("emitted", "emission", "signal_size"))
+signal_blocker, signal_receive, failed = (DISPATCHERS[name] for name in ("signal_blocker", "signal_receive", "failed"))

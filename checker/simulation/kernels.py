@@ -1,0 +1,167 @@
+"""The registry of compiled algorithms (kernels), and `simulate`, which runs one of them on a schedule."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from precede.checker.support.errors import ModelError
+from .event_loop import (
+    DONE,
+    OUT_OF_SLOTS,
+    SIZE_COMPONENTS,
+    STATE_OVERFLOW,
+    TOO_MANY_SIGNALS,
+    UNDELIVERED,
+    Queues,
+    RunOutput,
+    run_event_loop,
+)
+from .ground_truth import init_ground_truth
+from .kernel_gk import init_gk
+from .kernel_ks_jang import init_jang, init_ks
+from .kernel_rst_prs import init_prs, init_rst
+from .kernel_sa import init_sa
+from .kernel_ses import init_ses
+from .outcome import Outcome
+from .workload import Schedule
+
+
+@dataclass(frozen=True)
+class CompiledAlgorithm:
+    """A compiled algorithm. `init_state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
+    the argument `room`, the capacity for list entries or signals. `sends_signals`: it sends control messages.
+    `readings`: the ids for which it implements every reading; for the other ids it implements only the default."""
+
+    state: Callable[..., Any]
+    needs_capacity: bool = False
+    sends_signals: bool = False
+    readings: tuple[str, ...] = ()
+
+
+KERNELS: dict[str, CompiledAlgorithm] = {
+    "rst": CompiledAlgorithm(init_rst),
+    "prs": CompiledAlgorithm(init_prs, readings=("PRS-2", "PRS-3", "PRS-4")),
+    "jang": CompiledAlgorithm(init_jang, needs_capacity=True),
+    "ks": CompiledAlgorithm(init_ks, needs_capacity=True),
+    "ses": CompiledAlgorithm(init_ses),
+    "sa": CompiledAlgorithm(init_sa, needs_capacity=True, sends_signals=True),
+    "gk": CompiledAlgorithm(init_gk),
+}
+
+
+def simulate(
+    name: str,
+    schedule: Schedule,
+    truth: str = "none",
+    detailed: bool = False,
+    pauses: Sequence[int] = (),
+    on_pause: Callable[[int, Any], None] = lambda place, state: None,
+    **parameters: Any,
+) -> Outcome:
+    """Run the compiled algorithm `name` on a schedule. If an array overflows, double it and restart the run.
+
+    `truth` (none, causal or semantic) is the order that decides which waits are false. `detailed` also records each
+    copy's digest and the delivery order. `parameters`: `thresholds` (K per process) for SA, `readings` for PRS. Before
+    each ascending index of `schedule.events` in `pauses`, `on_pause` gets that index and the algorithm's state. An
+    algorithm that sends signals cannot pause.
+    """
+    algorithm = KERNELS[name]
+    slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
+    capacity, signals = (
+        8 * schedule.processes + 64,
+        schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0,
+    )
+    begun = time.process_time()
+    while True:
+        extra = {"room": capacity} if algorithm.needs_capacity else {}
+        state = algorithm.state(schedule, slots, **extra, **parameters)
+        out, queues = _allocate_output(schedule, signals, detailed), _allocate_queues(schedule, slots, signals)
+        arguments = (state, schedule, init_ground_truth(truth, schedule, slots), out, queues)
+        before = time.process_time()
+        run_event_loop.prepare(arguments)  # compiles, if need be
+        begun += time.process_time() - before
+        for start, stop in pairwise([0, *pauses, len(schedule.events)]):
+            code = run_event_loop(state, schedule._replace(events=schedule.events[start:stop]), *arguments[2:])
+            if code != UNDELIVERED:
+                break
+            before = time.process_time()
+            on_pause(stop, state)
+            begun += time.process_time() - before
+        if code == DONE:
+            return _build_outcome(schedule, out, time.process_time() - begun)
+        if code == UNDELIVERED:
+            raise ModelError(f"{name}: a message was never delivered in a simulation")
+        slots = min(2 * slots, len(schedule.sent)) if code == OUT_OF_SLOTS else slots
+        capacity, signals = (
+            (2 * capacity if code == STATE_OVERFLOW else capacity),
+            (2 * signals if code == TOO_MANY_SIGNALS else signals),
+        )
+
+
+def most_in_transit(schedule: Schedule) -> int:
+    """Return the largest number of messages with a copy in transit at one time."""
+    last = np.maximum.reduceat(schedule.arrived, schedule.first[:-1]) if len(schedule.sent) else np.zeros(0)
+    gone = np.searchsorted(np.sort(last), schedule.sent)
+    return int((np.arange(1, len(schedule.sent) + 1) - gone).max(initial=0))
+
+
+def _allocate_output(schedule: Schedule, signals: int, detailed: bool) -> RunOutput:
+    copies = len(schedule.dest)
+    some = copies if detailed else 0
+    return RunOutput(
+        np.full(copies, -1.0),
+        np.zeros(copies, np.bool_),
+        np.full(copies, -1.0),
+        np.zeros(copies, np.int32),
+        np.zeros(copies, np.int32),
+        np.zeros(some, np.uint64),
+        np.zeros(some, np.int64),
+        np.zeros(SIZE_COMPONENTS, np.int64),
+        np.zeros((signals, 2), np.int32),
+        np.zeros((signals, 2), np.float64),
+        np.zeros((signals, 2), np.int64),
+        np.zeros(1, np.int64),
+    )
+
+
+def _allocate_queues(schedule: Schedule, slots: int, signals: int) -> Queues:
+    n, copies = schedule.processes, len(schedule.dest)
+    return Queues(
+        np.full(len(schedule.sent), -1, np.int32),
+        np.zeros(slots, np.int32),
+        np.arange(slots, dtype=np.int32)[::-1].copy(),
+        np.array([slots, 0, 0, 0], np.int64),
+        np.full(n, -1, np.int64),
+        np.full(n, -1, np.int64),
+        np.full(copies + signals, -1, np.int64),
+        np.zeros(copies + signals, np.int16),
+        np.zeros(signals + 1, np.float64),
+        np.zeros(signals + 1, np.int64),
+        np.zeros(signals, np.int32),
+        np.zeros(n * n, np.int64),
+    )
+
+
+def _build_outcome(schedule: Schedule, out: RunOutput, seconds: float) -> Outcome:
+    sent: NDArray[np.float64] = out.signal_times[: out.signals[0]]
+    return Outcome(
+        delivered=out.delivered,
+        buffered=out.buffered,
+        free_since=out.free_since,
+        units=out.units,
+        bytes=out.bytes,
+        digest=out.digest,
+        order=out.order,
+        parts=out.parts,
+        signals=out.signal_ends[: out.signals[0]],
+        signal_times=sent,
+        signal_sizes=out.signal_sizes[: out.signals[0]],
+        seconds=seconds,
+    )

@@ -1,0 +1,170 @@
+"""Simulate one model, compiled algorithm or external program without Spark, and return the metrics."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import nullcontext
+from dataclasses import dataclass, replace
+from statistics import fmean
+from typing import Any
+
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
+from precede.checker.core.programs.model import LiveProgram, Program
+from precede.checker.core.report import format_table
+from precede.checker.core.result import JobResult
+from precede.checker.support.errors import HOLDS, INCOMPLETE, ModelError, PrecedeError, UsageError
+from precede.checker.support.formats import SIMULATION
+from precede.models import Model
+from .outcome import COUNTS, compute_run_metrics
+from .purity import require_pure
+from .workload import Workload, generate_schedule
+
+SUMMED_METRICS = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
+NO_SENDS = (
+    "\nNo send fell into the time in which every process is measured, so there is no figure per send: measure more "
+    "copies (--measured)."
+)
+CUT_OFF = "\nA run was cut off because its packets did not end. What was missing then counts as never delivered."
+
+
+@dataclass(frozen=True, repr=False)
+class SimulationResult(JobResult):
+    """The figures of some random runs. They are samples, so the result never says that a property holds."""
+
+    model: LoadedModel
+    workload: Workload
+    engine: str
+    requested_runs: int
+    figures: dict[str, Any]
+    """Counts summed over the runs, and averaged means, by name; None for a figure that was not measured."""
+    seeds_with_violations: list[int]
+    trace = None
+
+    @property
+    def complete(self) -> bool:
+        """Whether all requested runs are finished."""
+        return bool(self.figures["runs"] == self.requested_runs)
+
+    @property
+    def exit_code(self) -> int:
+        """75 if a message was never delivered, 3 after Ctrl-C, else 0, also with early or repeated deliveries."""
+        return ModelError.exit_code if self.figures["never_delivered"] else HOLDS if self.complete else INCOMPLETE
+
+    def lines(self) -> Iterator[object]:
+        """Yield the table of figures, and remarks about it."""
+        runs, seeds = self.figures["runs"], self.seeds_with_violations
+        yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
+        if not self.figures["sends"]:
+            yield NO_SENDS
+        if seeds and self.requested_runs > 1:
+            yield f"\n{len(seeds):,} of {runs:,} runs went wrong, first that of --seed {seeds[0]}."
+        if self.figures.get("runs_cut_off"):
+            yield CUT_OFF
+        if not self.complete:
+            yield f"\nincomplete: interrupted after {runs:,} of {self.requested_runs:,} runs"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede study simulate`."""
+        return SIMULATION.document(
+            model=self.model.name,
+            readings=self.model.readings,
+            engine=self.engine,
+            workload=self.workload.as_dict(),
+            figures=self.figures,
+            seeds_with_violations=self.seeds_with_violations,
+            program=self.model.model.command if isinstance(self.model.model, Program) else None,
+        )
+
+
+def _format_figure(value: float | None) -> str:
+    return "not measured" if value is None else f"{value:,}" if isinstance(value, int) else f"{value:,.6g}"
+
+
+def simulate_seeds(
+    loaded: LoadedModel, load: Workload, engine: str, runs: int, on_text: Callable[[str], None]
+) -> tuple[dict[str, Any], list[int]]:
+    """Simulate `runs` consecutive seeds from `load.seed`. Return the combined metrics and the seeds with a violation.
+
+    Counts are summed, and means are averaged over the runs. After Ctrl-C, the metric `runs` is smaller than requested.
+    """
+    require_pure(loaded, load)
+    rows: dict[int, dict[str, Any]] = {}
+    model = loaded.model
+    live = LiveProgram(model.command, answer_limit=model.answer_limit) if isinstance(model, Program) else None
+    with live or nullcontext():
+        try:
+            for seed in range(load.seed, load.seed + runs):
+                on_text(f"run {len(rows) + 1:,} of {runs:,}")
+                rows[seed] = simulate_once(replace(loaded, model=live or model), replace(load, seed=seed), engine)
+                if live:
+                    live.answers.clear()
+        except KeyboardInterrupt:
+            if not rows:
+                raise
+    found: dict[str, Any] = {"runs": len(rows)}
+    for name in rows[load.seed]:
+        values = [row[name] for row in rows.values() if row[name] is not None]
+        combine: Callable[[list[Any]], Any] = (
+            sum if name in SUMMED_METRICS else max if name.endswith("_most") else fmean
+        )
+        found[name] = combine(values) if values else None
+    return found, [seed for seed, row in rows.items() if any(row[name] for name in COUNTS)]
+
+
+def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any]:
+    """Return the metrics of one run. The model's own order (causal or semantic) decides which waits are false.
+
+    Raises UsageError if the model does not support the load or lacks the requested kernel, ModelError if it fails.
+    """
+    widest = ("unicast", "multicast")
+    if loaded.model.load == "unicast" and load.load != "unicast":
+        raise UsageError(f"{loaded.name} is made for unicast: give --load unicast")
+    if loaded.model.load == "broadcast" and load.load in widest and not isinstance(loaded.model, Program):
+        raise UsageError(f"{loaded.name} is made for broadcast: give --load broadcast")
+    if loaded.model.semantic and load.dependence is None:
+        raise UsageError(f"{loaded.name} orders what depends on each other: give --dependence SHARE, such as 0.5")
+    truth = "semantic" if loaded.model.semantic else "causal"
+    schedule = generate_schedule(load)
+    if engine == "kernel":
+        outcome = _simulate_compiled(loaded, load, schedule, truth)
+        return dict.fromkeys(COUNTS) | compute_run_metrics(schedule, outcome, truth, loaded.name)
+    from .simulation import Simulation
+
+    try:
+        with redirect_stdout_to_stderr():
+            simulation = Simulation(loaded.model, schedule, truth, load.channel)
+            outcome, violations = simulation.run_with_violations()
+    except Exception as error:
+        if loaded.built_in or isinstance(error, PrecedeError | MemoryError):
+            raise
+        raise ModelError(f"{loaded.name} failed with seed {load.seed}: {format_exception(error)}") from error
+    if violations.never_delivered and type(loaded.model).joint is not Model.joint:
+        raise ModelError(f"{loaded.name}: messages were never delivered, but a simulation takes no joint steps")
+    found = (
+        violations._asdict()
+        | {"runs_cut_off": int(simulation.is_cut_off)}
+        | compute_run_metrics(schedule, outcome, truth)
+    )
+    return {name: value for name, value in found.items() if name not in ("filled", "ids", "constraints", "senders")}
+
+
+def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
+    """Run the model's kernel. Raises UsageError unless a kernel implements the model's readings and settings."""
+    from .kernels import KERNELS, simulate
+
+    changed = {id for id, (field, _) in type(loaded.model).readings().items() if loaded.readings[id] != field.default}
+    kernel = KERNELS.get(loaded.name)
+    if kernel is None or changed - set(kernel.readings) or (loaded.settings and loaded.name != "sa"):
+        raise UsageError(
+            f"--engine kernel: only {', '.join(KERNELS)} are compiled, with their default readings and those of "
+            + ", ".join(id for each in KERNELS.values() for id in each.readings)
+        )
+    if loaded.name == "sa" and load.channel == "fifo":
+        raise UsageError("--engine kernel: sa is compiled for unordered channels, which it is made for")
+    if loaded.name == "gk" and load.channel != "fifo":
+        raise UsageError("gk is made for fifo channels; give --channel fifo")
+    extra: dict[str, Any] = {"readings": tuple(id + loaded.readings[id] for id in changed)} if changed else {}
+    if loaded.name == "sa":
+        extra = {"thresholds": (loaded.settings.get("K") or load.processes + 1,)}
+    return simulate(loaded.name, schedule, truth, **extra)

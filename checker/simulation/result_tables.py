@@ -1,0 +1,184 @@
+"""Build the result tables of each study. A cell is a mean over seeds with half its 95 % confidence interval."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from .statistics import (
+    Metric,
+    NothingMeasured,
+    ResultRows,
+    bytes_fraction,
+    bytes_with_signals,
+    cpu_us_per_delivery,
+    estimate_paired,
+    false_wait_ms,
+    units_fraction,
+    wait_ms,
+)
+from .studies import DELAY_GROUPS, LARGE_SIZES, LOADS, SIZES, VARIATIONS, sa_thresholds
+
+
+class Table(NamedTuple):
+    """A titled result table. The first row holds the column headings."""
+
+    title: str
+    rows: list[list[str]]
+
+
+def build_tables(study: str, rows: ResultRows) -> list[Table]:
+    """Return the non-empty tables of a study, computed from its finished points."""
+    return [table for table in TABLE_BUILDERS[study](rows) if len(table.rows) > 1]
+
+
+UNMEASURED = "not measured"
+"""The cell for a point that is finished, but has no measurement of the metric."""
+
+
+def _format_mean(rows: ResultRows, metric: Metric, digits: int = 2) -> str:
+    try:
+        return rows.mean(metric).format(digits) if len(rows) else ""
+    except NothingMeasured:
+        return UNMEASURED
+
+
+def _format_wait_ratio(one: ResultRows, other: ResultRows) -> str:
+    """Format the ratio of the mean wait under one algorithm to that under another."""
+    try:
+        return estimate_paired(one, other, "wait", lambda x, y: x / y if y else None).format(3)
+    except NothingMeasured:
+        return "no waits"
+
+
+def _jang_tables(rows: ResultRows) -> list[Table]:
+    base = rows.where(group="base")
+    tables = []
+    for metric, title in (("units", "Figure 2: dependents of a copy"), ("bytes", "Figure 3: bytes of a copy")):
+        table = [["n", *(f"{name} {load}" for load in LOADS for name in ("rst", "prs", "jang"))]]
+        for n in base.values("processes"):
+            here = [base.where(processes=n, load=load, algorithm=name) for load in LOADS for name in _JANG_ALGORITHMS]
+            table.append([str(n), *(_format_mean(cell, metric, 1) for cell in here)])
+        tables.append(Table(title, table))
+    return tables
+
+
+_JANG_ALGORITHMS = ("rst", "prs", "jang")
+
+
+def _prs_tables(rows: ResultRows) -> list[Table]:
+    tables = []
+    for load in LOADS:
+        table = [["form", *(f"n = {n}" for n in rows.values("processes"))]]
+        for form in (group for group in rows.values("group") if group != "base"):
+            here = rows.where(group=form, load=load)
+            table.append(
+                [form, *(_format_mean(here.where(processes=n), units_fraction, 3) for n in here.values("processes"))]
+            )
+        tables.append(Table(f"J-19: PRS's dependents by n^2 ({load}); from 2/3 on it has more bytes than RST", table))
+    return tables
+
+
+def _sa_tables(rows: ResultRows) -> list[Table]:
+    return [table for group in rows.values("group") for table in _sa_group_tables(group, rows.where(group=group))]
+
+
+def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
+    """Return the tables on the four open questions of Sanchez and Alvarez, for one mean delay."""
+    names = list(sa_thresholds(4))
+    extras = [["n", *(f"K = {name}" for name in names)]]
+    volume = [["n", *(f"K = {name}" for name in names), "ks", "jang", "rst"]]
+    largest = [["n", *(f"K = {name}" for name in names)]]
+    lost = [["n", *(f"K = {name}" for name in names), "rst, any wait"]]
+    for n in rows.values("processes"):
+        here = rows.where(processes=n)
+        by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
+        others = [here.where(algorithm=name) for name in ("ks", "jang", "rst")]
+        extras.append([str(n), *(_format_mean(x, "signals_per_send", 3) for x in by_threshold)])
+        volume.append([str(n), *(_format_mean(x, bytes_with_signals, 1) for x in (*by_threshold, *others))])
+        largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in by_threshold)])
+        lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(others[2], wait_ms)])
+    return [
+        Table(f"C-SA-FW1: extra messages for each send ({group})", extras),
+        Table(f"C-SA-FW2: control bytes for each send, extra messages included ({group})", volume),
+        Table(f"Largest matrix on a message, in entries ({group})", largest),
+        Table(f"C-SA-FW4: milliseconds that a copy waits for extra messages only ({group})", lost),
+    ]
+
+
+def _gk_tables(rows: ResultRows) -> list[Table]:
+    tables = []
+    for group in rows.values("group"):
+        for load in LOADS:
+            table = [["n", "share", "buffered gk", "rst", "wait ms gk", "rst", "false waits gk", "rst", "wait gk/rst"]]
+            for n in rows.values("processes"):
+                for share in rows.values("dependence"):
+                    here = rows.where(group=group, load=load, processes=n, dependence=share)
+                    gk, rst = here.where(algorithm="gk"), here.where(algorithm="rst")
+                    if len(gk) and len(rst):
+                        both = [_format_mean(x, f, d) for f, d in _GK_METRICS for x in (gk, rst)]
+                        table.append([str(n), f"{share:g}", *both, _format_wait_ratio(gk, rst)])
+            tables.append(Table(f"GK-20: what semantic order gains, {load}, {group}", table))
+    return tables
+
+
+_GK_METRICS: tuple[tuple[Metric, int], ...] = (
+    ("buffered", 3),
+    (wait_ms, 2),
+    ("falsely_buffered", 3),
+)
+
+
+def _ks_tables(rows: ResultRows) -> list[Table]:
+    tables = []
+    for load in LOADS:
+        for title, fraction in (("units", units_fraction), ("bytes", bytes_fraction)):
+            table = [["n", *(f"{name}, {group}" for group in DELAY_GROUPS for name in _COMPARED_WITH_RST)]]
+            for n in SIZES:
+                here = rows.where(load=load, processes=n)
+                cells = [
+                    here.where(group=group, algorithm=name) for group in DELAY_GROUPS for name in _COMPARED_WITH_RST
+                ]
+                table.append([str(n), *(_format_mean(cell, fraction, 3) for cell in cells)])
+            tables.append(Table(f"Mean {title} of a copy as a fraction of RST's, {load}", table))
+    many = [["n", "load", "ks units", "ks bytes", "jang units", "jang bytes", "ks units / n^2", "us per delivery ks"]]
+    for n in LARGE_SIZES:
+        for load in LOADS:
+            here = rows.where(group="large", processes=n, load=load)
+            ks, jang = here.where(algorithm="ks"), here.where(algorithm="jang")
+            if len(ks):
+                sizes = [_format_mean(x, metric, 1) for x in (ks, jang) for metric in ("units", "bytes")]
+                many.append(
+                    [
+                        str(n),
+                        load,
+                        *sizes,
+                        _format_mean(ks, units_fraction, 4),
+                        _format_mean(ks, cpu_us_per_delivery, 1),
+                    ]
+                )
+    return [*tables, Table("Many processes", many)]
+
+
+_COMPARED_WITH_RST = ("ks", "jang", "prs", "ses")
+
+
+TABLE_BUILDERS: dict[str, Callable[[ResultRows], list[Table]]] = {
+    "jang": _jang_tables,
+    "prs": _prs_tables,
+    "sa": _sa_tables,
+    "gk": _gk_tables,
+    "ks": _ks_tables,
+}
+
+
+def claim_groups(study: str, rows: ResultRows) -> dict[str, ResultRows]:
+    """Return the sets of rows on which to evaluate the claims about Jang's Figures 2 and 3. Study jang has one per
+    group, the base first. Study prs has one per PRS variant, combined with the rows of RST and Jang."""
+    groups = rows.values("group") if len(rows) else []
+    if study == "jang":
+        return {group: rows.where(group=group) for group in ("base", *VARIATIONS) if group in groups}
+    if study == "prs":
+        base = rows.where(group="base").rows
+        return {group: ResultRows([*rows.where(group=group).rows, *base]) for group in groups if group != "base"}
+    return {}

@@ -1,0 +1,403 @@
+"""Discrete-event simulation of any model in Python. It is slow, but the reference for cross-checking the kernels.
+
+The workload fixes the send times and each copy's delay; other packets (signals, relayed or late ones) draw their own
+delays. An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
+process, oldest first. Among several steps the first is taken (internal steps take turns). Internal steps happen as soon
+as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
+information is encoded as triples of integers and hashed to the *digest* that the kernels compute.
+"""
+
+from __future__ import annotations
+
+import heapq
+import time
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.programs.model import Program
+from precede.checker.support.errors import ModelError, UsageError
+from precede.models import Message, Model, Packet, Signal, Step
+from precede.models.gk import GK
+from precede.models.jang import Jang
+from precede.models.ks import KS
+from precede.models.prs import PRS
+from precede.models.rst import RST
+from precede.models.sa import SA
+from precede.models.ses import SES
+from .event_loop import SIZE_COMPONENTS
+from .outcome import Outcome
+from .random_streams import draw_extra_delay, hash_triple
+from .workload import Schedule
+
+
+class PastTracker:
+    """Tracks the messages that precede each event, to check waits and deliveries. Sets are integers, bit m for message
+    m.
+
+    `truth` is the order to track: causal, semantic, or none to check nothing.
+    """
+
+    def __init__(self, schedule: Schedule, truth: str) -> None:
+        self.schedule, self.truth = schedule, truth
+        self.known = [0] * schedule.processes
+        self.before: dict[int, int] = {}
+        self.outstanding = [0] * schedule.processes
+
+    def record_send(self, p: int, m: int) -> None:
+        """Record that process p sends message m."""
+        if self.truth != "none":
+            self.before[m] = self.known[p - 1] if self.truth == "causal" or self.schedule.dependent[m] else 0
+            self.known[p - 1] = self.before[m] | 1 << m
+            for d in self.schedule.dest[self.schedule.first[m] : self.schedule.first[m + 1]]:
+                self.outstanding[d] |= 1 << m
+
+    def record_delivery(self, p: int, c: int) -> None:
+        """Record that process p delivers copy c."""
+        if self.truth != "none":
+            m = int(self.schedule.message[c])
+            self.outstanding[p - 1] &= ~(1 << m)
+            self.known[p - 1] = self.before[m] | 1 << m | (self.known[p - 1] if self.truth == "causal" else 0)
+
+    def is_deliverable(self, p: int, m: int) -> bool:
+        """Return whether p has delivered every message to it that must precede m."""
+        return not self.before[m] & self.outstanding[p - 1]
+
+
+Triple = tuple[int, int, int]
+DIGEST_MODULUS = 2**64
+
+
+def packet_digest(model: Model, packet: Packet, processes: int) -> int | None:
+    """Hash a packet's control information exactly as the model's kernel does; None if the model has no kernel."""
+    extract = TRIPLE_EXTRACTORS.get(type(model).__name__)
+    if extract is None or not isinstance(packet, Packet):
+        return None
+    return sum(int(hash_triple(*triple)) for triple in extract(packet.control, processes)) % DIGEST_MODULUS
+
+
+def _matrix_triples(matrix: Iterable[Iterable[int]], first: int = 0) -> Iterable[Triple]:
+    return ((first + k, d, x) for k, row in enumerate(matrix) for d, x in enumerate(row) if x)
+
+
+def _prs_triples(CBM: Any, n: int) -> Iterable[Triple]:
+    return ((d, k - 1, y) for d, pairs in enumerate(CBM) for k, y in pairs)
+
+
+def _ses_triples(control: Any, n: int) -> Iterable[Triple]:
+    yield from ((0, k, x) for k, x in enumerate(control.tm) if x)
+    yield from ((d, k, x) for d, v in control.V for k, x in enumerate(v) if x)
+
+
+def _gk_triples(control: Any, n: int) -> Iterable[Triple]:
+    yield from _matrix_triples(control.SP)
+    yield from _matrix_triples(control.SC, n)
+
+
+def _entry_triples(entries: Iterable[tuple[int, int, frozenset[int]]]) -> Iterable[Triple]:
+    for k, t, D in entries:
+        yield k - 1, t, 0
+        yield from ((k - 1, t, d) for d in D)
+
+
+def _jang_triples(control: Any, n: int) -> Iterable[Triple]:
+    yield from _entry_triples(control.CI)
+    yield from ((n + k - 1, t, 0) for k, t in control.DC)
+
+
+TRIPLE_EXTRACTORS: dict[str, Callable[[Any, int], Iterable[Triple]]] = {
+    RST.__name__: lambda ST, n: _matrix_triples(ST),
+    PRS.__name__: _prs_triples,
+    SES.__name__: _ses_triples,
+    SA.__name__: lambda M, n: _matrix_triples(M),
+    GK.__name__: _gk_triples,
+    KS.__name__: lambda O_M, n: _entry_triples((k, t, D) for (k, t), D in O_M),
+    Jang.__name__: _jang_triples,
+}
+
+
+MAX_PACKETS_PER_COPY = 200
+"""A run is cut off beyond this many packets per copy of the workload, and its undelivered copies count as lost."""
+MAX_CONSECUTIVE_STEPS = 1000
+"""More steps than this by one process at one instant are treated as an endless loop."""
+TIMER_DELAYS = 4
+"""A program's timer fires after this many mean delays, which is two round trips."""
+TIMER = object()
+"""The control information of the pseudo-signal that represents a timer in the network queue."""
+
+
+class Violations(NamedTuple):
+    """The violations in a whole run, including the warm-up. A copy is a message to one of its destinations.
+
+    `causal_order_violations`: copies delivered before one that must precede them. `duplicates`: deliveries of a copy
+    after its first. `never_delivered`: copies still undelivered when the run ended.
+    """
+
+    causal_order_violations: int
+    duplicates: int
+    never_delivered: int
+
+
+class InTransit(NamedTuple):
+    """A packet in transit. `copy` is its index in the schedule and `number` its index among the signals; one is -1.
+
+    A relayed or retransmitted message counts as a signal.
+    """
+
+    packet: Packet | Signal
+    copy: int
+    number: int
+
+
+class Simulation:
+    """One run of a model on a schedule. Processes are numbered 1..n here, as in the models."""
+
+    def __init__(self, model: Model, schedule: Schedule, truth: str = "none", channel: str = "unordered") -> None:
+        if model.channel == "rendezvous":
+            raise UsageError(f"{model.title}: made for rendezvous, and messages with delays cannot be simulated so")
+        if model.channel.startswith("fifo") and channel != "fifo":
+            raise UsageError(f"{model.title}: made for fifo channels; give --channel fifo")
+        self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
+        n = schedule.processes
+        self.states: list[Any] = [model.start(p, n) for p in range(1, n + 1)]
+        self.waiting: list[list[InTransit]] = [[] for _ in range(n)]
+        self.queued: list[list[int]] = [[] for _ in range(n)]
+        self.network: list[tuple[float, int, InTransit]] = []
+        self.transmitted = 0
+        self.extra_packets: dict[int, int] = {}
+        self.last_arrival: dict[int, float] = {}
+        self.copy_of: dict[tuple[int, int, int], int] = {}
+        self.signals: list[tuple[int, int, int, int]] = []
+        self.signal_times: list[list[float]] = []
+        self.pasts = PastTracker(schedule, truth)
+        copies = len(schedule.dest)
+        self.delivered = np.full(copies, -1.0)
+        self.buffered = np.zeros(copies, np.bool_)
+        self.free_since = np.full(copies, -1.0)
+        self.units, self.bytes = np.full(copies, -1, np.int32), np.full(copies, -1, np.int32)
+        self.digest = np.zeros(copies, np.uint64)
+        self.order: list[int] = []
+        self.under_way: set[int] = set()
+        self.events = [0] * n
+        self.internal_steps = [0] * n
+        self.held: list[set[int]] = [set() for _ in range(n)]
+        self.timers: dict[int, InTransit] = {}
+        self.too_early = self.duplicates = self.packets_in_transit = 0
+        self.is_cut_off = False
+
+    def run(self) -> Outcome:
+        """Run the whole schedule. Raises ModelError if a copy is never delivered."""
+        outcome, s = self.run_with_violations()[0], self.schedule
+        if (self.delivered < 0).any():
+            c = int(np.flatnonzero(self.delivered < 0)[0])
+            what = f"{s.sender[s.message[c]] + 1}.{s.number[s.message[c]]} at {s.dest[c] + 1}"
+            raise ModelError(f"{self.model.title}: {what} was never delivered")
+        return outcome
+
+    def run_with_violations(self) -> tuple[Outcome, Violations]:
+        """Run the schedule and count violations. `is_cut_off` says whether `MAX_PACKETS_PER_COPY` ended it."""
+        begun, s = time.process_time(), self.schedule
+        sends, m = len(s.sent), 0
+        for p in range(1, s.processes + 1):
+            self.set_timer(0.0, p)
+        while m < sends or (self.network and (len(self.order) < len(s.dest) or self.packets_in_transit)):
+            if m < sends and (not self.network or s.sent[m] <= self.network[0][0]):
+                self.queued[s.sender[m]].append(m)
+                self.advance(float(s.sent[m]), int(s.sender[m]) + 1)
+                m += 1
+            else:
+                now, _, transit = heapq.heappop(self.network)
+                self.arrive(now, transit)
+            if self.transmitted > MAX_PACKETS_PER_COPY * (len(s.dest) + 10):
+                self.is_cut_off = True
+                break
+        violations = Violations(self.too_early, self.duplicates, len(s.dest) - len(self.order))
+        return self.build_outcome(time.process_time() - begun), violations
+
+    def set_timer(self, now: float, p: int) -> None:
+        """Start or cancel the timer of a program's process p, as its last reply requests. A running timer continues."""
+        if not isinstance(self.model, Program) or not self.states[p - 1].timer:
+            self.timers.pop(p, None)
+        elif p not in self.timers:
+            self.timers[p] = InTransit(Signal(p, p, TIMER), -1, -1)
+            self.transmitted += 1
+            heapq.heappush(self.network, (now + TIMER_DELAYS * self.schedule.mean, self.transmitted, self.timers[p]))
+
+    def advance(self, now: float, p: int) -> None:
+        """Take every step that process p can take now: queued sends, internal steps and buffered packets."""
+        for _ in range(MAX_CONSECUTIVE_STEPS):
+            if not (self.try_send(now, p) or self.try_internal_step(now, p) or self.try_buffered_packet(now, p)):
+                return
+        raise ModelError(f"{self.model.title}: a process takes steps for ever at one moment")
+
+    def try_send(self, now: float, p: int) -> bool:
+        """Perform the first queued send of p if the model allows it; return whether it did."""
+        if not self.queued[p - 1]:
+            return False
+        s, m = self.schedule, self.queued[p - 1][0]
+        dests = frozenset(int(d) + 1 for d in s.dest[s.first[m] : s.first[m + 1]])
+        message = Message(p, int(s.number[m]), dests)
+        step = self.choose_send_step(self.model.send(self.states[p - 1], message), p, m)
+        if step is None:
+            return False
+        self.queued[p - 1].pop(0)
+        for c in range(s.first[m], s.first[m + 1]):
+            self.copy_of[p, message.number, int(s.dest[c]) + 1] = c
+        self.pasts.record_send(p, m)
+        self.apply_step(now, p, step, m)
+        return True
+
+    def try_internal_step(self, now: float, p: int) -> bool:
+        """Take an internal step of p, if any; return whether it did. Alternatives take turns, so that a token reaches
+        every process. A semantic model's internal events are not part of a workload."""
+        if self.model.semantic or isinstance(self.model, Program):
+            return False
+        steps: Any = self.model.internal(self.states[p - 1])
+        offered = [steps] if isinstance(steps, Step) else list(steps or ())
+        if not offered:
+            return False
+        self.internal_steps[p - 1] += 1
+        self.apply_step(now, p, offered[self.internal_steps[p - 1] % len(offered)])
+        return True
+
+    def try_buffered_packet(self, now: float, p: int) -> bool:
+        """Receive the oldest buffered packet that p no longer has to hold back; return whether there was one."""
+        for index, transit in enumerate(self.waiting[p - 1]):
+            step = self.offer_packet(p, transit)
+            if step is not None:
+                del self.waiting[p - 1][index]
+                self.accept_packet(now, p, transit, step)
+                return True
+        return False
+
+    def offer_packet(self, p: int, transit: InTransit) -> Step | None:
+        """Return the step in which p accepts a packet, or None if the packet must wait."""
+        packet = transit.packet
+        call = self.model.receive if isinstance(packet, Packet) else self.model.signal
+        return first_step(call(self.states[p - 1], packet))  # type: ignore[arg-type]
+
+    def accept_packet(self, now: float, p: int, transit: InTransit, step: Step) -> None:
+        """Apply the step in which p accepts a packet, and record the time if it is a signal."""
+        if transit.number >= 0:
+            self.signal_times[transit.number][1] = now
+        self.apply_step(now, p, step)
+
+    def arrive(self, now: float, transit: InTransit) -> None:
+        """Handle the arrival of a packet or timer: the destination accepts it or buffers it."""
+        p = transit.packet.to
+        if isinstance(self.model, Program) and transit.packet.control is TIMER:
+            if self.timers.get(p) is transit:
+                del self.timers[p]
+                self.apply_step(now, p, self.model.answers.step(self.states[p - 1], None))
+            return
+        self.packets_in_transit -= isinstance(transit.packet, Packet)
+        step = self.offer_packet(p, transit)
+        if step is None:
+            self.waiting[p - 1].append(transit)
+        else:
+            self.accept_packet(now, p, transit, step)
+            self.advance(now, p)
+        if transit.copy >= 0 and self.delivered[transit.copy] < 0:
+            self.buffered[transit.copy] = True
+            self.held[p - 1].add(transit.copy)
+        self.record_false_waits(now, p)
+
+    def record_false_waits(self, now: float, p: int) -> None:
+        """Record the copies that still wait at p although all messages that must precede them are delivered."""
+        if self.truth == "none":
+            return
+        for c in self.held[p - 1]:
+            if self.free_since[c] < 0 and self.pasts.is_deliverable(p, int(self.schedule.message[c])):
+                self.free_since[c] = now
+
+    def choose_send_step(self, steps: Any, p: int, m: int) -> Step | None:
+        """Return the first send step, or for a semantic model the one with the workload's dependence."""
+        if not self.model.semantic:
+            return first_step(steps)
+        depends = len(self.schedule.dependent) > 0 and self.schedule.dependent[m]
+        wanted = self.events[p - 1] if depends else 0
+        found: Iterator[Step] = (step for step in steps if step.depends_on == wanted)
+        return next(found)
+
+    def apply_step(self, now: float, p: int, step: Step, m: int = -1) -> None:
+        """Apply a step of p: set its new state, deliver its messages and transmit its packets."""
+        self.states[p - 1] = step.state
+        for message in step.delivered:
+            self.deliver(now, p, message)
+        self.set_timer(now, p)
+        self.events[p - 1] += 1
+        for packet in step.packets:
+            self.transmit(now, packet, m)
+
+    def deliver(self, now: float, p: int, message: Message) -> None:
+        """Record that p delivers a message, and count the delivery if it is too early or a duplicate."""
+        c = self.copy_of.get((message.sender, message.number, p))
+        if c is None:
+            what = f"{message.sender}.{message.number}"
+            raise ModelError(f"{self.model.title}: process {p} delivers {what}, which was not sent to it")
+        if self.delivered[c] >= 0:
+            self.duplicates += 1
+            return
+        self.too_early += self.truth != "none" and not self.pasts.is_deliverable(p, int(self.schedule.message[c]))
+        self.delivered[c] = now
+        self.held[p - 1].discard(c)
+        self.order.append(c)
+        self.pasts.record_delivery(p, c)
+
+    def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
+        """Put a packet into the network, and record its size."""
+        channel = (packet.sender - 1) * self.schedule.processes + packet.to - 1
+        c = self.copy_of.get((*packet.message[:2], packet.to), -1) if isinstance(packet, Packet) else -1
+        if c >= 0 and c in self.under_way:
+            c = -1
+        self.under_way.add(c)
+        number = -1
+        if c >= 0 and self.schedule.message[c] == m:
+            delay = float(self.schedule.delay[c])
+        else:
+            count = self.extra_packets.get(channel, 0)
+            self.extra_packets[channel] = count + 1
+            delay = draw_extra_delay(self.schedule.seed, channel, count, self.schedule.shape, self.schedule.mean)
+        reported = (packet_size(self.model, measure, packet) for measure in ("units", "bytes"))
+        sizes = [-1 if size is None else size for size in reported]
+        self.packets_in_transit += isinstance(packet, Packet)
+        if c >= 0:
+            self.units[c], self.bytes[c] = sizes
+            digest = packet_digest(self.model, packet, self.schedule.processes)  # type: ignore[arg-type]
+            self.digest[c] = np.uint64(digest or 0)
+        else:
+            number = len(self.signals)
+            self.signals.append((packet.sender - 1, packet.to - 1, sizes[0], sizes[1]))
+            self.signal_times.append([now, -1.0])
+        at = now + delay
+        if self.fifo:
+            at = self.last_arrival[channel] = max(at, self.last_arrival.get(channel, 0.0))
+        self.transmitted += 1
+        heapq.heappush(self.network, (at, self.transmitted, InTransit(packet, c, number)))
+
+    def build_outcome(self, seconds: float) -> Outcome:
+        """Return the outcome of the run. Its `parts` stay zero, because only the kernels count size components."""
+        return Outcome(
+            delivered=self.delivered,
+            buffered=self.buffered,
+            free_since=self.free_since,
+            units=self.units,
+            bytes=self.bytes,
+            digest=self.digest,
+            order=np.array(self.order, np.int64),
+            parts=np.zeros(SIZE_COMPONENTS, np.int64),
+            signals=np.array([s[:2] for s in self.signals], np.int32).reshape(-1, 2),
+            signal_times=np.array(self.signal_times, np.float64).reshape(-1, 2),
+            signal_sizes=np.array([s[2:] for s in self.signals], np.int64).reshape(-1, 2),
+            seconds=seconds,
+        )
+
+
+def first_step(steps: Any) -> Step | None:
+    """Return the first of the steps that a model offers, or None."""
+    if steps is None or isinstance(steps, Step):
+        return steps
+    found: Iterator[Step] = iter(steps)
+    return next(found, None)

@@ -1,0 +1,85 @@
+"""The output folder of a study, which stores its settings for resuming, evaluating and plotting it later."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import replace
+from typing import Any
+
+from precede.checker.spark.storage import StoragePath, read_bytes, write_text
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.formats.study import STUDY
+from .points import Point
+from .statistics import ResultRows
+from .studies import BASE_GROUP, StudySettings
+from .tables import finished_keys, read_points
+
+SETTINGS_FILE = "study.json"
+MAX_SETTINGS_BYTES = 1 << 20
+
+
+def open_study(out: StoragePath, settings: StudySettings) -> list[Point]:
+    """Save the settings in `out`, and return the study's points. An existing folder is resumed if it holds the same
+    study and `settings` has at least as many seeds. The saved `base_only` is true only if it is requested and no point
+    outside the base group is finished."""
+    if out.exists() and not out.is_dir():
+        raise UsageError(f"--out {out}: not a folder")
+    saved = settings
+    if (out / SETTINGS_FILE).exists():
+        before = load_settings(out)
+        if (before.study, before.scale) != (settings.study, settings.scale) or before.seeds > settings.seeds:
+            raise UsageError(
+                f"--out {out} holds study {before.study}, scale {before.scale:g}, {before.seeds} seeds; it can only be "
+                "resumed as that, or with more seeds"
+            )
+        others = {point.key for point in replace(settings, base_only=False).points() if point.group != BASE_GROUP}
+        saved = replace(settings, base_only=settings.base_only and not others & finished_keys(out))
+    elif out.exists() and any(out.iterdir()):
+        raise UsageError(f"--out {out}: not empty, and not a study")
+    points = settings.points()
+    try:
+        out.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
+    write_text(out / SETTINGS_FILE, json.dumps(_settings_to_json(saved), indent=2) + "\n")
+    return points
+
+
+def _settings_to_json(settings: StudySettings) -> dict[str, Any]:
+    return STUDY.document(
+        study=settings.study,
+        scale=settings.scale,
+        seeds=settings.seeds,
+        points=len(settings.points()),
+        base_only=settings.base_only,
+    )
+
+
+def load_settings(out: StoragePath) -> StudySettings:
+    """Read the settings of the study in `out`. Raises EnvironmentProblem if there is none."""
+    data = read_bytes(out / SETTINGS_FILE, "study", MAX_SETTINGS_BYTES)
+    try:
+        found = json.loads(data)
+        if (found["format"], found["version"]) != (STUDY.name, STUDY.version):
+            raise ValueError("another format or version")
+        base_only = found.get("base_only", False) is True
+        return StudySettings(str(found["study"]), float(found["scale"]), int(found["seeds"]), base_only)
+    except (ValueError, KeyError, TypeError, RecursionError, UsageError) as error:
+        raise EnvironmentProblem(f"{out / SETTINGS_FILE}: not the settings of a study: {error}") from None
+
+
+def load_rows(out: StoragePath, base_only: bool = False) -> tuple[StudySettings, ResultRows, int]:
+    """Return the settings, the rows of the finished points, and the number of unfinished points. `base_only` restricts
+    them to the base group."""
+    settings = load_settings(out)
+    settings = replace(settings, base_only=settings.base_only or base_only)
+    points = settings.points()
+    rows = read_points(out, [point.key for point in points])
+    return settings, ResultRows(rows), len(points) - len(rows)
+
+
+def count_missing_points(settings: StudySettings, rows: ResultRows) -> dict[str, int]:
+    """Count, for each group, the points that have no row."""
+    done = {row["key"] for row in rows.rows}
+    return dict(Counter(point.group for point in settings.points() if point.key not in done))

@@ -1,0 +1,179 @@
+"""Define the plots of each study: build their panels and lines from the finished points. `plotting` renders them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+
+from precede.checker.spark.storage import StoragePath
+from .plotting import Line, Panel, Plot, write_plot
+from .statistics import (
+    Estimate,
+    Metric,
+    NothingMeasured,
+    ResultRows,
+    bytes_fraction,
+    bytes_with_signals,
+    false_wait_ms,
+    units_fraction,
+    wait_ms,
+)
+from .studies import DELAY_GROUPS, LOADS, PRS_VARIANTS, sa_thresholds
+
+
+def draw_figures(
+    study: str, rows: ResultRows, out: StoragePath, missing: Mapping[str, int] | None = None
+) -> list[StoragePath]:
+    """Write every plot of a study into `out` as SVG, PNG and CSV, and return the paths. Raises EnvironmentProblem.
+
+    Only the groups present in `rows` are plotted. `missing` counts each group's unfinished points, which the plots of
+    that group mention.
+    """
+    written = []
+    missing = missing or {}
+    for plot in PLOT_BUILDERS[study](rows):
+        panels = [p for p in plot.panels if any(line.points for line in p.lines)]
+        if panels:
+            here, left = rows, sum(missing.values())
+            if plot.group is not None:
+                here, left = rows.where(group=plot.group), missing.get(plot.group, 0)
+            written += write_plot(plot._replace(panels=panels), here, left, out)
+    return written
+
+
+def _build_line(rows: ResultRows, column: str, metric: Metric, name: str) -> Line:
+    """Return a line that plots `metric` against the values of `column`."""
+    return Line(name, _estimate_points([(float(v), rows.where(**{column: v})) for v in rows.values(column)], metric))
+
+
+def _estimate_points(rows_by_x: Sequence[tuple[float, ResultRows]], metric: Metric) -> list[tuple[float, Estimate]]:
+    """Return (x, mean of `metric`) for each x at which the metric was measured."""
+    found = []
+    for x, rows in rows_by_x:
+        try:
+            found.append((x, rows.mean(metric)))
+        except NothingMeasured:
+            continue
+    return found
+
+
+PROCESSES_LABEL = "processes n"
+ALGORITHM_TITLES = {"rst": "RST", "prs": "PRS", "jang": "Jang", "ks": "KS", "ses": "SES", "gk": "GK", "sa": "SA"}
+
+
+def _jang_plots(rows: ResultRows) -> list[Plot]:
+    plots = []
+    for group in rows.values("group"):
+        here = rows.where(group=group)
+        name = "" if group == "base" else "-" + "".join(c if c.isalnum() else "-" for c in group)
+        for number, metric, label in (
+            (2, "units", "control information, dependents per copy"),
+            (3, "bytes", "control information, bytes per copy"),
+        ):
+            panels = [
+                Panel(f"{load}{'' if group == 'base' else ', ' + group}", PROCESSES_LABEL, label, [
+                    _build_line(here.where(load=load, algorithm=a), "processes", metric, ALGORITHM_TITLES[a])
+                    for a in ("rst", "prs", "jang")
+                ])
+                for load in LOADS
+            ]  # fmt: skip
+            plots.append(Plot(f"figure-{number}{name}", panels, group))
+    return plots
+
+
+def _prs_plots(rows: ResultRows) -> list[Plot]:
+    """Plot the PRS variants that carry all barriers. The others differ only in multicast, where they get a panel."""
+    label = "PRS's bytes / RST's"
+    panels = [
+        Panel(title, PROCESSES_LABEL, label, [
+            _build_line(rows.where(load=load, group=" ".join(form)), "processes", bytes_fraction, " ".join(form[:2]))
+            for form in PRS_VARIANTS if form[-1] == carried
+        ])
+        for title, load, carried in (
+            ("unicast", "unicast", "PRS-4a"), ("multicast", "multicast", "PRS-4a"),
+            ("multicast, less on a copy (PRS-4b)", "multicast", "PRS-4b"),
+        )
+    ]  # fmt: skip
+    return [Plot("prs-forms", panels)]
+
+
+def _sa_plots(rows: ResultRows) -> list[Plot]:
+    return [figure for group in rows.values("group") for figure in _sa_group_plots(group, rows.where(group=group))]
+
+
+def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
+    def lines(metric: Metric) -> list[Line]:
+        names = list(sa_thresholds(4))
+        found: list[Line] = []
+        for name in names:
+            rows_by_x = [
+                (float(n), rows.where(algorithm="sa", processes=n, thresholds=list(sa_thresholds(n)[name])))
+                for n in rows.values("processes")
+            ]
+            found.append(
+                Line(f"SA, K = {name}", _estimate_points([pair for pair in rows_by_x if len(pair[1])], metric))
+            )
+        return found
+
+    others = [
+        _build_line(rows.where(algorithm=a), "processes", bytes_with_signals, ALGORITHM_TITLES[a])
+        for a in ("ks", "jang", "rst")
+    ]
+    tag = "-" + "".join(c if c.isalnum() else "-" for c in group)
+    return [
+        Plot(f"sa-extra-messages{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "extra messages per send",
+                                                 lines("signals_per_send"))], group),
+        Plot(f"sa-bytes{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "control bytes per send, extras included",
+                                        [*lines(bytes_with_signals), *others])], group),
+        Plot(f"sa-lost-time{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "wait for extra messages only, ms per copy",
+                                            lines(false_wait_ms))], group),
+    ]  # fmt: skip
+
+
+def _gk_plots(rows: ResultRows) -> list[Plot]:
+    plots = []
+    share = "share of sends that depend on an event"
+    kinds: Sequence[tuple[str, str, Metric]] = (
+        ("buffered", "copies that wait, as a share of all", "buffered"),
+        ("wait", "wait, ms per copy", wait_ms),
+        ("false-waits", "copies that wait falsely, as a share of all", "falsely_buffered"),
+    )
+    for group in rows.values("group"):
+        tag = "-" + "".join(c if c.isalnum() else "-" for c in group)
+        for name, label, metric in kinds:
+            panels = []
+            for load in LOADS:
+                here = rows.where(group=group, load=load)
+                lines = [
+                    _build_line(here.where(algorithm=a, processes=n), "dependence", metric, f"{ALGORITHM_TITLES[a]}, n = {n}")
+                    for n in (5, 10, 30) for a in ("gk", "rst")
+                ]  # fmt: skip
+                panels.append(Panel(f"{load}, {group}", share, label, lines))
+            plots.append(Plot(f"gk-{name}{tag}", panels, group))
+    return plots
+
+
+def _ks_plots(rows: ResultRows) -> list[Plot]:
+    plots = []
+    kinds: Sequence[tuple[str, str, Metric]] = (
+        ("units", "units per copy / n² (RST = 1)", units_fraction),
+        ("bytes", "bytes per copy / 4n² (RST = 1)", bytes_fraction),
+    )
+    for name, label, metric in kinds:
+        panels = [
+            Panel(load, PROCESSES_LABEL, label, [
+                _build_line(rows.where(group=group, load=load, algorithm=a), "processes", metric, f"{ALGORITHM_TITLES[a]}, {group}")
+                for a in ("ks", "jang") for group in DELAY_GROUPS
+            ])
+            for load in LOADS
+        ]  # fmt: skip
+        plots.append(Plot(f"ks-{name}-of-rst", panels))
+    return plots
+
+
+PLOT_BUILDERS: dict[str, Callable[[ResultRows], list[Plot]]] = {
+    "jang": _jang_plots,
+    "prs": _prs_plots,
+    "sa": _sa_plots,
+    "gk": _gk_plots,
+    "ks": _ks_plots,
+}

@@ -1,0 +1,337 @@
+"""Generate simulation workloads: who sends when and to whom, and when each copy (a message to one destination) arrives.
+
+A `Workload` holds the parameters. Its `Schedule` is drawn once from the seed, and is the same for every algorithm.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, fields
+from typing import Any, NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from precede.checker.support.errors import ConfigurationError
+from .random_streams import (
+    COUNTS,
+    DELAYS,
+    DEPENDENCES,
+    DESTINATIONS,
+    DISTRIBUTIONS,
+    INTERVALS,
+    draw_samples,
+    make_stream,
+)
+
+_Ints = NDArray[np.int64]
+_Floats = NDArray[np.float64]
+
+
+def apply_channel_order(channel: _Ints, arrived: _Floats, kind: str) -> _Floats:
+    """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived."""
+    if kind == "unordered":
+        return arrived
+    order = np.argsort(channel, kind="stable")
+    starts = np.flatnonzero(np.diff(channel[order], prepend=-1))
+    result = np.empty_like(arrived)
+    for begin, end in zip(starts, [*starts[1:], len(order)], strict=True):
+        members = order[begin:end]
+        result[members] = np.maximum.accumulate(arrived[members])
+    return result
+
+
+def arrival_ranks(dest: _Ints, arrived: _Floats, n: int) -> _Ints:
+    """Return, for each copy, how many copies arrive before it at its destination."""
+    order = np.argsort(arrived, kind="stable")
+    return index_within_group(dest[order], n)[np.argsort(order, kind="stable")]
+
+
+def argsort_by_group(group: _Ints) -> _Ints:
+    """Return the indices of the members of group 0 in order, then those of group 1, and so on."""
+    return np.argsort(group.astype(np.int16), kind="stable")  # a radix sort, in linear time
+
+
+def index_within_group(group: _Ints, n: int) -> _Ints:
+    """Return each element's index, from 0, among the members of its group."""
+    starts = np.concatenate([[0], np.cumsum(np.bincount(group, minlength=n))])
+    order = argsort_by_group(group)
+    index = np.empty(len(group), dtype=np.int64)
+    index[order] = np.arange(len(group)) - starts[group[order]]
+    return index
+
+
+def destination_masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
+    """Return the destinations of each message as a bit set."""
+    words = (n + 63) // 64
+    if chosen.ndim == 1:
+        mask = np.zeros((len(chosen), words), np.uint64)
+        mask[np.arange(len(chosen)), chosen >> 6] = np.uint64(1) << (chosen & 63).astype(np.uint64)
+        return mask
+    padded = np.zeros((len(chosen), words * 64), dtype=np.bool_)
+    padded[:, :n] = chosen
+    return np.ascontiguousarray(np.packbits(padded, axis=1, bitorder="little")).view("<u8").astype(np.uint64)
+
+
+def merge_events(sent: _Floats, arrived: _Floats) -> _Ints:
+    """Merge sends (m) and arrivals (~c) by time. At equal times, sends come first, then lower numbers."""
+    time = np.concatenate([sent, arrived])
+    codes = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
+    return codes[np.argsort(time, kind="stable")].astype(np.int64)
+
+
+Ints = NDArray[np.int64]
+Floats = NDArray[np.float64]
+
+LOADS = ("unicast", "multicast", "broadcast")
+DESTINATION_COUNTS = ("uniform", "half", "binomial", "with-none")
+CHANNELS = ("unordered", "fifo")
+MAX_PROCESSES = 1000
+MAX_COPIES = 100_000_000
+
+
+@dataclass(frozen=True)
+class Workload:
+    """The parameters of a workload with n `processes`. Times are in seconds.
+
+    `load`: unicast (to a uniformly chosen other process), multicast, or broadcast (to all others). `destinations`: the
+    size of a multicast: "uniform" on 1..n-1, "half" (n/2, rounded down), "binomial" (each other process with
+    probability 1/2, at least one) or "with-none" (uniform on 0..n-1, or for even n on 0..n capped at n-1; empty sends
+    are dropped). `interval`, `delay`: means, with shapes from `random_streams.DISTRIBUTIONS`. `warmup`, `measured`:
+    copies that each process receives before and during measurement. `dependence`: the share of sends that depend on
+    their process's latest event; None without semantic order.
+    """
+
+    processes: int
+    load: str = "multicast"
+    seed: int = 1
+    warmup: int = 200
+    measured: int = 1000
+    interval: float = 0.1
+    interval_shape: str = "exponential"
+    delay: float = 0.1
+    delay_shape: str = "exponential"
+    destinations: str = "uniform"
+    channel: str = "unordered"
+    dependence: float | None = None
+
+    def __post_init__(self) -> None:
+        """Raise ConfigurationError if a parameter is invalid."""
+        choices = {
+            "load": LOADS,
+            "destinations": DESTINATION_COUNTS,
+            "channel": CHANNELS,
+            "interval_shape": tuple(DISTRIBUTIONS),
+            "delay_shape": tuple(DISTRIBUTIONS),
+        }
+        for name, allowed in choices.items():
+            if getattr(self, name) not in allowed:
+                raise ConfigurationError(f"{name} {getattr(self, name)!r}: choose one of {', '.join(allowed)}")
+        if not 2 <= self.processes <= MAX_PROCESSES:
+            raise ConfigurationError(f"{self.processes} processes: 2 to {MAX_PROCESSES} can be simulated")
+        if self.warmup < 0 or self.measured < 1:
+            raise ConfigurationError("warmup is at least 0 and measured at least 1, in copies received by each process")
+        if self.processes * (self.warmup + self.measured) > MAX_COPIES:
+            raise ConfigurationError(f"more than {MAX_COPIES:,} copies in one run do not fit into memory")
+        for name, smallest in (("interval", 1e-6), ("delay", 0.0)):
+            if not smallest <= getattr(self, name) <= 1e6:
+                raise ConfigurationError(f"{name} {getattr(self, name)}: a mean of {smallest} to 1e6 seconds")
+        if self.delay > 1000 * self.interval:
+            raise ConfigurationError("the mean delay is at most 1000 times the mean interval")
+        if not 0 <= self.seed < 2**63:
+            raise ConfigurationError("a seed is a whole number of at least 0")
+        if self.dependence is not None and not 0 <= self.dependence <= 1:
+            raise ConfigurationError("dependence is a share between 0 and 1")
+
+    def as_dict(self) -> dict[str, Any]:
+        """Return the parameters by name."""
+        return {f.name: getattr(self, f.name) for f in fields(self)}
+
+
+class Schedule(NamedTuple):
+    """A generated workload as a struct of arrays, usable by kernels. Processes are 0..n-1, messages m are in send
+    order, and copies c are sorted by message and then by destination.
+
+    Attributes:
+        sender, number: the sender of message m, and m's number among that sender's messages, from 1.
+        sent: the send time of m.
+        first: the copies of m are first[m] .. first[m + 1] - 1.
+        mask: the destinations of m as a bit set; shape (messages, words).
+        dest, message, delay: the destination, message and network delay of copy c.
+        arrived: the arrival time of c, which respects channel order on FIFO channels.
+        measured: whether c is measured, which depends on its arrival rank at its destination.
+        events: all events in time order: m for the send of m, ~c for the arrival of c.
+        dependent: whether m depends on the latest event of its process; empty without semantic order.
+        window: (start, stop) of the time in which all processes are measured; per-send metrics use it.
+        seed, shape, mean: the delay distribution for packets that are not in the schedule, such as signals.
+        processes: n.
+    """
+
+    sender: NDArray[np.int32]
+    number: NDArray[np.int32]
+    sent: Floats
+    first: Ints
+    mask: NDArray[np.uint64]
+    dest: NDArray[np.int32]
+    message: NDArray[np.int32]
+    delay: Floats
+    arrived: Floats
+    measured: NDArray[np.bool_]
+    events: Ints
+    dependent: NDArray[np.bool_]
+    window: tuple[float, float]
+    seed: int
+    shape: int
+    mean: float
+    processes: int
+
+
+def generate_schedule(load: Workload) -> Schedule:
+    """Generate a schedule in which sends continue until every process has received its warm-up and measured copies.
+
+    Each process draws from its own random streams, so a shorter run is a prefix of a longer one.
+    """
+    copies_each = load.warmup + load.measured
+    sends = copies_each / _mean_destination_count(load)
+    for attempt in range(20):
+        enough = int(1.05 * sends + 12 * np.sqrt(sends) + 40 + 8 * load.delay / load.interval) * 2**attempt
+        schedule = _truncate_schedule(load, *_draw_sends(load, enough))
+        if schedule is not None:
+            return schedule
+    raise ConfigurationError("some process receives almost nothing under this load, so nothing can be measured")
+
+
+def _mean_destination_count(load: Workload) -> float:
+    n = load.processes
+    if load.load == "unicast":
+        return 1.0
+    return float(n - 1) if load.load == "broadcast" else max(1.0, n / 2)
+
+
+def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any], NDArray[np.bool_], list[Floats]]:
+    """Draw the sender, time, destinations and dependence of all sends in time order, and each process's delays.
+
+    The destinations are a Boolean matrix (sends, n), or a vector for unicasts.
+    """
+    n = load.processes
+    senders, times, chosen, dependent, delays = [], [], [], [], []
+    for i in range(n):
+        intervals = draw_samples(make_stream(load.seed, i, INTERVALS), sends, load.interval_shape, load.interval)
+        at = np.cumsum(intervals) - (0 if load.interval_shape != "constant" else load.interval * (n - i - 1) / n)
+        to: NDArray[Any] = (
+            _draw_unicast_destinations(load, i, sends)
+            if load.load == "unicast"
+            else _draw_destination_sets(load, i, sends)
+        )
+        kept = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
+        share = -1.0 if load.dependence is None else load.dependence
+        depends = make_stream(load.seed, i, DEPENDENCES).random(sends) < share
+        senders.append(np.full(int(kept.sum()), i))
+        times.append(at[kept])
+        chosen.append(to[kept])
+        dependent.append(depends[kept])
+        delays.append(
+            draw_samples(make_stream(load.seed, i, DELAYS), len(_list_copies(to)[1]), load.delay_shape, load.delay)
+        )
+    time = np.concatenate(times)
+    order = np.argsort(time, kind="stable")
+    return (
+        np.concatenate(senders)[order],
+        time[order],
+        np.concatenate(chosen)[order],
+        np.concatenate(dependent)[order],
+        delays,
+    )
+
+
+def _draw_unicast_destinations(load: Workload, i: int, sends: int) -> Ints:
+    """Draw the destinations of process i's unicasts, uniformly among the other processes."""
+    drawn = make_stream(load.seed, i, DESTINATIONS).integers(0, load.processes - 1, sends)
+    return drawn + (drawn >= i)
+
+
+def _list_copies(chosen: NDArray[Any]) -> tuple[Ints, Ints]:
+    """Return the message and the destination of every copy."""
+    if chosen.ndim == 1:
+        return np.arange(len(chosen)), chosen
+    message, dest = np.nonzero(chosen)
+    return message, dest
+
+
+def _draw_destination_sets(load: Workload, i: int, sends: int) -> NDArray[np.bool_]:
+    """Draw the destinations of process i's multicasts or broadcasts, as a Boolean matrix (sends, n)."""
+    n = load.processes
+    others = n - 1
+    generator = make_stream(load.seed, i, DESTINATIONS)
+    chosen = np.zeros((sends, n), dtype=np.bool_)
+    at = np.delete(np.arange(n), i)
+    if load.load == "broadcast":
+        chosen[:, at] = True
+    elif load.destinations == "binomial":
+        for row in range(0, sends, 4096):
+            block = generator.random((min(4096, sends - row), others)) < 0.5
+            empty = ~block.any(axis=1)
+            block[empty, generator.integers(0, others, int(empty.sum()))] = True
+            chosen[row : row + len(block), at] = block
+    else:
+        counts = _draw_destination_counts(load, i, sends)
+        for row in range(0, sends, 4096):
+            rank = generator.random((min(4096, sends - row), others)).argsort(axis=1).argsort(axis=1)
+            chosen[row : row + len(rank), at] = rank < counts[row : row + len(rank), None]
+    return chosen
+
+
+def _draw_destination_counts(load: Workload, i: int, sends: int) -> Ints:
+    """Draw the number of destinations of each multicast."""
+    n = load.processes
+    if load.destinations == "half":
+        return np.full(sends, max(1, n // 2))
+    generator = make_stream(load.seed, i, COUNTS)
+    if load.destinations == "uniform":
+        return generator.integers(1, n, sends)
+    most = n if n % 2 == 0 else n - 1
+    return np.minimum(generator.integers(0, most + 1, sends), n - 1)
+
+
+def _truncate_schedule(
+    load: Workload, sender: Ints, sent: Floats, chosen: NDArray[Any], dependent: NDArray[np.bool_],
+    delays: list[Floats],
+) -> Schedule | None:  # fmt: skip
+    """Return the schedule up to the time when every process has received enough; None if too few sends were drawn."""
+    n = load.processes
+    message, dest = _list_copies(chosen)
+    delay = np.empty(len(dest))
+    delay[argsort_by_group(sender[message])] = np.concatenate(delays)  # a process draws for its copies in their order
+    arrived = apply_channel_order(sender[message] * n + dest, sent[message] + delay, load.channel)
+    rank = arrival_ranks(dest, arrived, n)
+    needed = load.warmup + load.measured
+    last = rank == needed - 1
+    if int(last.sum()) < n:
+        return None
+    stop = float(arrived[last].max())
+    if stop > min(float(sent[sender == i].max()) for i in range(n)):
+        return None
+    messages = int(np.searchsorted(sent, stop, side="right"))
+    copies = int(np.searchsorted(message, messages))
+    sender, sent, chosen, message = sender[:messages], sent[:messages], chosen[:messages], message[:copies]
+    dest, delay, arrived, rank = dest[:copies], delay[:copies], arrived[:copies], rank[:copies]
+    warm = arrived[rank == load.warmup - 1]
+    window = (float(warm.max()) if len(warm) else 0.0, float(arrived[rank == needed - 1].min()))
+    return Schedule(
+        sender=sender.astype(np.int32),
+        number=(index_within_group(sender, n) + 1).astype(np.int32),
+        sent=sent,
+        first=np.searchsorted(message, np.arange(messages + 1)).astype(np.int64),
+        mask=destination_masks(chosen, n),
+        dest=dest.astype(np.int32),
+        message=message.astype(np.int32),
+        delay=delay,
+        arrived=arrived,
+        measured=(rank >= load.warmup) & (rank < needed),
+        events=merge_events(sent, arrived),
+        dependent=dependent[:messages] if load.dependence is not None else np.zeros(0, dtype=np.bool_),
+        window=window,
+        seed=load.seed,
+        shape=DISTRIBUTIONS[load.delay_shape],
+        mean=load.delay,
+        processes=n,
+    )

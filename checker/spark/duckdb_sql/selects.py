@@ -1,0 +1,263 @@
+"""Translate a Spark SQL SELECT to DuckDB. No user identifier reaches DuckDB: tables become t0, t1, columns c0, c1."""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from itertools import count, pairwise
+from typing import Any, NamedTuple
+
+from .expressions import (
+    AGGREGATES,
+    BOOLEAN,
+    FUNCTIONS,
+    INT,
+    INTS,
+    Column,
+    NeedsSpark,
+    Scope,
+    Term,
+    node_args,
+    parse_natural,
+    require,
+    translate_order_by,
+)
+
+SAFE_QUERY = re.compile(
+    r"(?:'[^'\\\0$]*+'(?!\s*')|`\w++`|--[^\n\r\\$]*+(?![\r\\])|/(?!\*)|[\w\s,.()\[\]*+%<>=-]|!=)*+;?\s*", re.ASCII
+)
+"""Matches queries without escapes, variables, hints or rare operators, which the two parsers might read differently."""
+
+WORDS_BEFORE_PARENTHESIS = {
+    *FUNCTIONS, "select", "distinct", "from", "join", "on", "using", "where", "by", "having", "as", "in", "over",
+    "and", "or", "not", "between", "when", "then", "else",
+}  # fmt: skip
+OPERAND_ENDS = ("VAR", "IDENTIFIER", "NUMBER", "R_PAREN", "R_BRACKET", "END")
+AMBIGUOUS_OPERATORS = re.compile(r"\b(isnull|notnull|mod|minus)\b", re.IGNORECASE)
+"""Words that only one of the two parsers may treat as an operator."""
+
+JOINS = {
+    "": "INNER", "INNER": "INNER", "CROSS": "INNER", "LEFT": "LEFT", "LEFT OUTER": "LEFT",
+    "SEMI": "SEMI", "LEFT SEMI": "SEMI", "ANTI": "ANTI", "LEFT ANTI": "ANTI",
+}  # fmt: skip
+MAX_QUERY_LENGTH = 20_000
+"""The most characters in a query to translate."""
+
+
+class Relation(NamedTuple):
+    """A DuckDB query whose columns are c0, c1 and so on. `columns` holds their types and their names in Spark."""
+
+    sql: str
+    columns: list[Term]
+
+
+def format_select_list(terms: list[Term]) -> str:
+    """Return the list after SELECT, with the terms named c0, c1 and so on."""
+    return ", ".join(f"{term.sql} AS c{index}" for index, term in enumerate(terms))
+
+
+def translate_query(sql: str, tables: dict[str, Relation]) -> Relation:
+    """Translate a query on `tables`. Raises NeedsSpark if it is unsupported or possibly invalid."""
+    require(len(sql) <= MAX_QUERY_LENGTH and SAFE_QUERY.fullmatch(sql) and not AMBIGUOUS_OPERATORS.search(sql))
+    try:
+        result = SelectTranslator(tables).translate_select(_parse(sql), outermost=True)
+    except RecursionError:
+        raise NeedsSpark from None
+    require(all(column.name for column in result.columns))
+    return result
+
+
+def _parse(sql: str) -> Any:
+    import sqlglot
+
+    logging.getLogger("sqlglot").setLevel(logging.CRITICAL)
+    try:
+        tokens, tree = sqlglot.tokenize(sql, read="spark"), sqlglot.parse_one(sql, read="spark")
+    except Exception:  # Spark will report the syntax error
+        raise NeedsSpark from None
+    require(tokens and tokens[0].token_type.name in ("SELECT", "WITH") and tokens[-1].text != ",")
+    for first, second in pairwise(tokens):
+        kinds = first.token_type.name, second.token_type.name
+        if kinds[1] == "L_PAREN" and re.match(r"\w", first.text):
+            require(first.text.lower().split()[-1] in WORDS_BEFORE_PARENTHESIS)
+        require(kinds[1] != "PLUS" or kinds[0] in OPERAND_ENDS)  # the parser drops a plus sign, and stray commas
+        require(kinds[0] != "COMMA" or kinds[1] not in ("COMMA", "FROM", "R_PAREN"))
+    return tree
+
+
+def _contains_node(node: Any, *keys: str) -> bool:
+    return any(part.key in keys for part in node.walk())
+
+
+def _alias_name(alias: Any) -> str:
+    """Return a table alias in lower case, or "". Raises NeedsSpark if the alias also names columns."""
+    return str(node_args(alias, "this")[0].name).lower() if alias else ""
+
+
+@dataclass(frozen=True)
+class SelectTranslator:
+    """Translates queries on `tables`. Every method raises NeedsSpark for an unsupported construct."""
+
+    tables: dict[str, Relation]
+    numbers: Iterator[int] = field(default_factory=count)
+
+    def translate_select(self, node: Any, outermost: bool = False) -> Relation:
+        """Translate a SELECT with its WITH clause. Only the outermost one may have ORDER BY and LIMIT."""
+        require(node.key == "select")
+        clauses = ("with_", "distinct", "expressions", "from_", "joins", "laterals", "where", "group", "having")
+        common = node_args(node, *clauses, *(("order", "limit") if outermost else ()))[0]
+        inner = SelectTranslator(dict(self.tables), self.numbers)
+        definitions = []
+        for table in node_args(common, "expressions")[0] if common else []:
+            query, alias = node_args(table, "this", "alias")
+            require(_alias_name(alias) not in inner.tables)
+            relation, name = inner.translate_select(query), f"t{next(self.numbers)}"
+            definitions.append(f"{name} AS ({relation.sql})")
+            inner.tables[_alias_name(alias)] = relation._replace(sql=f"SELECT * FROM {name}")
+        body = inner._translate_body(node, outermost)
+        return body._replace(sql=f"WITH {', '.join(definitions)} {body.sql}") if definitions else body
+
+    def _make_scope(self, columns: list[Column]) -> Scope:
+        def subquery(node: Any) -> Term:
+            relation = self.translate_select(node)
+            require(len(relation.columns) == 1)
+            return Term(f"({relation.sql})", relation.columns[0].type)
+
+        return Scope(columns, subquery)
+
+    def _translate_body(self, node: Any, outermost: bool) -> Relation:
+        distinct, where, group, having, order, limit = map(
+            node.args.get, ("distinct", "where", "group", "having", "order", "limit")
+        )
+        source, columns = self._translate_from(node)
+        scope = self._make_scope(columns)
+        terms = [term for item in node.expressions for term in self._translate_select_item(item, scope)]
+        exploded = sum(item.unalias().key == "explode" for item in node.expressions)
+        is_plain = not (group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions))
+        require(terms and exploded <= is_plain and not (distinct and node_args(distinct)))
+        outputs = self._make_scope([Column("", term) for term in terms])
+        both = self._make_scope(columns + outputs.columns)
+        sql = f"SELECT {'DISTINCT ' * bool(distinct)}{format_select_list(terms)} FROM {source}"
+        if where:
+            sql += f" WHERE {scope.translate(where.this, BOOLEAN).sql}"
+        if group:
+            sql += f" GROUP BY {', '.join(term.sql for term in self._translate_group_by(node, terms, scope, outputs))}"
+        if having:
+            require(group and not any(_contains_node(item, "window") for item in node.expressions))
+            sql += f" HAVING {both.translate(having.this, BOOLEAN).sql}"
+
+        def sort_key(key: Any) -> str:
+            if (position := parse_natural(key)) is not None:
+                return str(position)
+            if key.key == "column" and not key.table and outputs.matches(key.name):
+                return str(terms.index(outputs.resolve(key.name)) + 1)
+            require(
+                not (distinct or exploded)
+                and (group if _contains_node(key, *AGGREGATES) else _contains_node(key, "column"))
+            )
+            return both.translate(key).sql
+
+        if order or (outermost and not is_plain):  # the columns break ties, so that every run gives the same order
+            sql += f" ORDER BY {', '.join([*translate_order_by(order, sort_key), *map(str, range(1, len(terms) + 1))])}"
+        if limit:
+            rows = parse_natural(*node_args(limit, "expression"))
+            require(rows is not None and rows < 2**31)
+            sql += f" LIMIT {rows}"
+        return Relation(sql, terms)
+
+    def _translate_select_item(self, item: Any, scope: Scope) -> list[Term]:
+        if item.key == "star":
+            node_args(item)
+            return [column.term for column in scope.columns if not column.hidden]
+        if item.key == "column" and item.this.key == "star":
+            node_args(node_args(item, "this", "table")[0])
+            own = [column for column in scope.columns if column.table == item.table.lower()]
+            require(own and not any(column.hidden for column in scope.columns))
+            return [column.term for column in own]
+        value, alias = node_args(item, "this", "alias") if item.key == "alias" else (item, None)
+        term = self._translate_explode(value, scope) if value.key == "explode" else scope.translate(value)
+        return [term._replace(name=alias.name) if alias else term]
+
+    def _translate_explode(self, node: Any, scope: Scope) -> Term:
+        require(node.key == "explode")
+        return Term(f"unnest({scope.translate(node_args(node, 'this')[0], INTS).sql})", INT, "col")
+
+    def _translate_group_by(self, node: Any, terms: list[Term], scope: Scope, outputs: Scope) -> list[Term]:
+        """Translate the GROUP BY keys. A name refers to an input column in preference to an output column."""
+        keys, by_all = node_args(node.args["group"], "expressions", "all")
+        require(len(terms) == len(node.expressions))
+        if by_all:
+            require(
+                not (
+                    keys
+                    or scope.matches("all")
+                    or any(_contains_node(e, "window", "subquery") for e in node.expressions)
+                )
+            )
+            return [
+                term
+                for term, item in zip(terms, node.expressions, strict=True)
+                if not _contains_node(item, *AGGREGATES)
+            ]
+        found = []
+        for key in keys or []:
+            if (position := parse_natural(key)) is not None:
+                require(1 <= position <= len(terms))
+                found.append(terms[position - 1])
+            else:
+                require(_contains_node(key, "column"))
+                is_output = key.key == "column" and not scope.matches(key.name, key.table)
+                found.append((outputs if is_output else scope).translate(key))
+        return found
+
+    def _translate_from(self, node: Any) -> tuple[str, list[Column]]:
+        require(node.args.get("from_"))
+        sql, columns = self._translate_table(*node_args(node.args["from_"], "this"))
+        for join in node.args.get("joins") or []:
+            joined, columns = self._translate_join(join, columns)
+            sql += joined
+        for lateral in node.args.get("laterals") or []:
+            function, view, alias = node_args(lateral, "this", "view", "alias")
+            require(view and alias and len(alias.columns) == 1)
+            name = f"t{next(self.numbers)}"
+            sql += f" CROSS JOIN {self._translate_explode(function, self._make_scope(columns)).sql} AS {name}(c0)"
+            columns = [*columns, Column(alias.name.lower(), Term(f"{name}.c0", INT, alias.columns[0].name))]
+        return sql, columns
+
+    def _translate_table(self, node: Any) -> tuple[str, list[Column]]:
+        this, alias = node_args(node, "this", "alias")
+        if node.key == "subquery":
+            relation, called = self.translate_select(this), _alias_name(alias)
+        else:
+            require(node.key == "table" and this.key == "identifier" and this.name.lower() in self.tables)
+            relation, called = self.tables[this.name.lower()], _alias_name(alias) or this.name.lower()
+        name = f"t{next(self.numbers)}"
+        columns = [Column(called, term._replace(sql=f"{name}.c{at}")) for at, term in enumerate(relation.columns)]
+        return f"({relation.sql}) AS {name}", columns
+
+    def _translate_join(self, join: Any, left: list[Column]) -> tuple[str, list[Column]]:
+        """Translate one join. The columns of USING come first in the result, and only once."""
+        this, on, using, side, kind = node_args(join, "this", "on", "using", "side", "kind")
+        kind = JOINS.get(f"{side or ''} {kind or ''}".strip().upper())
+        require(kind)
+        table, right = self._translate_table(this)
+        condition = self._make_scope(left + right).translate(on, BOOLEAN).sql if on else "TRUE"
+        if using:
+            require(all(other.kind != "CROSS" for other in join.parent.args["joins"]))  # a comma binds less tightly
+            left_keys, right_keys = (
+                [self._make_scope(columns).resolve(name.name) for name in using] for columns in (left, right)
+            )
+            require(
+                [key.type for key in left_keys] == [key.type for key in right_keys]
+                and len(set(left_keys)) == len(left_keys)
+            )
+            condition = " AND ".join(
+                f"{one.sql} = {other.sql}" for one, other in zip(left_keys, right_keys, strict=True)
+            )
+            left = sorted(
+                left, key=lambda column: left_keys.index(column.term) if column.term in left_keys else len(left_keys)
+            )
+            right = [column._replace(hidden=column.term in right_keys) for column in right]
+        return f" {kind} JOIN {table} ON {condition}", left if kind in ("SEMI", "ANTI") else left + right

@@ -1,0 +1,235 @@
+"""The entry point of `precede explore`: run one exploration on Spark, from the verification problem to its `Result`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager, ExitStack
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.loading.digest import model_digest, model_result_fields
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import FAULT_PROPERTIES, UserProperty, property_name, require_local
+from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.scenario import Scenario
+from precede.checker.core.trace.values import encode
+from precede.checker.core.vacuity import downgrade_vacuous
+from precede.checker.search.explicit.decoding import Decoder
+from precede.checker.search.explicit.event_counts import count_events, may_have_refused_send
+from precede.checker.search.explicit.explore import (
+    MINIMALITY_NEEDS_FACTS,
+    build_delivery_lasso_result,
+    build_property_result,
+)
+from precede.checker.search.explicit.fair_cycles import find_lasso
+from precede.checker.search.explicit.property_monitors import PropertyMonitor, assign_bits
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.visited import half_of, rehash_states
+from precede.checker.support.errors import ModelError
+from precede.checker.support.native.kernels import compilation_notes
+from precede.checker.support.portable import peak_memory
+from ..session import SINGLE_JVM_MASTER, check_options, resolve_master, spark_session
+from ..storage import StoragePath
+from .fingerprints import collision_probability, fingerprint_states
+from .folder import ExplorationFolder, read_problem
+from .jobs import SPARK_SETTINGS, Jobs
+from .level_checks import verify_levels
+from .search import MAX_DRIVER_STATES, SparkSearch
+from .state_vectors import batch_to_vectors
+from .worker import read_states
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+MAX_CYCLE_SEARCH_STATES = 5_000_000
+"""The most states in which to search for fair cycles; that search runs in the driver's memory."""
+
+LOST_LEVEL_NOTE = "{}: states of level {} were lost when it was written, so the search went on from the level before"
+
+CYCLES_SKIPPED_NOTE = f"fair cycles are searched among {MAX_CYCLE_SEARCH_STATES:,} states at most"
+"""Explains why Delivery stays undecided in a large state graph that may have cycles."""
+
+
+def describe_problem(
+    calls: ModelCalls,
+    bounds: Bounds,
+    properties: tuple[str | UserProperty, ...],
+    scenario: Scenario | None,
+    to_the_end: bool,
+) -> dict[str, Any]:
+    """Return the verification problem as it is stored in the exploration's folder."""
+    return {
+        "model": calls.loaded.name,
+        "readings": calls.loaded.readings,
+        "settings": {name: encode(value) for name, value in sorted(calls.loaded.settings.items())},
+        "digest": model_digest(calls.loaded.model),
+        "bounds": bounds.as_json(),
+        "scenario": scenario.text if scenario else None,
+        "properties": [property_name(p) for p in properties],
+        "to_the_end": to_the_end,
+    }
+
+
+def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem, tuple[str, ...]]:
+    """Return the problem with the properties of the exploration to resume, and a note if defaults are missing.
+
+    Before version 0.2.0, faults did not add Delivery and Integrity to the default properties.
+    """
+    if not (out / "exploration.json").is_file():
+        return problem, ()
+    begun = read_problem(out).get("properties")
+    names = [property_name(item) for item in problem.properties]
+    if (
+        not isinstance(begun, list)
+        or [name for name in names if name in begun or name not in FAULT_PROPERTIES] != begun
+    ):
+        return problem, ()
+    left = [name for name in names if name not in begun]
+    kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in begun)
+    note = f"{' and '.join(left)}: not judged, since the exploration in this folder was begun with fewer properties"
+    return replace(problem, properties=kept), (note,) if left else ()
+
+
+def explore_on_spark(
+    calls: ModelCalls,
+    bounds: Bounds,
+    properties: tuple[str | UserProperty, ...],
+    out: StoragePath,
+    *,
+    master: str | None = None,
+    memory: int = 2 * 2**30,
+    limits: Limits | None = None,
+    scenario: Scenario | None = None,
+    to_the_end: bool = False,
+    few: int = MAX_DRIVER_STATES,
+    start: Callable[[], AbstractContextManager[SparkSession]] | None = None,
+    on_progress: Callable[[str], None] | None = None,
+    on_waiting: Callable[[str], None] | None = None,
+) -> Result:
+    """Explore every run of the model within the bounds, level by level into the folder `out`, and check the properties.
+
+    Resumes from the levels already in `out`. Stops when every property is decided, unless `to_the_end`. `memory` is in
+    bytes per executor. The driver alone surveys levels of at most `few` states. `start` supplies another Spark session.
+    `on_waiting` is called repeatedly while no worker takes the job. Raises the errors of `engine.explore`, UsageError
+    if the folder holds another problem, and EnvironmentProblem if Spark or the folder fails.
+    """
+    check_options(master, memory)
+    require_local(properties, "`precede explore`")
+    checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
+    bits = assign_bits(checked)
+    folder = ExplorationFolder(out)
+    try:
+        records = folder.open(describe_problem(calls, bounds, properties, scenario, to_the_end))
+        with ExitStack() as opened, LimitMonitor(limits or Limits(), None) as watch:
+            try:
+                space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
+                decoder = Decoder(space)
+                wanted = [] if to_the_end else list(bits.values())
+                written = len(records)
+                records = verify_levels(folder, records, space.graded)
+                lost = (LOST_LEVEL_NOTE.format(out, len(records)),) if len(records) < written else ()
+                run = SparkSearch(space, decoder, PropertyMonitor(decoder, checked), watch, wanted, folder, bits, few)
+                run.on_progress = on_progress
+                run.writes_small_levels = start is None and bool(SINGLE_JVM_MASTER.fullmatch(resolve_master(master)))
+                begin = start or (lambda: spark_session("explore", master, memory, SPARK_SETTINGS))
+                jobs = Jobs(lambda: opened.enter_context(begin()), watch, run.report_progress, on_waiting)
+                run.check_initial_state()
+                run.restore(records)
+                run.run_with_jobs(jobs)
+            except Aborted:
+                raise ModelError(f"{calls.loaded.name}: a call does not return") from None
+            lasso = None
+            remark = ""
+            watch.finished = True
+            if run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations and not space.graded:
+                if run.states <= MAX_CYCLE_SEARCH_STATES:
+                    lasso = find_undelivered_lasso(run)
+                else:
+                    remark = CYCLES_SKIPPED_NOTE
+            run.find_paths()
+            results = [
+                build_property_result(run, name, bits[name])
+                if name in bits
+                else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
+                for name in map(property_name, properties)
+            ]
+    finally:
+        folder.close()
+    if lasso is not None:
+        results = [build_delivery_lasso_result(run, *lasso) if p.name == "Delivery" else p for p in results]
+    if remark:
+        results = [
+            PropertyResult("Delivery", "incomplete", note=remark) if p.name == "Delivery" else p for p in results
+        ]
+    coverage = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
+    stopped = None if run.complete else watch.reason or "every requested property is decided"
+    return Result(
+        engine="spark",
+        search="bfs",
+        **model_result_fields(calls.loaded),
+        bounds=bounds,
+        complete=run.complete,
+        stopped=stopped,
+        properties=downgrade_vacuous(results, properties, coverage, calls.model),
+        distinct_states=run.states,
+        transitions=run.transitions,
+        depth=run.depth,
+        local_states=int(np.count_nonzero(space.locals.reached[: space.locals.size[0]])),
+        packets=int(np.count_nonzero(space.packets.reached[: space.packets.size[0]])),
+        seconds=watch.seconds,
+        peak_memory_bytes=peak_memory(),
+        labels=calls.labels(),
+        shortest=True,
+        scenario=scenario.name if scenario else None,
+        notes=(*compilation_notes(), *lost, *result_notes(run)),
+        judged=coverage,
+        exhaustive=run.complete,
+        refuses_sends=may_have_refused_send(space),
+    )
+
+
+def result_notes(run: SparkSearch) -> tuple[str, ...]:
+    """Return the caveats that accompany the result: hash collisions, memory measurement and resumption."""
+    chance = collision_probability(run.states)
+    notes: tuple[str, ...] = (
+        f"states are told apart by 128-bit names (hashes); the probability of a collision is below {chance:.1g}",
+        "peak memory is that of the driver's Python process",
+    )
+    if run.resumed_from is not None:
+        notes += (f"resumed at level {run.resumed_from}; the seconds are those since then",)
+    return notes
+
+
+def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | None:
+    """Return the actions that lead to a fair cycle without delivery, and those of the cycle; None if there is none."""
+    space, head = run.space, run.space.system.head
+    halves = [run.new_store(run.states), run.new_store(run.states)]
+    levels: list[list[int]] = [[], []]
+    for level in range(len(run.sizes)):
+        for batch in read_states(run.folder, level):
+            for row in batch_to_vectors(batch, space, len(run.initial)):
+                half = int(half_of(row, head))
+                number = int(halves[half].size[0])
+                halves[half].row[number] = row
+                halves[half].size[0] += 1
+                levels[half].append(level)
+    for rows in halves:
+        rehash_states(rows.table, rows, head)
+    found = find_lasso(run, halves, split=True)
+    if found is None:
+        return None
+    half, number = found.start & 1, found.start >> 1
+    row = halves[half].row[number]
+    high, low = (
+        fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)[0]
+        .view(np.int64)
+        .tolist()
+    )
+    goal = (high, low), levels[half][number]
+    run.find_paths([goal])
+    return run.paths[goal], found.actions

@@ -1,0 +1,254 @@
+"""Fingerprints of local objects and global states: 128-bit hashes of their contents, identical in every run.
+
+A fingerprint (the tables call it a *name*) has two 64-bit *lanes* with different seeds. Model states and transmitted
+data use BLAKE2b of their JSON. Causal pasts, sends and local states mix the fingerprints of their parts. A global state
+sums one hash per process and per packet, so the order in which packets are stored does not matter.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import Counter
+from collections.abc import Iterable
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.core.trace.values import encode
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.tables import Array, mix
+from precede.checker.support.native.kernels import kernel
+from precede.models import Packet, Signal
+from .state_vectors import LocalObjects
+
+SEEDS = np.array([0x243F6A8885A308D3, 0x13198A2E03707344], np.uint64)
+"""One seed per lane: the first hexadecimal digits of pi's fraction."""
+
+
+class Fingerprints(NamedTuple):
+    """The fingerprints of entries 0 to size - 1 of one table. Each row of `lanes` is (high lane, low lane)."""
+
+    lanes: Array
+    size: Array
+
+
+def empty_fingerprints() -> Fingerprints:
+    """Return an empty table of fingerprints."""
+    return Fingerprints(np.zeros((64, 2), np.uint64), np.zeros(1, np.int64))
+
+
+def reserve_fingerprints(table: Fingerprints, needed: int) -> None:
+    """Grow the table so that it can hold `needed` fingerprints in total."""
+    if len(table.lanes) < needed:
+        table.lanes.resize((max(needed, len(table.lanes) * 3 // 2), 2), refcheck=False)
+
+
+class LocalFingerprints:
+    """The fingerprints of all objects interned in a state space. `update` hashes new ones in order of interning."""
+
+    def __init__(self, space: StateSpace) -> None:
+        self.space = space
+        self.states, self.copies = empty_fingerprints(), empty_fingerprints()
+        self.pasts, self.sends, self.timelines, self.held = (empty_fingerprints() for _ in range(4))
+        self.locals, self.packets = empty_fingerprints(), empty_fingerprints()
+        self.state_texts: list[str] = []
+        self._copy_texts: list[str] = []
+        self._seen: tuple[Counter[str], Counter[str]] = (Counter(), Counter())
+
+    def update(self) -> None:
+        """Compute the fingerprints of all new entries."""
+        space = self.space
+        states = space.model.states[len(self.state_texts) :]
+        self._hash_texts(self.states, (value_to_json(state) for state in states), self.state_texts, self._seen[0])
+        copies = space.model.copies[len(self._copy_texts) :]
+        self._hash_texts(self.copies, map(packet_to_json, copies), self._copy_texts, self._seen[1])
+        for table, arrays in (
+            (self.pasts, space.pasts), (self.sends, space.sends), (self.timelines, space.timelines),
+            (self.held, space.held), (self.locals, space.locals), (self.packets, space.packets),
+        ):  # fmt: skip
+            reserve_fingerprints(table, int(arrays.size[0]))  # type: ignore[attr-defined]
+        hash_histories(
+            SEEDS, space.pasts, space.sends, space.timelines, space.rules.dest_bits, space.per_process, self.pasts,
+            self.sends, self.timelines,
+        )  # fmt: skip
+        hash_locals(SEEDS, space.held, space.locals, self.states, self.pasts, self.sends, self.held, self.locals)
+        hash_packets(SEEDS, space.packets, self.copies, self.sends, self.packets)
+
+    def digest(self) -> str:
+        """Return a hexadecimal digest of all local states and packets, to detect a changed model."""
+        total = hashlib.blake2b(digest_size=16)
+        for table in (self.locals, self.packets):
+            total.update(table.lanes[: table.size[0]].tobytes())
+        return total.hexdigest()
+
+    @staticmethod
+    def _hash_texts(table: Fingerprints, texts: Iterable[str], stored_texts: list[str], seen: Counter[str]) -> None:
+        """Hash values by their JSON strings. Different values with equal strings still get different hashes."""
+        for text in texts:
+            digest = hashlib.blake2b(f"{text}#{seen[text]}".encode(), digest_size=16).digest()
+            seen[text] += 1
+            reserve_fingerprints(table, int(table.size[0]) + 1)
+            table.lanes[table.size[0]] = np.frombuffer(digest, np.uint64)
+            table.size[0] += 1
+            stored_texts.append(text)
+
+
+def value_to_json(value: Any) -> str:
+    """Return a model's value as a JSON string, encoded as in traces (`checker.trace.values`)."""
+    return json.dumps(encode(value), separators=(",", ":"))
+
+
+def packet_to_json(copy: Packet | Signal) -> str:
+    """Return a packet or signal as a JSON string."""
+    message = encode(copy.message) if isinstance(copy, Packet) else None
+    return json.dumps([copy.sender, copy.to, message, encode(copy.control)], separators=(",", ":"))
+
+
+def collision_probability(states: int) -> float:
+    """Return an upper bound on the probability that any two of `states` distinct states share a fingerprint."""
+    return min(1.0, states * (states - 1) / 2 / 2**128)
+
+
+def fingerprint_states(
+    rows: Array, space: LocalObjects, local_hashes: Fingerprints, packet_hashes: Fingerprints
+) -> Array:
+    """Return the fingerprints (k, 2) of state vectors (k, width), given the driver's or a worker's local objects."""
+    hashes = np.zeros((len(rows), 2), np.uint64)
+    system = space.system
+    hash_state_vectors(
+        SEEDS, rows, len(rows), system.processes, system.head, system.queued, space.packets.channel,
+        local_hashes.lanes, packet_hashes.lanes, hashes,
+    )  # fmt: skip
+    return hashes
+
+
+@kernel
+def mix_fingerprint(hash, lanes, entry):
+    """Mix both lanes of an entry's fingerprint into `hash`."""
+    return mix(mix(hash, lanes[entry, 0]), lanes[entry, 1])
+
+
+@kernel
+def hash_message_set(seed, words, per_process):
+    """Hash a set of messages by sender and number, because their bit positions depend on the bounds."""
+    total = np.uint64(0)
+    for word in range(len(words)):
+        rest = words[word]
+        slot = 64 * word
+        while rest != np.uint64(0):
+            if rest & np.uint64(1) != np.uint64(0):
+                total += mix(mix(mix(seed, 9), slot // per_process), slot % per_process)
+            rest >>= np.uint64(1)
+            slot += 1
+    return total
+
+
+@kernel
+def hash_histories(seeds, pasts, sends, timelines, dest_bits, per_process, past_hashes, send_hashes, timeline_hashes):
+    """Fingerprint new causal pasts, sends and timelines. Each entry refers only to entries interned before it, so the
+    loop continues with whichever table's next entry has all its parts hashed."""
+    moved = True
+    while moved:
+        moved = False
+        while timeline_hashes.size[0] < timelines.size[0]:
+            new = timeline_hashes.size[0]
+            if new > 0 and timelines.event[new] >= send_hashes.size[0]:
+                break
+            for lane in range(2):
+                hash = mix(seeds[lane], 1)
+                if new > 0:
+                    hash = mix_fingerprint(hash, timeline_hashes.lanes, timelines.earlier[new])
+                    hash = mix_fingerprint(hash, send_hashes.lanes, timelines.event[new])
+                    hash = mix(mix(hash, timelines.delivery[new]), timelines.depends[new])
+                timeline_hashes.lanes[new, lane] = hash
+            timeline_hashes.size[0] = new + 1
+            moved = True
+        while send_hashes.size[0] < sends.size[0]:
+            new = send_hashes.size[0]
+            if new > 0 and sends.past[new] >= past_hashes.size[0]:
+                break
+            for lane in range(2):
+                hash = mix(seeds[lane], 2)
+                if new > 0:
+                    hash = mix_fingerprint(hash, past_hashes.lanes, sends.past[new])
+                    hash = mix(mix(hash, dest_bits[sends.dests[new]]), sends.depends[new])
+                    hash = mix(mix(mix(hash, sends.earlier[new]), sends.sender[new]), sends.number[new])
+                send_hashes.lanes[new, lane] = hash
+            send_hashes.size[0] = new + 1
+            moved = True
+        while past_hashes.size[0] < pasts.size[0]:
+            new = past_hashes.size[0]
+            ready = pasts.timeline[new] < timeline_hashes.size[0]
+            for process in range(pasts.newest.shape[1]):
+                ready = ready and pasts.newest[new, process] < send_hashes.size[0]
+            if not ready:
+                break
+            for lane in range(2):
+                hash = mix(mix(seeds[lane], 3), pasts.owner[new])
+                hash = mix_fingerprint(hash, timeline_hashes.lanes, pasts.timeline[new])
+                for process in range(pasts.newest.shape[1]):
+                    hash = mix_fingerprint(hash, send_hashes.lanes, pasts.newest[new, process])
+                past_hashes.lanes[new, lane] = mix(hash, hash_message_set(seeds[lane], pasts.own[new], per_process))
+            past_hashes.size[0] = new + 1
+            moved = True
+
+
+@kernel
+def hash_locals(seeds, held, locals, state_hashes, past_hashes, send_hashes, held_hashes, local_hashes):
+    """Fingerprint new lists of held messages, then new local states."""
+    for new in range(held_hashes.size[0], held.size[0]):
+        for lane in range(2):
+            hash = mix(seeds[lane], 4)
+            if new > 0:
+                hash = mix_fingerprint(hash, send_hashes.lanes, held.event[new])
+                hash = mix_fingerprint(hash, held_hashes.lanes, held.rest[new])
+            held_hashes.lanes[new, lane] = hash
+    held_hashes.size[0] = held.size[0]
+    for new in range(local_hashes.size[0], locals.size[0]):
+        for lane in range(2):
+            hash = mix_fingerprint(mix(seeds[lane], 5), state_hashes.lanes, locals.model[new])
+            hash = mix_fingerprint(hash, past_hashes.lanes, locals.past[new])
+            hash = mix_fingerprint(hash, held_hashes.lanes, locals.held[new])
+            local_hashes.lanes[new, lane] = mix(hash, locals.earlier[new])
+    local_hashes.size[0] = locals.size[0]
+
+
+@kernel
+def hash_packets(seeds, packets, copy_hashes, send_hashes, packet_hashes):
+    """Fingerprint new packets and signals. Entry 0 means "no packet"."""
+    for new in range(packet_hashes.size[0], packets.size[0]):
+        for lane in range(2):
+            hash = mix(seeds[lane], 6)
+            if new > 0:
+                hash = mix_fingerprint(hash, copy_hashes.lanes, packets.copy[new])
+                hash = mix_fingerprint(hash, send_hashes.lanes, packets.event[new])
+            packet_hashes.lanes[new, lane] = hash
+    packet_hashes.size[0] = packets.size[0]
+
+
+@kernel
+def hash_state_vectors(seeds, rows, count, processes, head, queued, channels, local_hashes, packet_hashes, out):
+    """Write the fingerprints of the first `count` state vectors into `out` (count, 2). If channels are ordered
+    (`queued`), each packet is hashed with its position in its channel."""
+    for index in range(count):
+        row = rows[index]
+        for lane in range(2):
+            total = np.uint64(0)
+            for process in range(processes):
+                total += mix_fingerprint(mix(seeds[lane], 16 + process), local_hashes, row[process])
+            if head > processes:
+                total += mix(mix(seeds[lane], 7), row[processes])
+            position = 0
+            for item in range(head, len(row)):
+                packet = row[item]
+                if packet == 0:
+                    break
+                if queued and item > head and channels[row[item - 1]] == channels[packet]:
+                    position += 1
+                else:
+                    position = 0
+                total += mix_fingerprint(mix(mix(seeds[lane], 8), position), packet_hashes, packet)
+            out[index, lane] = mix(seeds[lane], total)

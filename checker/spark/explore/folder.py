@@ -1,0 +1,216 @@
+"""The checkpoint folder of an exploration: its problem, and each breadth-first level, committed atomically.
+
+exploration.json      the problem (model, readings, bounds, properties); resuming requires the same one
+levels/00007.json     the commit record, written last: level 7 exists only if this file does
+states/level=7/       one Parquet folder per level, here and in the other tables (see `tables`)
+.writing/             uncommitted files, removed when the folder is opened
+"""
+
+from __future__ import annotations
+
+import json
+from contextlib import ExitStack, closing, suppress
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import IO, Any
+
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.formats.common import Format
+from precede.checker.support.formats.spark_exploration import EXPLORATION, LEVEL
+from precede.checker.support.portable import lock_file
+from precede.checker.support.version import TOOL
+from ..storage import StoragePath, list_entries, move, read_bytes, remove, write_text
+from .tables import TABLES
+
+MAY_DIFFER = {"tool", "digest"}
+"""Fields that may differ when an exploration is resumed: the version of precede and the model's digest."""
+
+MAX_JSON_BYTES = 16 * 2**20
+"""The size limit for a JSON file in the folder, in bytes."""
+
+
+@dataclass(frozen=True)
+class LevelRecord:
+    """The commit record of a level.
+
+    `transitions` and `violations` come from expanding the previous level. `violations` maps a property bit to (high,
+    low, action): the state's fingerprint, and the violating action or -1 for the state itself. `written` is the number
+    of states that the workers reported; None in folders of older versions.
+    """
+
+    level: int
+    states: int
+    transitions: int
+    violations: dict[int, tuple[int, int, int]]
+    digest: str
+    seconds: float
+    written: int | None = None
+
+
+class ExplorationFolder:
+    """The folder of one exploration. A lock allows only one process at a time to write it."""
+
+    def __init__(self, path: StoragePath) -> None:
+        self.path = path
+        self.uncommitted = path / ".writing"
+        self._lock: IO[str] | None = None
+
+    def open(self, problem: dict[str, Any]) -> list[LevelRecord]:
+        """Start or resume the exploration of `problem`, and return the records of the committed levels.
+
+        Raises UsageError if the folder holds another problem or other files, and EnvironmentProblem if it is not
+        writable or another process is writing it.
+        """
+        if self.path.exists() and not self.path.is_dir():
+            raise UsageError(f"--out {self.path}: not a folder")
+        problem_file = self.path / "exploration.json"
+        if not problem_file.exists():
+            if self.path.exists() and any(p.name != ".lock" for p in self.path.iterdir()):
+                raise UsageError(f"--out {self.path}: there are files there already; name a new folder")
+            try:
+                self.path.mkdir(parents=True, exist_ok=True)
+            except OSError as error:
+                raise EnvironmentProblem(f"--out {self.path}: cannot be written: {error.strerror}") from None
+        self._acquire_lock()
+        if problem_file.exists():
+            self._check_same_problem(read_problem(self.path), problem)
+        else:
+            write_text(problem_file, json.dumps(EXPLORATION.document(**problem), indent=2) + "\n")
+        records = read_level_records(self.path)
+        self._remove_uncommitted(len(records))
+        return records
+
+    def close(self) -> None:
+        """Remove uncommitted files and release the lock."""
+        if self._lock is not None:
+            with suppress(OSError), closing(self._lock):
+                remove(self.uncommitted)
+            self._lock = None
+
+    def _acquire_lock(self) -> None:
+        file = self.path / ".lock"
+        try:
+            if isinstance(file, Path):
+                with ExitStack() as unless_locked:
+                    opened = unless_locked.enter_context(file.open("w"))
+                    lock_file(opened.fileno())
+                    unless_locked.pop_all()
+                self._lock = opened
+            else:
+                self._lock = file.acquire_lease()
+        except BlockingIOError:
+            killed = "" if isinstance(file, Path) else ", or was killed less than a minute ago"
+            raise EnvironmentProblem(f"--out {self.path}: another exploration is writing there{killed}") from None
+        except OSError as error:
+            raise EnvironmentProblem(f"--out {self.path}: cannot be written: {error.strerror}") from None
+
+    def _check_same_problem(self, old: dict[str, Any], new: dict[str, Any]) -> None:
+        new = json.loads(json.dumps(EXPLORATION.document(**new)))
+        for name, value in _flatten(new).items():
+            before = _flatten(old).get(name)
+            if before != value and name not in MAY_DIFFER:
+                raise UsageError(
+                    f"--out {self.path}: this folder holds another exploration ({name} is {_shorten(before)} there, "
+                    f"{_shorten(value)} here); name another folder"
+                )
+
+    def _remove_uncommitted(self, levels: int) -> None:
+        """Remove the files of uncommitted levels. The local tables of level k are committed with level k + 1."""
+        remove(self.uncommitted)
+        for name in TABLES:
+            for part in list_entries(self.path / name, "level=*"):
+                number = part.name.removeprefix("level=")
+                kept = levels if name == "states" else levels - 1
+                if not number.isdigit() or int(number) >= kept:
+                    remove(part)
+
+    def truncate(self, records: list[LevelRecord], levels: int) -> list[LevelRecord]:
+        """Delete all but the first `levels` levels, and return the remaining records."""
+        for record in reversed(records[levels:]):  # newest first: a record counts only if all earlier ones exist
+            remove(self.path / "levels" / f"{record.level:05d}.json")
+        self._remove_uncommitted(levels)
+        return records[:levels]
+
+    def make_staging_dir(self, table: str) -> StoragePath:
+        """Create an empty, uncommitted folder for the next level of a table."""
+        path = self.uncommitted / table
+        remove(path)
+        path.mkdir(parents=True)
+        return path
+
+    def level_path(self, table: str, level: int) -> StoragePath:
+        """Return the folder that holds one level of a table."""
+        return self.path / table / f"level={level}"
+
+    def commit(self, record: LevelRecord) -> None:
+        """Move the staged tables into place, then commit the level by writing its record."""
+        for table in TABLES:
+            written = self.uncommitted / table
+            if written.exists():
+                target = self.level_path(table, record.level if table == "states" else record.level - 1)
+                remove(target)
+                target.parent.mkdir(exist_ok=True)
+                move(written, target)
+        self.write_record(record)
+
+    def write_record(self, record: LevelRecord) -> None:
+        """Write the commit record of a level whose tables are already in place."""
+        levels = self.path / "levels"
+        levels.mkdir(exist_ok=True)
+        values = asdict(record) | {"violations": {str(bit): list(hit) for bit, hit in record.violations.items()}}
+        write_text(levels / f"{record.level:05d}.json", json.dumps(LEVEL.document(**values)) + "\n")
+
+
+def read_problem(path: StoragePath) -> dict[str, Any]:
+    """Read the problem stored in a folder. Raises EnvironmentProblem if the folder holds no exploration."""
+    return _read_json(path / "exploration.json", EXPLORATION)
+
+
+def read_level_records(path: StoragePath) -> list[LevelRecord]:
+    """Read the records of the committed levels, from level 0 on."""
+    records: list[LevelRecord] = []
+    while (file := path / "levels" / f"{len(records):05d}.json").exists():
+        values = _read_json(file, LEVEL)
+        try:
+            violations = {int(bit): (int(h), int(low), int(a)) for bit, (h, low, a) in values["violations"].items()}
+            record = LevelRecord(
+                int(values["level"]), int(values["states"]), int(values["transitions"]), violations,
+                str(values["digest"]), float(values["seconds"]),
+                None if values.get("written") is None else int(values["written"]),
+            )  # fmt: skip
+        except (KeyError, TypeError, ValueError, AttributeError):
+            raise EnvironmentProblem(f"{file}: damaged; explore into a new folder") from None
+        if record.level != len(records) or record.states < 0 or not all(0 <= bit < 31 for bit in violations):
+            raise EnvironmentProblem(f"{file}: damaged; explore into a new folder")
+        records.append(record)
+    return records
+
+
+def _read_json(path: StoragePath, format: Format) -> dict[str, Any]:
+    """Read a JSON file of the given format. Raises EnvironmentProblem for another format or version."""
+    try:
+        value = json.loads(read_bytes(path, "exploration", MAX_JSON_BYTES))
+    except (ValueError, RecursionError):
+        value = None
+    if not isinstance(value, dict) or value.get("format") != format.name:
+        raise EnvironmentProblem(f"{path}: not a file that `precede explore` wrote")
+    if value.get("version") != format.version:
+        writer = _shorten(value.get("tool", "another version of precede"))
+        raise EnvironmentProblem(f"{path}: written by {writer}, whose folders {TOOL} does not read")
+    return value
+
+
+def _flatten(value: dict[str, Any]) -> dict[str, Any]:
+    """Flatten nested objects into one dict with dotted names."""
+    found: dict[str, Any] = {}
+    for name, part in value.items():
+        if isinstance(part, dict):
+            found |= {f"{name}.{inner}": leaf for inner, leaf in _flatten(part).items()}
+        else:
+            found[name] = part
+    return found
+
+
+def _shorten(value: Any) -> str:
+    text = json.dumps(value)
+    return text if len(text) <= 60 else text[:57] + "..."

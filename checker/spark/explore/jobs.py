@@ -1,0 +1,160 @@
+"""Run Spark jobs so that limits and Ctrl-C can cancel them, and report their failures in one line."""
+
+from __future__ import annotations
+
+import threading
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.portable import set_alarm
+from ..cluster_diagnostics import NO_WORKER_SECONDS, has_no_worker, no_worker_message, summarise_spark_error
+from ..session import JobTag
+from .shuffle import Expansion, TaskFiles
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+POLL_SECONDS = 0.25
+"""The interval between two checks of the limits while a job runs."""
+
+GRACE_SECONDS = 10.0
+"""The minimum time after a job before the time limit may abort a model call."""
+
+SPARK_SETTINGS = {
+    "spark.driver.maxResultSize": "0",
+    "spark.shuffle.compress": "false",
+    "spark.broadcast.compress": "false",
+    "spark.locality.wait": "0",
+}
+
+
+class Jobs:
+    """Runs jobs in one Spark session, which `start` creates on first use. While a job runs, `on_tick` receives the
+    numbers of finished and total tasks, and `on_waiting` a message if no worker has taken the job."""
+
+    def __init__(
+        self,
+        start: Callable[[], SparkSession],
+        watch: LimitMonitor,
+        on_tick: Callable[[int, int], None] | None = None,
+        on_waiting: Callable[[str], None] | None = None,
+    ) -> None:
+        self._start = start
+        self._session: SparkSession | None = None
+        self.watch = watch
+        self.on_tick = on_tick
+        self.on_waiting = on_waiting
+
+    @property
+    def session(self) -> SparkSession:
+        """The session, started on first use."""
+        if self._session is None:
+            with suspend_alarm():
+                self._session = self._start()
+        return self._session
+
+    def broadcast(self, value: Any) -> Any:
+        """Return a Spark broadcast variable, which sends `value` to each worker once."""
+        return self.session.sparkContext.broadcast(value)
+
+    def cores(self) -> int:
+        """Return how many tasks can run at once."""
+        return int(self.session.sparkContext.defaultParallelism)
+
+    def collect(self, shares: list[Any], task: Callable[[Any], Iterable[Any]]) -> list[Any] | None:
+        """Run `task` on each share of the input, and return everything that the tasks yield; None if cancelled."""
+        context = self.session.sparkContext
+        return self._run(lambda: context.parallelize(shares, len(shares)).flatMap(task).collect())
+
+    def shuffle(self, shares: list[TaskFiles], expansion: Expansion) -> list[Any] | None:
+        """Scatter each share, then gather each partition. Return the gathered items; None if cancelled."""
+        context = self.session.sparkContext
+
+        def action() -> list[Any]:
+            blocks = context.parallelize(shares, len(shares)).flatMap(expansion.scatter)
+            parts = blocks.partitionBy(expansion.parts, int)
+            reports = parts.mapPartitionsWithIndex(expansion.gather).collect()
+            parts.cleanShuffleDependencies()
+            return reports
+
+        return self._run(action)
+
+    def _run(self, action: Callable[[], list[Any]]) -> list[Any] | None:
+        """Run a Spark action and return its result; None if a limit or Ctrl-C cancelled it.
+
+        The action runs in its own thread. A thread that is interrupted while it waits for Java cannot talk to Java
+        again, not even to end the session.
+        """
+        from py4j.protocol import Py4JError  # type: ignore[import-untyped]
+        from pyspark.errors import PySparkException
+
+        over, stopped = threading.Event(), list[bool]()
+        found: list[list[Any]] = []
+        failed: list[BaseException] = []
+        tag = JobTag(self.session.sparkContext)
+
+        def work() -> None:
+            try:
+                tag.attach()
+                found.append(action())
+            except BaseException as error:
+                failed.append(error)
+
+        job = threading.Thread(target=work, daemon=True)
+        ticker = threading.Thread(target=self._monitor_job, args=(over, stopped, tag), daemon=True)
+        with suspend_alarm():
+            job.start()
+            ticker.start()
+            try:
+                while job.is_alive():
+                    job.join(POLL_SECONDS)
+            except BaseException:
+                tag.cancel()
+                raise
+            finally:
+                over.set()
+                ticker.join()
+        if found:
+            return found[0]
+        if stopped:
+            return None
+        if isinstance(failed[0], PySparkException | Py4JError | OSError):
+            raise EnvironmentProblem(summarise_spark_error(failed[0])) from None
+        raise failed[0]
+
+    def _monitor_job(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
+        context = self.session.sparkContext
+        seconds_without_worker = 0.0
+        while not over.wait(POLL_SECONDS):
+            with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
+                seconds_without_worker = seconds_without_worker + POLL_SECONDS if has_no_worker(context) else 0.0
+                if self.watch.is_interrupted():
+                    stopped.append(True)
+                    tag.cancel()
+                elif seconds_without_worker >= NO_WORKER_SECONDS:
+                    if self.on_waiting is not None:
+                        self.on_waiting(no_worker_message(context))
+                elif self.on_tick is not None:
+                    tracker = context.statusTracker()
+                    stages = [tracker.getStageInfo(stage) for stage in tracker.getActiveStageIds()]
+                    known = [stage for stage in stages if stage is not None]
+                    self.on_tick(sum(s.numCompletedTasks for s in known), sum(s.numTasks for s in known))
+
+
+@contextmanager
+def suspend_alarm() -> Iterator[None]:
+    """Suspend the alarm that aborts hanging model calls. At the time limit, a Spark job is cancelled instead."""
+    if threading.current_thread() is not threading.main_thread():
+        yield
+        return
+    left = set_alarm(0)
+    begun = time.monotonic()
+    try:
+        yield
+    finally:
+        if left:
+            set_alarm(max(GRACE_SECONDS, left - (time.monotonic() - begun)))

@@ -1,0 +1,132 @@
+"""The journal of an exploration (the table `journal`) records which local steps were computed, and in which order.
+
+A resumed exploration repeats these model calls. This gives every local state and packet its old number, without
+trusting the other tables in the folder.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from precede.checker.search.explicit.enabled_actions import MissingSteps
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.tables import Array
+from precede.checker.support.errors import EnvironmentProblem
+from ..storage import arrow_source
+from .folder import ExplorationFolder
+from .tables import arrow_schema
+
+ENTRY_KINDS = {0: "pairs", 1: "locals", 2: "others", 3: "joints", 6: "local", 7: "packet"}
+"""Maps the `kind` codes of the table `journal` (defined in `worker`) to names: the receive steps of (local state, packet)
+pairs, the sends and other steps of local states, joint steps, and newly reached local states and packets."""
+
+STEP_KINDS = ("pairs", "locals", "others", "joints")
+DAMAGED_MESSAGE = "damaged, or of another version of the model; explore into a new folder"
+
+JournalBatch = dict[str, Array]
+"""One batch of entries, keyed by the names in `ENTRY_KINDS`. Shapes: pairs (k, 2), joints (k, n), others (k,)."""
+
+
+class Journal:
+    """The journal entries since the last level, batch by batch."""
+
+    def __init__(self) -> None:
+        self.batches: list[JournalBatch] = []
+
+    def concatenate(self, name: str, width: int) -> Array:
+        """Return all entries of one kind, with shape (k, width), or (k,) if `width` is 0."""
+        parts = [part[name] for part in self.batches if name in part]
+        return np.concatenate(parts) if parts else np.zeros((0, width) if width else 0, np.int32)
+
+
+def journal_columns(journal: Journal, processes: int) -> list[Any]:
+    """Convert the journal to the columns of the table `journal`."""
+    numbers: list[Array] = [np.zeros((4, 0), np.int32)]
+    lists: list[Array] = [np.zeros(0, np.int32)]
+    lengths: list[Array] = [np.zeros(1, np.int32)]
+    for number, batch in enumerate(journal.batches):
+        for kind, name in ENTRY_KINDS.items():
+            found = batch.get(name, lists[0])
+            column = np.zeros(len(found), np.int32)
+            first, second = (found[:, 0], found[:, 1]) if name == "pairs" else (found, column)
+            if name == "joints" or not len(found):
+                first = second = column
+            numbers.append(np.array([column + number, column + kind, first, second], np.int32).reshape(4, -1))
+            lists.append(found.reshape(-1) if name == "joints" else lists[0])
+            lengths.append(column + (processes if name == "joints" else 0))
+    offsets = np.cumsum(np.concatenate(lengths)).astype(np.int32)
+    return [*np.concatenate(numbers, axis=1), pa.ListArray.from_arrays(offsets, np.concatenate(lists).astype(np.int32))]
+
+
+def read_journal(folder: ExplorationFolder, level: int, processes: int) -> list[JournalBatch]:
+    """Read the journal of one level's expansion. Raises EnvironmentProblem if it is damaged."""
+    path = folder.level_path("asked", level) / "part-0.parquet"
+    if not path.exists():
+        return []
+    try:
+        table = pq.ParquetFile(arrow_source(path)).read(use_threads=False).cast(arrow_schema("asked"))
+        number, kind, first, second = (table.column(c).to_numpy() for c in range(4))
+        more = table.column("more").combine_chunks()
+        lists = more.flatten().to_numpy().astype(np.int32)
+    except (pa.ArrowException, OSError, ValueError) as error:
+        raise EnvironmentProblem(f"{path}: {str(error).splitlines()[0]}") from None
+    batches: list[JournalBatch] = []
+    for index in range(int(number.max(initial=-1)) + 1 if len(number) <= 2**31 else 0):
+        here = number == index
+        if not here.any():
+            raise EnvironmentProblem(f"{path}: {DAMAGED_MESSAGE}")
+        batch: JournalBatch = {}
+        for code, name in ENTRY_KINDS.items():
+            chosen = np.flatnonzero(here & (kind == code))
+            if name == "pairs":
+                batch[name] = np.stack([first[chosen], second[chosen]], axis=1).astype(np.int32)
+            elif name == "joints":
+                if len(chosen) * processes > len(lists):
+                    raise EnvironmentProblem(f"{path}: {DAMAGED_MESSAGE}")
+                batch[name] = lists[: len(chosen) * processes].reshape(-1, processes)
+                lists = lists[len(chosen) * processes :]
+            else:
+                batch[name] = first[chosen].astype(np.int32)
+        batches.append(batch)
+    return batches
+
+
+def check_batch(batch: JournalBatch, space: StateSpace, where: str) -> None:
+    """Raise EnvironmentProblem unless the batch refers only to existing local states and packets."""
+    locals_, packets = int(space.locals.size[0]), int(space.packets.size[0])
+    owner = space.pasts.owner[space.locals.past[:locals_]]
+    pairs, joints = batch["pairs"], batch["joints"]
+    mentioned = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
+    taken = pairs[:, 1]
+    fits = bool(
+        ((mentioned >= 0) & (mentioned < locals_)).all()
+        and ((taken > 0) & (taken < packets)).all()
+        and (space.packets.to[taken] == owner[pairs[:, 0]]).all()
+        and (owner[joints] == np.arange(space.processes)).all()
+    )
+    if not fits:
+        raise EnvironmentProblem(f"{where}: {DAMAGED_MESSAGE}")
+
+
+def check_reached(batch: JournalBatch, space: StateSpace, where: str) -> None:
+    """Raise EnvironmentProblem unless all local states and packets marked as reached exist."""
+    for name, size in (("local", space.locals.size[0]), ("packet", space.packets.size[0])):
+        if len(batch[name]) and not (batch[name].min() >= 0 and batch[name].max() < size):
+            raise EnvironmentProblem(f"{where}: {DAMAGED_MESSAGE}")
+
+
+def to_missing_steps(batch: JournalBatch, processes: int) -> MissingSteps:
+    """Convert a batch to the request for missing steps that `StateSpace.compute_missing` takes."""
+
+    def with_count(name: str, shape: tuple[int, ...]) -> tuple[Array, Array]:
+        found = batch.get(name, np.zeros((0, *shape), np.int32))
+        return np.ascontiguousarray(found, np.int32), np.array([len(found)], np.int64)
+
+    return MissingSteps(
+        *with_count("pairs", (2,)), *with_count("locals", ()), *with_count("others", ()), *with_count("joints", (processes,)),
+        np.zeros(0, np.int32), np.zeros(1, np.int64), np.array([0], np.int64),
+    )  # fmt: skip

@@ -1,0 +1,98 @@
+"""Check that each breadth-first level is complete, by comparing Spark's counts with the files that the driver finds.
+
+A worker may see another folder of the same name, write there, and still report success. Older versions did not check
+this, so their folders may have incomplete levels. Such levels are detected and computed again.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pyarrow as pa
+import pyarrow.compute as pc
+import pyarrow.parquet as pq
+
+from precede.checker.support.errors import EnvironmentProblem
+from ..storage import SHARED_FOLDER_HINT, StoragePath, arrow_source
+from .folder import ExplorationFolder, LevelRecord
+from .shuffle import WriteCounts
+from .tables import list_parquet_files
+
+LEGACY_ROWS_PER_FILE = 400_000
+"""The number of successors that version 0.1 gathered into one file."""
+
+
+def count_stored_states(path: StoragePath) -> int:
+    """Count the states in the files of a level, as the driver sees them; 0 if there are no files."""
+    try:
+        return sum(int(pq.read_metadata(arrow_source(file)).num_rows) for file in list_parquet_files(path))
+    except (pa.ArrowException, OSError, ValueError) as error:
+        raise EnvironmentProblem(f"{path}: {str(error).splitlines()[0]}") from None
+
+
+def check_written(folder: ExplorationFolder, written: WriteCounts, count: int, transitions: int | None) -> None:
+    """Raise EnvironmentProblem unless the driver found all written states, and they account for all transitions."""
+    if written.rows != count:
+        raise EnvironmentProblem(
+            f"{folder.path}: of the {written.rows:,} states that Spark's workers wrote, {count:,} are there: {SHARED_FOLDER_HINT}"
+        )
+    if transitions is not None and written.ways != transitions:
+        raise EnvironmentProblem(
+            f"{folder.path}: {transitions:,} steps lead to the next states, and Spark's workers wrote the results of "
+            f"{written.ways:,}; the level does not count, so run the command again"
+        )
+
+
+def check_read(folder: ExplorationFolder, level: int, size: int, read: int) -> None:
+    """Raise EnvironmentProblem unless all `size` states of a level were read."""
+    if read != size:
+        raise EnvironmentProblem(
+            f"{folder.level_path('states', level)}: {read:,} of {size:,} states were read; either the folder was changed, "
+            "or a worker sees another one of this name"
+        )
+
+
+def verify_levels(folder: ExplorationFolder, records: list[LevelRecord], graded: bool) -> list[LevelRecord]:
+    """Return the levels before the first one that lost states when it was written, and delete the rest.
+
+    `graded` says that every transition leads to a state of the next level. Raises EnvironmentProblem if a level has
+    changed since it was written.
+    """
+    for index, record in enumerate(records):
+        part = folder.level_path("states", record.level)
+        count = count_stored_states(part)
+        if record.written is None and has_lost_states(part, record, graded):
+            return folder.truncate(records, index)
+        if count != record.states:
+            raise EnvironmentProblem(
+                f"{part}: {count:,} of {record.states:,} states are there: this folder was changed or damaged; explore "
+                "into a new one"
+            )
+        if record.written is None:
+            records[index] = replace(record, written=count)
+            folder.write_record(records[index])
+    return records
+
+
+def has_lost_states(part: StoragePath, record: LevelRecord, graded: bool | None) -> bool:
+    """Return whether a level written by an older version has lost states.
+
+    In a graded search, the column `ways` (incoming transitions) must add up to the number of transitions. Otherwise, or
+    if `graded` is None (unknown), only a missing file shows a loss: Spark writes one for each task with states, and
+    always one for the first task.
+    """
+    if not record.transitions:
+        return False
+    files = list_parquet_files(part)
+    if graded:
+        return sum(count_incoming_transitions(file) for file in files) != record.transitions
+    return len(files) < (1 if graded is None else -(-record.transitions // LEGACY_ROWS_PER_FILE))
+
+
+def count_incoming_transitions(file: StoragePath) -> int:
+    """Sum the column `ways` of a file of states."""
+    try:
+        batches = pq.ParquetFile(arrow_source(file)).iter_batches(columns=["ways"])
+        return sum(pc.sum(batch.column(0)).as_py() or 0 for batch in batches)
+    except (pa.ArrowException, OSError, ValueError) as error:
+        raise EnvironmentProblem(f"{file}: {str(error).splitlines()[0]}") from None

@@ -1,0 +1,245 @@
+"""Write the tables of local states, model states, packets and local steps. The driver interns and writes these."""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.search.explicit.causal_pasts import past_of_deliveries
+from precede.checker.search.explicit.local_checks import NEEDLESS_DELAY
+from precede.checker.search.explicit.local_steps import WAITS_NEEDLESSLY
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.tables import CRASHED_ID, Array
+from precede.checker.support.native.kernels import kernel
+from precede.models import Packet
+from ..storage import write_table
+from .fingerprints import LocalFingerprints, value_to_json
+from .folder import ExplorationFolder
+from .journal import Journal, journal_columns
+from .replication import look_up_steps
+from .tables import arrow_schema
+
+DICTIONARY_COLUMNS = {"event", "outcome", "violations", "message", "control"}
+"""Columns with few distinct values, for which Parquet's dictionary encoding pays off."""
+
+
+class LocalTableWriter:
+    """Writes the local objects that were interned since the previous level."""
+
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, bits: dict[str, int]) -> None:
+        """`bits` maps each property name to its bit mask in the violation flags."""
+        self.space = space
+        self.fingerprints = fingerprints
+        self.bits = bits
+        self.sizes = {"locals": 0, "packets": 1, "model_states": 0}
+
+    def mark_all_written(self) -> None:
+        """Treat all objects that exist now as already written."""
+        space = self.space
+        self.sizes = {
+            "locals": int(space.locals.size[0]), "packets": int(space.packets.size[0]),
+            "model_states": len(space.model.states),
+        }  # fmt: skip
+
+    def write(self, folder: ExplorationFolder, journal: Journal) -> None:
+        """Stage all tables except the states, to be committed with the level."""
+        for table, columns in (
+            ("locals", self._local_state_columns()), ("model_states", self._model_state_columns()), ("packets", self._packet_columns()),
+            ("steps", self._step_columns(journal)), ("asked", journal_columns(journal, self.space.processes)),
+        ):  # fmt: skip
+            schema = arrow_schema(table)
+            data = pa.table([_to_arrow(c, f.type) for c, f in zip(columns, schema, strict=True)], schema=schema)
+            if len(data):
+                repeating = [field.name for field in schema if field.name in DICTIONARY_COLUMNS]
+                file = folder.make_staging_dir(table) / "part-0.parquet"
+                write_table(data, file, use_dictionary=repeating, compression="zstd", write_statistics=False)
+        self.mark_all_written()
+
+    def _violation_names(self, flags: Array) -> pa.Array:
+        """Convert violation flags to comma-separated property names."""
+        coded = pa.array(flags).dictionary_encode()
+        values = coded.dictionary.to_pylist()
+        texts = [", ".join(name for name, bits in self.bits.items() if bits & value) for value in values]
+        return pa.array(texts, pa.string()).take(coded.indices)
+
+    def _local_state_columns(self) -> list[Any]:
+        space, begin, end = self.space, self.sizes["locals"], int(self.space.locals.size[0])
+        new = np.arange(begin, end, dtype=np.int32)
+        counts = np.zeros((len(new), 3), np.int32)
+        count_local_messages(begin, end, space.pasts, space.sends, space.held, space.locals, counts)
+        lanes = self.fingerprints.locals.lanes[begin:end].view(np.int64)
+        return [
+            new, lanes[:, 0], lanes[:, 1], space.pasts.owner[space.locals.past[begin:end]] + 1,
+            space.locals.model[begin:end], space.locals.sent[begin:end], *counts.T,
+            self._violation_names(space.locals.flags[begin:end]),
+        ]  # fmt: skip
+
+    def _model_state_columns(self) -> list[Any]:
+        space, begin = self.space, self.sizes["model_states"]
+        states = space.model.states[begin:]
+        facts = [
+            None if n == CRASHED_ID else _len_or_none(space.calls.facts_of_state(s))
+            for n, s in enumerate(states, begin)
+        ]
+        return [np.arange(begin, begin + len(states), dtype=np.int32), self.fingerprints.state_texts[begin:], facts]
+
+    def _packet_columns(self) -> list[Any]:
+        space, begin, end = self.space, self.sizes["packets"], int(self.space.packets.size[0])
+        lanes = self.fingerprints.packets.lanes[begin:end].view(np.int64)
+        event, copy = space.packets.event[begin:end], space.packets.copy[begin:end]
+        numbers, indices = np.unique(copy, return_inverse=True)
+        copies = [space.model.copies[number] for number in numbers.tolist()]
+        model = space.calls.model
+
+        def per_packet(values: Iterable[Any], type: pa.DataType) -> pa.Array:
+            return pa.array(list(values), type).take(pa.array(indices))
+
+        facts = (_len_or_none(space.calls.facts_of_packet(c)) if isinstance(c, Packet) else None for c in copies)
+        senders, counts = space.sends.sender[event] + 1, space.sends.number[event]
+        parts = (pa.array(part, mask=event == 0).cast(pa.string()) for part in (senders, counts))
+        messages = pc.binary_join_element_wise(*parts, ".")
+        return [
+            np.arange(begin, end, dtype=np.int32), lanes[:, 0], lanes[:, 1],
+            per_packet((c.sender for c in copies), pa.int32()), per_packet((c.to for c in copies), pa.int32()), messages,
+            per_packet((value_to_json(c.control) for c in copies), pa.string()),
+            per_packet((packet_size(model, "units", c) for c in copies), pa.int32()),
+            per_packet((packet_size(model, "bytes", c) for c in copies), pa.int32()),
+            per_packet(facts, pa.int32()), self._violation_names(space.packets.flags[begin:end]),
+        ]  # fmt: skip
+
+    def _step_columns(self, journal: Journal) -> list[Any]:
+        space = self.space
+        parts: list[pa.Table] = []
+        pairs = journal.concatenate("pairs", 2)
+        if len(pairs):
+            first = np.zeros(len(pairs), np.int32)
+            look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first)
+            parts.append(self._step_rows("receive", pairs[:, 0], first, packets=pairs[:, 1]))
+        senders, width = journal.concatenate("locals", 0), space.choices.shape[1]
+        if len(senders):
+            choices = space.choices[space.pasts.owner[space.locals.past[senders]]].reshape(-1)
+            items = space.locals.sends[senders][:, None] + np.arange(width)
+            own = choices >= 0
+            parts.append(
+                self._step_rows(
+                    "send", np.repeat(senders, width)[own], space.send_steps.items[items.reshape(-1)[own]],
+                    choices=choices[own],
+                )
+            )  # fmt: skip
+        others = journal.concatenate("others", 0)
+        for event, firsts in (("internal", space.locals.internal[others]), ("fault", space.locals.fault[others])):
+            some = firsts >= 0
+            if event == "internal" or space.bounds.crashes:
+                parts.append(self._step_rows(event, others[some], firsts[some]))
+        whole = pa.concat_tables([part for part in parts if len(part)] or [arrow_schema("steps").empty_table()])
+        return list(whole.columns)
+
+    def _step_rows(
+        self, event: str, before: Array, first: Array, packets: Array | None = None, choices: Array | None = None
+    ) -> pa.Table:
+        """Return the rows for one kind of step. `first` holds each first step, or a negative code if there is none."""
+        space = self.space
+        index, step, alternative = expand_alternatives(first, space.steps.alternative)
+        has_step = step >= 0
+        safe = np.where(has_step, step, 0)
+        outcomes = ["step", "waits", "waits needlessly"] if event == "receive" else ["step", "disabled", "disabled"]
+        outcome = pa.array(outcomes).take(np.where(has_step, 0, 1 + (step == WAITS_NEEDLESSLY)))
+        lengths = np.where(has_step, space.steps.length[safe], 0)
+        offsets = np.concatenate([[0], np.cumsum(lengths)]).astype(np.int32)
+        items = np.repeat(space.steps.first[safe] - offsets[:-1], lengths) + np.arange(offsets[-1])
+        kinds = pa.repeat(event, len(step))
+        if event == "fault":
+            kinds = np.where(space.locals.model[before[index]] == CRASHED_ID, "restart", "crash")
+        dests = None
+        if choices is not None:
+            sets = pa.array([sorted(dests) for dests in space.sets], pa.list_(pa.int32()))
+            dests = sets.take(pa.array(choices[index]))
+        columns = [
+            before[index], kinds, packets[index] if packets is not None else pa.nulls(len(step), pa.int32()),
+            dests if dests is not None else pa.nulls(len(step), pa.list_(pa.int32())), alternative, outcome,
+            pa.array(space.steps.next[safe], mask=~has_step),
+            pa.ListArray.from_arrays(offsets, space.local_packets.items[items].astype(np.int32), mask=pa.array(~has_step)),
+            self._violation_names(np.where(has_step, space.steps.flags[safe], (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)),
+        ]  # fmt: skip
+        schema = arrow_schema("steps")
+        return pa.table([_to_arrow(c, f.type) for c, f in zip(columns, schema, strict=True)], schema=schema)
+
+
+def _to_arrow(values: Any, type: pa.DataType) -> Any:
+    return values.cast(type) if isinstance(values, pa.Array | pa.ChunkedArray) else pa.array(values, type)
+
+
+def _len_or_none(facts: Any) -> int | None:
+    return None if facts is None else len(facts)
+
+
+def expand_alternatives(first: Array, following: Array) -> tuple[Array, Array, Array]:
+    """List every alternative of each first step (even negative ones) as arrays: index in `first`, step, position."""
+    total = count_alternatives(first, following)
+    index, step, position = (np.zeros(total, np.int32) for _ in range(3))
+    list_alternatives(first, following, index, step, position)
+    return index, step, position
+
+
+@kernel
+def count_alternatives(first, following):
+    """Return the number of rows that `list_alternatives` writes."""
+    total = 0
+    for index in range(len(first)):
+        step = first[index]
+        total += 1
+        while step >= 0 and following[step] >= 0:
+            step = following[step]
+            total += 1
+    return total
+
+
+@kernel
+def list_alternatives(first, following, indices, steps, positions):
+    """Write one row for each alternative of each first step. A negative first step gets a single row."""
+    new = 0
+    for index in range(len(first)):
+        step = first[index]
+        position = 0
+        while True:
+            indices[new], steps[new], positions[new] = index, step, position
+            new += 1
+            position += 1
+            if step < 0 or following[step] < 0:
+                break
+            step = following[step]
+
+
+@kernel
+def popcount(word):
+    """Count the set bits of a word."""
+    count = 0
+    while word != np.uint64(0):
+        word &= word - np.uint64(1)
+        count += 1
+    return count
+
+
+@kernel
+def count_local_messages(begin, end, pasts, sends, held, locals, counts):
+    """Count each local state's delivered messages, held messages, and required (message, destination) pairs."""
+    for local in range(begin, end):
+        past = locals.past[local]
+        for word in range(pasts.own.shape[1]):
+            counts[local - begin, 0] += popcount(pasts.own[past, word])
+        item = locals.held[local]
+        while item > 0:
+            counts[local - begin, 1] += 1
+            item = held.rest[item]
+        for destination in range(pasts.newest.shape[1]):
+            there = past_of_deliveries(pasts, sends, past, destination)
+            for word in range(pasts.own.shape[1]):
+                settled = pasts.cover[past, destination, word] | pasts.own[there, word]
+                counts[local - begin, 2] += popcount(pasts.known[past, destination, word] & ~settled)

@@ -1,0 +1,194 @@
+"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import pyarrow as pa
+
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from ..cluster_diagnostics import explain_inaccessible_folder, summarise_spark_error
+from ..session import to_spark_uri
+from ..storage import StoragePath
+from .folder import LevelRecord, read_level_records, read_problem
+from .level_checks import count_stored_states, has_lost_states
+from .tables import TABLES, spark_schema
+
+if TYPE_CHECKING:
+    from pyspark.sql import DataFrame, SparkSession
+
+VIEWS = {
+    **{name: columns for name, columns in TABLES.items() if name != "asked"},
+}
+"""The tables that queries can use, in addition to `levels`."""
+
+LEVEL_COLUMNS = "level int, states long, transitions long, seconds double"
+LEVEL_DESCRIPTIONS = {
+    "level": "the number of steps from the initial state",
+    "states": "how many global states the level has",
+    "transitions": "how many transitions lead from the level before to it",
+    "seconds": "from the start of the run that wrote it",
+}
+LISTING_COMMANDS = ("ShowTables", "ShowColumns", "ShowFunctions", "DescribeRelation")
+"""Commands that only list metadata, and are therefore allowed."""
+
+JAVA_CALL = re.compile(r"'(java_method|reflect|try_reflect)\(", re.IGNORECASE)
+COMMAND_NODE = re.compile(
+    r"^[\s:+\-']*((?:\w*(?:Create|Insert|Drop|Delete|Update|Merge|Replace|Alter|Truncate|Load|Cache|Refresh|Analyze|Set|Add|"
+    r"Repair|Script|Describe|Show|Call|Declare|Execute|Explain)\w*|\w+Command|\w+Statement))\b",
+    re.MULTILINE,
+)
+"""Matches a line of Spark's printed query plan whose node is a command or a script."""
+
+SPARK_SETTINGS = {
+    "spark.sql.shuffle.partitions": "4",
+    "spark.sql.sources.parallelPartitionDiscovery.threshold": "100000",
+}
+
+
+class QueryResult(NamedTuple):
+    """The first rows of a query's result. `complete` says that there are no more."""
+
+    columns: list[str]
+    rows: list[list[Any]]
+    complete: bool
+
+
+def describe_tables() -> str:
+    """Return the tables and their columns, as help text."""
+    lines = ["Tables, each with a column `level` besides those listed:"]
+    for name, columns in VIEWS.items():
+        lines += [f"  {name}", *(f"    {column.name}: {column.description}" for column in columns)]
+    return "\n".join([*lines, "  levels", *(f"    {name}: {says}" for name, says in LEVEL_DESCRIPTIONS.items())])
+
+
+def read_verified_levels(path: StoragePath) -> list[LevelRecord]:
+    """Return the committed levels. Raises EnvironmentProblem if the folder is no exploration or lacks states."""
+    read_problem(path)
+    records = read_level_records(path)
+    for record in records:
+        part = path / "states" / f"level={record.level}"
+        if count_stored_states(part) != record.states or (
+            record.written is None and has_lost_states(part, record, None)
+        ):
+            raise EnvironmentProblem(
+                f"{part}: states are missing; run the `precede explore` that wrote {path} again to recover states "
+                "that were lost in writing"
+            )
+    return records
+
+
+def committed_parts(path: StoragePath, table: str, levels: int) -> dict[int, StoragePath]:
+    """Return the folders of a table by level, given that `levels` levels are committed."""
+    last = levels if table == "states" else levels - 1
+    return {level: part for level in range(last) if (part := path / table / f"level={level}").is_dir()}
+
+
+def register_views(session: SparkSession, path: StoragePath) -> None:
+    """Register the committed levels of each table as a view. Raises the errors of `read_verified_levels`."""
+    records = read_verified_levels(path)
+    for name in VIEWS:
+        parts = committed_parts(path, name, len(records)).values()
+        schema = f"{spark_schema(name)}, level int"
+        frame: DataFrame
+        if parts:
+            reader = session.read.schema(schema).option("basePath", to_spark_uri(path / name))
+            frame = reader.parquet(*map(to_spark_uri, parts))
+        else:
+            frame = session.createDataFrame([], schema)
+        frame.createOrReplaceTempView(name)
+    rows = pa.table(
+        [[getattr(record, name) for record in records] for name in LEVEL_DESCRIPTIONS], names=list(LEVEL_DESCRIPTIONS)
+    )
+    session.createDataFrame(rows if records else [], LEVEL_COLUMNS).createOrReplaceTempView("levels")
+
+
+def run_query(session: SparkSession, sql: str) -> DataFrame:
+    """Return the DataFrame of a read-only query. Raises UsageError for other statements, or with Spark's message."""
+    from pyspark.errors import PySparkException
+
+    try:
+        plan = session._jsparkSession.sessionState().sqlParser().parsePlan(sql)  # type: ignore[union-attr]
+        kind = _find_unsafe_node(plan)
+        if kind:
+            raise UsageError(
+                f"only questions are answered (SELECT, WITH, VALUES, SHOW and DESCRIBE); {kind} is not allowed"
+            )
+        return session.sql(sql)
+    except PySparkException as error:
+        raise UsageError(_spark_message(error)) from None
+
+
+def _find_unsafe_node(plan: Any) -> str:
+    """Return the first plan node that could do more than read (a command, script or Java call), or ""."""
+    if str(plan.nodeName()) in LISTING_COMMANDS:
+        return ""
+    tree = str(plan.treeString())
+    found = JAVA_CALL.search(tree) or COMMAND_NODE.search(tree)
+    return found[1] if found else ""
+
+
+def first_rows(table: pa.Table, limit: int) -> QueryResult:
+    """Return at most `limit` rows of a table."""
+    table = table.slice(0, limit + 1)
+    columns = [table.column(i).to_pylist() for i in range(table.num_columns)]
+    rows = [list(row) for row in zip(*columns, strict=True)][:limit]
+    return QueryResult(list(table.column_names), rows, table.num_rows <= limit)
+
+
+def write_parquet(result: DataFrame | pa.Table, path: Path) -> int:
+    """Write an answer as one Parquet file; how many rows. Raises what `collect_table` raises."""
+    import pyarrow.parquet as pq
+
+    found = result if isinstance(result, pa.Table) else collect_table(result)
+    try:
+        pq.write_table(found, path)
+    except (OSError, pa.ArrowException) as error:
+        raise EnvironmentProblem(f"{path}: {str(error).splitlines()[0]}") from None
+    return int(found.num_rows)
+
+
+def collect_table(frame: DataFrame) -> pa.Table:
+    """All rows of an answer. Raises UsageError if it cannot be computed, and EnvironmentProblem if Spark fails."""
+    from py4j.protocol import Py4JError  # type: ignore[import-untyped]
+    from pyspark.errors import PySparkException
+
+    try:
+        return frame.toArrow()
+    except (PySparkException, Py4JError, OSError) as error:
+        if explain_inaccessible_folder(str(getattr(error, "_desc", None) or error)) or not isinstance(
+            error, PySparkException
+        ):
+            raise EnvironmentProblem(summarise_spark_error(error)) from None
+        raise UsageError(_spark_message(error)) from None
+
+
+def format_cell(value: Any) -> str:
+    """Format one value of a result on one line, without control characters."""
+    from precede.checker.core.trace.values import printable
+
+    if value is None:
+        return "-"
+    if isinstance(value, float):
+        return f"{value:.6g}"
+    if isinstance(value, list | dict | tuple):
+        return printable(json.dumps(value, default=str, separators=(",", ":")))
+    return printable(str(value))
+
+
+def _spark_message(error: Any) -> str:
+    """Return the first lines of Spark's error message, joined into one."""
+    try:
+        text = str(error)
+    except Exception:  # the session may be gone
+        text = type(error).__name__
+    lines = [line.strip() for line in text.splitlines() if line.strip()]
+    kept = []
+    for line in lines:
+        if line.startswith(("== SQL", "JVM stacktrace", "at ", "'", "+-")):
+            break
+        kept.append(line)
+    return " ".join(kept or lines[:1])[:500]

@@ -1,0 +1,230 @@
+"""Replicate the driver's local objects (local states, packets and local steps) to the workers in incremental updates.
+
+Only the driver interns local objects; workers look them up. An update holds the new entries of every array and the
+entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from precede.checker.search.explicit.enabled_actions import ScenarioMasks, SystemConfig
+from precede.checker.search.explicit.search import expansion_arguments
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.tables import (
+    MAX_LOAD,
+    Array,
+    IntMap,
+    Storage,
+    find_slot,
+    new_hash_index,
+    pair_key,
+    rehash,
+    reserve_map,
+)
+from precede.checker.support.native.kernels import kernel
+from precede.checker.support.version import TOOL
+from ..cluster_diagnostics import check_version
+from .fingerprints import Fingerprints, LocalFingerprints
+
+REPLICATED_FIELDS = {
+    "pasts": ("owner", "own", "known"),
+    "sends": ("sender", "number"),
+    "held": ("event", "rest"),
+    "locals": ("model", "past", "held", "sent", "sends", "internal", "fault", "flags"),
+    "packets": ("event", "to", "slot", "channel"),
+    "steps": ("next", "flags", "alternative", "first", "length"),
+    "send_steps": ("items",),
+    "local_packets": ("items",),
+    "joints": ("locals", "first", "hash"),
+    "joint_steps": ("next", "more", "flags"),
+}
+"""The arrays that the expansion kernels read, by struct of arrays. All other arrays stay empty in workers."""
+
+MUTABLE_FIELDS = ("sends", "internal", "fault", "flags")
+"""The arrays of `locals` whose entries change when their steps are computed."""
+
+
+class Update(NamedTuple):
+    """The changes since the previous update. `pairs` (k, 2) are (local state, packet), and `first_steps` their first
+    receive steps. `changed` lists older local states, and `changes` holds their new `MUTABLE_FIELDS`."""
+
+    columns: dict[str, dict[str, Array]]
+    pairs: Array
+    first_steps: Array
+    changed: Array
+    changes: dict[str, Array]
+    local_fingerprints: Array
+    packet_fingerprints: Array
+    reached: tuple[Array, Array]
+    """Local states and packets that were reached for the first time."""
+
+
+class Setting(NamedTuple):
+    """A worker's fixed configuration: the number of processes, the words per bit mask, the system's rules and script,
+    and the driver's version of precede."""
+
+    processes: int
+    words: int
+    system: SystemConfig
+    script: ScenarioMasks
+    tool: str = TOOL
+
+
+class UpdateBuilder:
+    """Builds the successive updates of one state space."""
+
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints) -> None:
+        self.space = space
+        self.fingerprints = fingerprints
+        self._sizes = dict.fromkeys(REPLICATED_FIELDS, 0)
+        self._fingerprints_sent = (0, 0)
+
+    def next_update(self, pairs: Array, expanded: Array, reached: tuple[Array, Array]) -> Update:
+        """Return the next update. Since the previous one, the driver computed the receive steps of `pairs` (local
+        state, packet) and other steps of the local states `expanded`, and first `reached` some local states and
+        packets."""
+        space = self.space
+        known = self._sizes["locals"]
+        columns: dict[str, dict[str, Array]] = {}
+        for name, fields in REPLICATED_FIELDS.items():
+            arrays: Any = getattr(space, name)
+            begin, end = self._sizes[name], int(arrays.size[0])
+            columns[name] = {field: getattr(arrays, field)[begin:end].copy() for field in fields}
+            self._sizes[name] = end
+        changed = np.unique(expanded[expanded < known]).astype(np.int32)
+        first_steps = np.zeros(len(pairs), np.int32)
+        look_up_steps(space.known_steps.keys, space.known_steps.values, pairs, first_steps)
+        self.fingerprints.update()
+        first, second = self._fingerprints_sent
+        self._fingerprints_sent = int(self.fingerprints.locals.size[0]), int(self.fingerprints.packets.size[0])
+        return Update(
+            columns, pairs, first_steps, changed,
+            {field: getattr(space.locals, field)[changed] for field in MUTABLE_FIELDS},
+            self.fingerprints.locals.lanes[first : self._fingerprints_sent[0]].copy(),
+            self.fingerprints.packets.lanes[second : self._fingerprints_sent[1]].copy(),
+            reached,
+        )  # fmt: skip
+
+
+class Replica(Storage):
+    """A worker's copy of the local objects. `local_names` and `packet_names` hold their fingerprints."""
+
+    def __init__(self, setting: Setting) -> None:
+        """Create an empty replica. Raises EnvironmentProblem if the driver runs another version of precede."""
+        check_version(setting.tool)
+        super().__init__(setting.processes, setting.words)
+        self.processes, self.system, self.script = setting.processes, setting.system, setting.script
+        self.local_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.packet_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)
+        self.applied = 0
+        for name in REPLICATED_FIELDS:
+            arrays: Any = getattr(self, name)
+            arrays.size[0] = 0
+
+    def apply(self, update: Update) -> None:
+        """Apply the next update."""
+        for name, columns in update.columns.items():
+            arrays: Any = getattr(self, name)
+            begin = int(arrays.size[0])
+            grown = {
+                field: write_or_reallocate(getattr(arrays, field), begin, column) for field, column in columns.items()
+            }
+            setattr(self, name, arrays._replace(**grown))
+            arrays.size[0] = begin + len(next(iter(columns.values())))
+        for marks, arrays, new in zip(self.reached, (self.locals, self.packets), update.reached, strict=True):
+            size = int(arrays.size[0])  # type: ignore[attr-defined]
+            write_or_resize(arrays.reached, size, np.zeros(0, np.uint8))  # type: ignore[attr-defined]
+            write_or_resize(marks, size, np.zeros(0, np.uint8))
+            marks[new] = 1
+        for field, column in update.changes.items():
+            getattr(self.locals, field)[update.changed] = column
+        self.known_steps: IntMap = reserve_map(self.known_steps, len(update.pairs))
+        insert_steps(self.known_steps.keys, self.known_steps.values, update.pairs, update.first_steps)
+        self.known_steps.size[0] += len(update.pairs)
+        if len(update.columns["joints"]["first"]):
+            size = int(self.joints.size[0])
+            table = new_hash_index(int(size / MAX_LOAD) + 1)
+            rehash(table, self.joints.hash, size)
+            self.joints = self.joints._replace(table=table)
+        self.local_names, self.packet_names = (
+            Fingerprints(write_or_reallocate(names.lanes, int(names.size[0]), more), names.size + len(more))
+            for names, more in (
+                (self.local_names, update.local_fingerprints),
+                (self.packet_names, update.packet_fingerprints),
+            )
+        )
+        self.applied += 1
+
+    def tables(self, worker: Any) -> tuple[Any, ...]:
+        """Return the arguments that all expansion kernels share, with the buffers of `worker` (`engine.search`)."""
+        return expansion_arguments(self, self, worker)
+
+
+class DriverContext:
+    """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
+
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, room: Any) -> None:
+        self._space, self._fingerprints = space, fingerprints
+        self.room = room
+
+    def open(self) -> DriverView:
+        """Return a view of the driver's local objects."""
+        return DriverView(self._space, self._fingerprints)
+
+
+class DriverView:
+    """The driver's local objects, with the interface of `Replica` and separate `reached` marks."""
+
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints) -> None:
+        self.space = space
+        self.processes, self.system, self.script = space.processes, space.system, space.script
+        self.pasts = space.pasts
+        self.reached = space.locals.reached, space.packets.reached
+        self.locals = space.locals._replace(reached=np.zeros_like(space.locals.reached))
+        self.packets = space.packets._replace(reached=np.zeros_like(space.packets.reached))
+        self.local_names, self.packet_names = fingerprints.locals, fingerprints.packets
+
+    def tables(self, worker: Any) -> tuple[Any, ...]:
+        """Return the arguments of the expansion kernels, like `Replica.tables`."""
+        return expansion_arguments(self.space, self, worker)
+
+
+def write_or_reallocate(array: Array, begin: int, column: Array) -> Array:
+    """Write `column` at index `begin` and return the array. If too short, move it to a new one (with huge pages)."""
+    end = begin + len(column)
+    if len(array) < end:
+        old, array = array, np.zeros((2 * end, *array.shape[1:]), array.dtype)
+        array[:begin] = old[:begin]
+    array[begin:end] = column
+    return array
+
+
+def write_or_resize(array: Array, begin: int, column: Array) -> None:
+    """Write `column` at index `begin`, enlarging the array in place if necessary."""
+    end = begin + len(column)
+    if len(array) < end:
+        array.resize((max(end, len(array) * 3 // 2), *array.shape[1:]), refcheck=False)
+    array[begin:end] = column
+
+
+@kernel
+def look_up_steps(keys, values, pairs, found):
+    """Write the first step of each (local state, packet) pair into `found`. Every pair must be in the map."""
+    for index in range(len(pairs)):
+        found[index] = values[find_slot(keys, pair_key(pairs[index, 0], pairs[index, 1]))]
+
+
+@kernel
+def insert_steps(keys, values, pairs, first_steps):
+    """Insert the first step of each (local state, packet) pair into a hash map that has enough capacity."""
+    for index in range(len(pairs)):
+        key = pair_key(pairs[index, 0], pairs[index, 1])
+        slot = find_slot(keys, key)
+        keys[slot] = key
+        values[slot] = first_steps[index]

@@ -1,0 +1,328 @@
+"""Breadth-first search on Spark, level by level, with the states of each level in Parquet files.
+
+Local states and packets are few, so the driver interns them and sends them to the workers (`replication`). A level
+takes two jobs. The first *surveys* it for missing local steps, which the driver then computes. The second expands it
+and removes duplicates (`shuffle`). It surveys the level too, and is repeated in the rare case that more steps are
+missing.
+"""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Callable, Iterable, Iterator
+from typing import Any
+
+import numpy as np
+import pyarrow as pa
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.result import Schedule
+from precede.checker.search.explicit.decoding import Decoder
+from precede.checker.search.explicit.property_monitors import PropertyMonitor
+from precede.checker.search.explicit.search import Search, ViolationSite
+from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.tables import Array
+from precede.checker.support.errors import EnvironmentProblem
+from ..storage import StoragePath
+from .fingerprints import LocalFingerprints, fingerprint_states
+from .folder import ExplorationFolder, LevelRecord
+from .jobs import Jobs, suspend_alarm
+from .journal import (
+    DAMAGED_MESSAGE,
+    STEP_KINDS,
+    Journal,
+    JournalBatch,
+    check_batch,
+    check_reached,
+    read_journal,
+    to_missing_steps,
+)
+from .level_checks import check_read, check_written, count_stored_states
+from .local_tables import LocalTableWriter
+from .paths import find_paths_to
+from .replication import DriverContext, Setting, UpdateBuilder
+from .shuffle import Expansion, TaskFiles, WriteCounts
+from .state_vectors import vectors_to_batch
+from .tables import list_parquet_files, read_state_batches, write_states
+from .worker import (
+    LENGTH,
+    STATES_READ,
+    TRANSITIONS,
+    Capacity,
+    WorkerContext,
+    extract_violations,
+    make_survey_task,
+    merge_surveys,
+    select_survey_rows,
+)
+
+MAX_DRIVER_STATES = 200_000
+"""The driver processes levels of at most this many states itself; sending them would cost more."""
+
+MAX_STATES_PER_TASK = 1_000_000
+"""The approximate maximum number of states that one task reads or gathers."""
+
+LOCALS_A_PART = 20_000
+"""The minimum number of local states per partition for partitioning by local state (`shuffle.Expansion`)."""
+
+FEWEST_A_TASK = 50_000
+"""The minimum number of states that justifies another task."""
+
+Fingerprint = tuple[int, int]
+
+
+Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBatch]]]
+
+
+class SparkSearch(Search):
+    """Explores one level at a time, and commits each to the folder before it starts the next."""
+
+    def __init__(
+        self, space: StateSpace, decoder: Decoder, judge: PropertyMonitor, watch: LimitMonitor, wanted: list[int], folder: ExplorationFolder,
+        bits: dict[str, int], few: int = MAX_DRIVER_STATES,
+    ) -> None:  # fmt: skip
+        super().__init__(space, decoder, judge, watch, wanted)
+        self.folder = folder
+        self.max_driver_states = max(1, few)  # the driver takes the first level, and compiles the kernels for all
+        self.workers = (self.new_buffers(1), self.new_buffers(1))
+        self.fingerprints = LocalFingerprints(space)
+        self.local_tables = LocalTableWriter(space, self.fingerprints, bits)
+        self.updates = UpdateBuilder(space, self.fingerprints)
+        self.found_at: dict[int, tuple[Fingerprint, int, int]] = {}
+        self.sizes: list[int] = []
+        self.resumed_from: int | None = None
+        self._states_before = self._last_transitions = 0
+        self.paths: dict[tuple[Fingerprint, int], list[int]] = {}
+        self._run_id = uuid.uuid4().hex
+        self._setting: Any = None
+        self._broadcasts: list[Any] = []
+        self.on_progress: Callable[[str], None] | None = None
+        self._unsent: list[JournalBatch] = []
+        self.writes_small_levels = False
+        """Whether the driver writes small levels itself, so that Spark starts only for a large one. On a cluster, Spark
+        writes every level, so that a worker that cannot see the folder is noticed at the first level."""
+
+    # ---- resuming ----
+
+    def restore(self, records: list[LevelRecord]) -> None:
+        """Recompute the local objects of the committed levels, and restore their counts and violations."""
+        self.fingerprints.update()
+        self._mark_reached(self.initial[: self.space.processes], np.zeros(0, np.int32))
+        for record in records[1:]:
+            for batch in read_journal(self.folder, record.level - 1, self.space.processes):
+                where = str(self.folder.level_path("asked", record.level - 1))
+                check_batch(batch, self.space, where)
+                if any(len(batch[name]) for name in STEP_KINDS) and not self._compute_steps(batch):
+                    return
+                check_reached(batch, self.space, where)
+                self._mark_reached(batch["local"], batch["packet"])
+                self._unsent.append(batch)
+            self.fingerprints.update()
+            if self.fingerprints.digest() != record.digest:
+                raise EnvironmentProblem(f"{self.folder.path}: {DAMAGED_MESSAGE}")
+            self._apply_record(record)
+        self.sizes = [record.states for record in records] or [1]
+        self.states = sum(self.sizes)
+        self._states_before = self.states
+        self.resumed_from = len(records) - 1 if len(records) > 1 else None
+        self._update_status()
+        if len(records) > 1:
+            self.local_tables.mark_all_written()
+
+    def _apply_record(self, record: LevelRecord) -> None:
+        self.transitions += record.transitions
+        self._last_transitions = record.transitions
+        for bit, (high, low, action) in record.violations.items():
+            flag = 1 << bit
+            if flag not in self.violations:
+                self.violations[flag] = ViolationSite(record.level - 1, 0, action)
+                self.found_at[flag] = (high, low), record.level - 1, action
+
+    def _update_status(self) -> None:
+        """Set `complete` and `depth` from the sizes of the levels."""
+        last = len(self.sizes) - 1
+        self.complete = self.sizes[last] == 0
+        self.depth = last - 1 if self.complete else last
+
+    # ---- the search ----
+
+    def run_with_jobs(self, jobs: Jobs) -> None:
+        """Search until all states are explored, a limit is reached or every property is violated."""
+        self.jobs = jobs
+        if self.complete or self.is_decided:
+            return
+        if not self.folder.level_path("states", 0).exists():
+            self._write_initial()
+        while not self.complete and not self.is_decided:
+            if self._should_stop() or not self._expand_level():
+                return
+            self.report_progress(0, 0)
+
+    def report_progress(self, done: int, tasks: int) -> None:
+        """Report the progress of the search, and how many tasks of the running job are done."""
+        if self.on_progress is not None:
+            rate = (self.states - self._states_before) / max(self.watch.seconds, 0.1)
+            self.on_progress(
+                f"level {len(self.sizes)}: {self.states:,} states, {self.transitions:,} transitions, "
+                f"{rate:,.0f} states/s" + (f", {done} of {tasks} tasks done" if tasks else "")
+            )
+
+    def _should_stop(self) -> bool:
+        return self.watch.must_stop(self.states, self.transitions, self.sizes[-1], len(self.sizes) - 1)
+
+    def _write_initial(self) -> None:
+        hashes = fingerprint_states(self.initial[None], self.space, self.fingerprints.locals, self.fingerprints.packets)
+        batch = vectors_to_batch(self.initial[None], hashes, self.space)
+        path = self.folder.make_staging_dir("states")
+        table = pa.Table.from_batches([batch]).append_column("ways", pa.array([0], pa.int64()))
+        write_states(table, path / "part-0.parquet")
+        self.folder.commit(LevelRecord(0, 1, 0, {}, self.fingerprints.digest(), round(self.watch.seconds, 3), 1))
+
+    def _expand_level(self) -> bool:
+        """Compute and commit the next level. Return False if the search was stopped first."""
+        number = len(self.sizes) - 1
+        journal = Journal()
+        findings, written = self.run_task(number, make_survey_task), None
+        while findings is not None:
+            check_read(
+                self.folder, number, self.sizes[number], int(select_survey_rows(findings, STATES_READ)["first"].sum())
+            )
+            batch = merge_surveys(findings, self.space.processes)
+            longer = select_survey_rows(findings, LENGTH)["first"]
+            if len(longer):
+                self.widen(int(longer.max()))
+            if any(len(batch[name]) for name in STEP_KINDS):
+                batch = {name: batch[name] for name in STEP_KINDS}
+                if not self._compute_steps(batch):
+                    return False
+                self.fingerprints.update()
+                journal.batches.append(batch)
+                self._unsent.append(batch)
+            elif written is not None and not len(longer):
+                journal.batches.append(batch)
+                self._mark_reached(batch["local"], batch["packet"])
+                self._unsent.append(batch)
+                self._commit(number, findings, written, journal)
+                return True
+            findings, written = self._write_successors(number)
+        return False
+
+    def run_task(self, number: int, task: Task) -> pa.Table | None:
+        """Run `task` on all states of a level, in the driver if they are few. Return its output; None if stopped."""
+        if self.sizes[number] <= self.max_driver_states:
+            return pa.Table.from_batches(task(self._driver_context())(read_state_batches(self._state_files([number]))))
+        with suspend_alarm():
+            work = task(self._worker_context())
+            batches = self.jobs.collect(
+                self._split_files(number, []), lambda share: work(read_state_batches(share.files))
+            )
+        return None if batches is None else pa.Table.from_batches(batches)
+
+    def _write_successors(self, number: int) -> tuple[pa.Table | None, WriteCounts | None]:
+        """Write the next level. Return the survey of this level and the counts written; both None if stopped."""
+        earlier = [] if self.space.graded else list(range(number + 1))
+        target, name = self.folder.make_staging_dir("states").absolute(), uuid.uuid4().hex[:8]
+        reports: list[Any] | None
+        if self.writes_small_levels and (self.states if earlier else self.sizes[number]) <= self.max_driver_states:
+            expansion = Expansion(self._driver_context(), 1, target, name)
+            reports = list(
+                expansion.gather(
+                    0, expansion.scatter(TaskFiles(self._state_files([number]), self._state_files(earlier)))
+                )
+            )
+        else:
+            expected = self.sizes[number] * self._last_transitions // self.sizes[number - 1]
+            with suspend_alarm():
+                parts = self._choose_task_count(expected + (self.states if earlier else 0))
+                by_newest = int(self.space.locals.size[0]) >= parts * LOCALS_A_PART
+                expansion = Expansion(self._worker_context(), parts, target, name, by_newest)
+                reports = self.jobs.shuffle(self._split_files(number, earlier), expansion)
+        if reports is None:
+            return None, None
+        counts = [report for report in reports if isinstance(report, WriteCounts)]
+        findings = pa.Table.from_batches(report for report in reports if not isinstance(report, WriteCounts))
+        return findings, WriteCounts(sum(count.rows for count in counts), sum(count.ways for count in counts))
+
+    def _choose_task_count(self, states: int) -> int:
+        """Return how many tasks should share the states: a multiple of the cores, if each then has enough work."""
+        cores = self.jobs.cores()
+        return max(1, min(states // FEWEST_A_TASK, cores * -(-states // (cores * MAX_STATES_PER_TASK))))
+
+    def _split_files(self, number: int, earlier: list[int]) -> list[TaskFiles]:
+        files, others = self._state_files([number]), self._state_files(earlier)
+        states = sum(self.sizes[level] for level in (number, *earlier))
+        tasks = min(self._choose_task_count(states), max(1, len(files), len(others)))
+        return [TaskFiles(files[task::tasks], others[task::tasks]) for task in range(tasks)]
+
+    def _state_files(self, levels: list[int]) -> list[StoragePath]:
+        return [
+            file.absolute() for level in levels for file in list_parquet_files(self.folder.level_path("states", level))
+        ]
+
+    def _driver_context(self) -> DriverContext:
+        return DriverContext(self.space, self.fingerprints, self._capacity())
+
+    def _worker_context(self) -> WorkerContext:
+        if self._setting is None:
+            self._setting = self.jobs.broadcast(
+                Setting(self.space.processes, self.space.words, self.space.system, self.space.script)
+            )
+        if self._unsent or not self._broadcasts:
+            self._broadcast_update(self._unsent)
+        return WorkerContext(self._run_id, self._setting, list(self._broadcasts), self._capacity())
+
+    def _capacity(self) -> Capacity:
+        most = self.max_successors
+        return Capacity(self.space.max_packets, most, self.space.max_missing_pairs(most))
+
+    def _compute_steps(self, batch: dict[str, Array]) -> bool:
+        """Compute the local steps that a journal batch lists. Return False if interrupted."""
+        return self.compute_missing(to_missing_steps(batch, self.space.processes))
+
+    def _mark_reached(self, local: Array, packet: Array) -> None:
+        self.space.locals.reached[local] = 1
+        self.space.packets.reached[packet] = 1
+
+    def _broadcast_update(self, batches: list[dict[str, Array]]) -> None:
+        """Broadcast the new local objects to the workers."""
+        journal = Journal()
+        journal.batches = batches
+        others = np.concatenate([journal.concatenate("locals", 0), journal.concatenate("others", 0)])
+        reached = journal.concatenate("local", 0), journal.concatenate("packet", 0)
+        if not self._broadcasts:
+            reached = np.concatenate([self.initial[: self.space.processes], reached[0]]), reached[1]
+        self._unsent = []
+        update = self.updates.next_update(journal.concatenate("pairs", 2), others, reached)
+        self._broadcasts.append(self.jobs.broadcast(update))
+
+    def _commit(self, number: int, findings: pa.Table, written: WriteCounts, journal: Journal) -> None:
+        """Check that all states of the next level have arrived, and commit it with the other tables."""
+        transitions = int(select_survey_rows(findings, TRANSITIONS)["first"].sum())
+        count = count_stored_states(self.folder.uncommitted / "states")
+        check_written(self.folder, written, count, transitions if self.space.graded else None)
+        self.local_tables.write(self.folder, journal)
+        record = LevelRecord(
+            number + 1, count, transitions, extract_violations(findings), self.fingerprints.digest(),
+            round(self.watch.seconds, 3), written.rows,
+        )  # fmt: skip
+        self.folder.commit(record)
+        self._apply_record(record)
+        self.sizes.append(count)
+        self.states += count
+        self._update_status()
+
+    # ---- counterexamples ----
+
+    def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
+        """Return the counterexample run for a violation, and the state vectors before and after its last event."""
+        bit = next(bit for bit, other in self.violations.items() if other is hit)
+        if bit not in self.found_at:
+            return self.replay_actions([])
+        name, level, action = self.found_at[bit]
+        return self.replay_actions(self.paths[name, level] + ([action] if action >= 0 else []))
+
+    def find_paths(self, more: Iterable[tuple[Fingerprint, int]] = ()) -> None:
+        """Find the actions that lead to every violation, and to each (fingerprint, level) in `more`."""
+        wanted = {(name, level) for name, level, _ in self.found_at.values()} | set(more)
+        wanted -= self.paths.keys()
+        self.paths |= find_paths_to(wanted, self.run_task)

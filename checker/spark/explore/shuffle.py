@@ -1,0 +1,224 @@
+"""Deduplicate successor states: tasks partition them by a hash, and one task per partition writes each state once.
+
+Spark moves the states as opaque blocks of bytes. A block is a sequence of *records* of 32-bit numbers: a length, then a
+state vector (`engine.rows`) without its trailing zeros. A negative length marks a state of an earlier level, which is
+not written again.
+
+States that share their newest local state (the one with the highest number) share much of their history. They are
+stored side by side, so that the next expansion finds their local steps in the processor's cache.
+"""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from precede.checker.search.explicit.tables import Array, mix
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
+from ..storage import StoragePath
+from .fingerprints import fingerprint_states
+from .replication import Replica
+from .state_vectors import batch_to_vectors, vectors_to_batch
+from .tables import BATCH_ROWS, read_state_batches, write_states
+from .worker import Survey, expand_batches
+
+BYTES_AT_ONCE = 8 * 2**20
+"""A task passes its blocks to Spark when their total size reaches this many bytes."""
+
+LOCALS_PER_CACHE_LINE = 16
+"""This many consecutive local states map to the same partition, because they share a cache line."""
+
+NEW, EARLIER = 1, -1
+"""The sign of a record's length."""
+
+
+class WriteCounts(NamedTuple):
+    """The totals that writing tasks report: the states written, and their incoming transitions (column `ways`)."""
+
+    rows: int
+    ways: int
+
+
+class TaskFiles(NamedTuple):
+    """The input of one task: `files` of the level to expand, and `earlier` files of states already visited."""
+
+    files: list[StoragePath]
+    earlier: list[StoragePath]
+
+
+@dataclass(frozen=True)
+class Expansion:
+    """The map (`scatter`) and reduce (`gather`) tasks that write a level's successors to at most `parts` files.
+
+    `name` is part of each file name, so that a late task of an abandoned job cannot overwrite a file. With `by_newest`,
+    the newest local state selects the partition; this spreads states evenly only if there are many local states.
+    """
+
+    level: Any
+    parts: int
+    folder: StoragePath
+    name: str
+    by_newest: bool = False
+
+    def scatter(self, share: TaskFiles) -> Iterator[tuple[int, Any]]:
+        """Yield (partition, block of records) pairs, and finally the survey of the input, addressed to partition 0."""
+        objects, findings = self.level.open(), Survey()
+        blocks = [bytearray() for _ in range(self.parts)]
+        for rows, sign in self._vectors_to_send(share, objects, findings):
+            records = np.empty(rows.size + len(rows), np.int32)
+            ends = np.zeros(self.parts, np.int64)
+            processes = objects.processes if self.by_newest else 0
+            pack_records(rows, objects.system.head, processes, sign, np.empty((len(rows), 2), np.int32), ends, records)
+            for block, (begin, end) in zip(blocks, pairwise([0, *ends.tolist()]), strict=True):
+                block.extend(records[begin:end].data.cast("B") if end > begin else b"")
+            if sum(map(len, blocks)) >= BYTES_AT_ONCE:
+                yield from enumerate(blocks)
+                blocks = [bytearray() for _ in range(self.parts)]
+        yield from enumerate(blocks)
+        yield 0, findings.to_batch(objects)
+
+    def _vectors_to_send(self, share: TaskFiles, objects: Replica, findings: Survey) -> Iterator[tuple[Array, int]]:
+        """Yield the state vectors to send. Stop if a local step is missing, as the level will be redone."""
+        is_complete = True
+        for block in expand_batches(objects, self.level.room, read_state_batches(share.files)):
+            findings.add(block)
+            is_complete = is_complete and not block.worker.missing.row_count[0]
+            if is_complete:
+                yield block.successor_vectors, NEW
+        for batch in read_state_batches(share.earlier if is_complete else []):
+            yield batch_to_vectors(batch, objects, objects.system.head + self.level.room.packets), EARLIER
+
+    def gather(self, part: int, sent: Iterable[tuple[int, Any]]) -> Iterator[WriteCounts | pa.RecordBatch]:
+        """Write the new states of one partition and yield their counts. Pass surveys through unchanged."""
+        data = bytearray()
+        for _, item in sent:
+            if isinstance(item, pa.RecordBatch):
+                yield item
+            else:
+                data += item
+        records = np.frombuffer(data, np.int32)
+        starts, ways = distinct_records(records)
+        objects, batches = self.level.open(), []
+        newest = np.maximum.reduce([records[starts + 1 + process] for process in range(objects.processes)])
+        order = np.sort(newest.astype(np.int64) << 32 | np.arange(len(starts))) & 0xFFFFFFFF  # a fast stable argsort
+        starts, ways = starts[order], ways[order]
+        for begin in range(0, max(1, len(starts)), BATCH_ROWS):
+            some = starts[begin : begin + BATCH_ROWS]
+            rows = np.zeros((len(some), records[some].max(initial=objects.system.head)), np.int32)
+            unpack_records(records, some, rows)
+            batches.append(
+                vectors_to_batch(
+                    rows, fingerprint_states(rows, objects, objects.local_names, objects.packet_names), objects
+                )
+            )
+        states = pa.Table.from_batches(batches).append_column("ways", pa.array(ways))
+        write_states(states, self.folder / f"part-{part:05}-{self.name}.parquet")
+        yield WriteCounts(len(states), int(ways.sum()))
+
+
+def distinct_records(records: Array) -> tuple[Array, Array]:
+    """Return the offset of the first occurrence of each new state in `records`, and how often it occurs."""
+    count = count_records(records)
+    table = np.zeros(1 << (count * 5 // 4).bit_length(), np.int32)
+    found = np.empty((count, 2), np.int64)
+    found = found[: merge_records(records, table, found)]
+    is_new = found[:, 1] > 0
+    return found[:, 0][is_new], found[:, 1][is_new]
+
+
+@inlined
+def hash_numbers(numbers, begin, end):
+    """Hash `numbers[begin:end]`. The upper half selects the partition, and the lower half a hash table slot."""
+    hash = np.uint64(0)
+    for index in range(begin, end):
+        hash = (hash + np.uint64(numbers[index]) + np.uint64(1)) * np.uint64(0x9E3779B97F4A7C15)
+    return mix(hash, hash >> np.uint64(32))
+
+
+@kernel
+def pack_records(rows, head, processes, sign, scratch, ends, records):
+    """Write state vectors as records, by partition. `ends` (initially zeros) receives the end of each partition.
+
+    The newest of the first `processes` local states selects the partition; if `processes` is 0, the whole vector does.
+    """
+    for index in range(len(rows)):
+        length = head
+        while length < rows.shape[1] and rows[index, length] != 0:
+            length += 1
+        newest = 0
+        for process in range(processes):
+            newest = max(newest, rows[index, process])
+        hash = mix(np.uint64(1), newest // LOCALS_PER_CACHE_LINE) if processes else hash_numbers(rows[index], 0, length)
+        upper = hash >> np.uint64(32)
+        chosen = np.int64((upper * np.uint64(len(ends))) >> np.uint64(32))
+        scratch[index, 0], scratch[index, 1] = chosen, length
+        ends[chosen] += length + 1
+    begin = 0
+    for part in range(len(ends)):
+        ends[part], begin = begin, begin + ends[part]
+    for index in range(len(rows)):
+        begin, length = ends[scratch[index, 0]], scratch[index, 1]
+        records[begin] = sign * length
+        for item in range(length):
+            records[begin + 1 + item] = rows[index, item]
+        ends[scratch[index, 0]] = begin + length + 1
+
+
+@kernel
+def count_records(records):
+    """Count the records in a block."""
+    count = start = 0
+    while start < len(records):
+        start += abs(records[start]) + 1
+        count += 1
+    return count
+
+
+@kernel
+def merge_records(records, table, found):
+    """Write the start of each distinct record and its count (0 for an earlier state) into `found`; return how many.
+
+    `table` is a zeroed hash table whose length is a power of two greater than the number of records.
+    """
+    mask = len(table) - 1
+    size = start = ahead = 0
+    while start < len(records):
+        while ahead < min(start + 64, len(records)):
+            end = ahead + 1 + abs(records[ahead])
+            prefetch(table, np.int64(hash_numbers(records, ahead + 1, end) & np.uint64(mask)))
+            ahead = end
+        length = abs(records[start])
+        slot = np.int64(hash_numbers(records, start + 1, start + 1 + length) & np.uint64(mask))
+        while table[slot] != 0:
+            other = found[table[slot] - 1, 0]
+            item = length if abs(records[other]) == length else -1
+            while item > 0 and records[other + item] == records[start + item]:
+                item -= 1
+            if item == 0:
+                break
+            slot = (slot + 1) & mask
+        if table[slot] == 0:
+            found[size, 0], found[size, 1] = start, 1
+            size += 1
+            table[slot] = size
+        elif found[table[slot] - 1, 1] > 0:
+            found[table[slot] - 1, 1] += 1
+        if records[start] < 0:
+            found[table[slot] - 1, 1] = 0
+        start += length + 1
+    return size
+
+
+@kernel
+def unpack_records(records, starts, rows):
+    """Write the records that begin at `starts` into zero-initialised state vectors."""
+    for index in range(len(starts)):
+        for item in range(records[starts[index]]):
+            rows[index, item] = records[starts[index] + 1 + item]

@@ -1,0 +1,91 @@
+"""Convert global states between Arrow batches and the state vectors (`engine.rows`) that the kernels read."""
+
+# mypy: disable-error-code="no-untyped-def"
+
+from __future__ import annotations
+
+from typing import Protocol
+
+import numpy as np
+import pyarrow as pa
+
+from precede.checker.search.explicit.enabled_actions import SystemConfig
+from precede.checker.search.explicit.tables import Array, LocalStates, Packets, Pasts
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.native.kernels import kernel
+
+
+class LocalObjects(Protocol):
+    """The interned local states, causal pasts and packets: the driver's state space, or a worker's replica."""
+
+    processes: int
+    system: SystemConfig
+    pasts: Pasts
+    locals: LocalStates
+    packets: Packets
+
+
+DANGLING_IDS_MESSAGE = "states that refer to nothing: this folder was changed or damaged; explore into a new one"
+
+
+def batch_to_vectors(batch: pa.RecordBatch, objects: LocalObjects, width: int) -> Array:
+    """Convert a batch of states to state vectors of length `width`. Raises EnvironmentProblem if it is damaged."""
+    locals_, faults, packets = (batch.column(name) for name in ("locals", "faults", "packets"))
+    n = objects.processes
+    lengths = np.diff(packets.offsets.to_numpy())
+    numbers = locals_.flatten().to_numpy(zero_copy_only=False), packets.flatten().to_numpy(zero_copy_only=False)
+    used = faults.to_numpy(zero_copy_only=False)
+    if (
+        batch.num_rows != 0
+        and (np.any(np.diff(locals_.offsets.to_numpy()) != n) or lengths.max() > width - objects.system.head)
+    ) or not are_ids_valid(numbers[0].astype(np.int32), numbers[1].astype(np.int32), used.astype(np.int64), objects):
+        raise EnvironmentProblem(DANGLING_IDS_MESSAGE)
+    rows = np.zeros((batch.num_rows, width), np.int32)
+    fill_vectors(rows, numbers[0].astype(np.int32), used.astype(np.int32), numbers[1].astype(np.int32), lengths, n,
+         objects.system.head)  # fmt: skip
+    return rows
+
+
+def are_ids_valid(locals_: Array, packets: Array, faults: Array, objects: LocalObjects) -> bool:
+    """Return whether all local states exist at the right process, all packets exist, and no fault count is negative."""
+    sizes = int(objects.locals.size[0]), int(objects.packets.size[0])
+    if len(locals_) and not (locals_.min() >= 0 and locals_.max() < sizes[0]):
+        return False
+    owners = objects.pasts.owner[objects.locals.past[locals_]].reshape(-1, objects.processes)
+    if len(packets) and not (packets.min() > 0 and packets.max() < sizes[1]):
+        return False
+    return bool((owners == np.arange(objects.processes)).all() and (faults >= 0).all())
+
+
+def vectors_to_batch(rows: Array, fingerprints: Array, objects: LocalObjects) -> pa.RecordBatch:
+    """Build an Arrow batch of states from state vectors and their fingerprints (k, 2)."""
+    n, head = objects.processes, objects.system.head
+    count = len(rows)
+    transit = rows[:, head:]
+    is_packet = transit != 0
+    offsets = np.zeros(count + 1, np.int32)
+    np.cumsum(is_packet.sum(axis=1), out=offsets[1:])
+    lanes = fingerprints.view(np.int64)
+    faults = rows[:, n].copy() if head > n else np.zeros(count, np.int32)
+    arrays = [
+        pa.array(lanes[:, 0].copy()),
+        pa.array(lanes[:, 1].copy()),
+        pa.ListArray.from_arrays(np.arange(0, n * count + 1, n, dtype=np.int32), rows[:, :n].reshape(-1)),
+        pa.array(faults),
+        pa.ListArray.from_arrays(offsets, transit[is_packet]),
+    ]
+    return pa.RecordBatch.from_arrays(arrays, names=["high", "low", "locals", "faults", "packets"])
+
+
+@kernel
+def fill_vectors(rows, locals_, faults, packets, lengths, n, head):
+    """Write states into zero-initialised state vectors."""
+    begin = 0
+    for index in range(len(rows)):
+        for process in range(n):
+            rows[index, process] = locals_[index * n + process]
+        if head > n:
+            rows[index, n] = faults[index]
+        for item in range(lengths[index]):
+            rows[index, head + item] = packets[begin + item]
+        begin += lengths[index]

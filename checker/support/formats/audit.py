@@ -1,0 +1,155 @@
+"""The schema of the JSON report of `precede audit`, which checks logs for violations of FIFO and causal order.
+
+A *crown* is a cycle of crossing messages, which shows that an execution is not synchronous.
+"""
+
+from __future__ import annotations
+
+from .common import Format
+
+_EVENT_FIELDS = {
+    "process": "the process",
+    "file": "the log",
+    "line": "the line, the row or the step",
+    "text": "what the log says, or null",
+}
+
+
+def _event_fields(name: str, what: str) -> dict[str, str]:
+    return {name: what, **{f"{name}.{part}": text for part, text in _EVENT_FIELDS.items()}}
+
+
+def _line_count_fields(name: str) -> dict[str, str]:
+    return {f"{name}.count": "how many lines", f"{name}.first": "the numbers of the first five"}
+
+
+def _causal_chain_fields(name: str, what: str) -> dict[str, str]:
+    return {
+        name: what,
+        f"{name}[].message": "its id",
+        **_event_fields(f"{name}[].sent", "its send"),
+        **_event_fields(f"{name}[].delivered", "the delivery that passes it on, or null"),
+    }
+
+
+def _violating_pair_fields(name: str, what: str) -> dict[str, str]:
+    return {
+        name: what,
+        f"{name}.late": "the message that should have come first",
+        f"{name}.early": "the message that was delivered before it",
+        f"{name}.process": "where",
+        **_event_fields(f"{name}.late_sent", "the send of the late one"),
+        **_event_fields(f"{name}.early_sent", "the send of the early one, which the first causally precedes"),
+        **_event_fields(f"{name}.early_delivered", "the delivery of the early one"),
+        **_event_fields(f"{name}.late_delivered", "the delivery of the late one; null where the log has none"),
+        **_causal_chain_fields(
+            f"{name}.chain", "the messages of a causal chain between the two sends; empty if one process made both"
+        ),
+        f"{name}.smallest": "whether no pair has a shorter chain (false: not all were looked at)",
+    }
+
+
+_EXECUTION = "executions[]"
+AUDIT = Format(
+    "precede-audit",
+    1,
+    {
+        "verdict": "the worst of all executions: none, fifo, incomplete, causal, synchronous (in this order)",
+        "exit_code": "the exit code of `precede audit`",
+        "answer": "the first line of the report",
+        "doubts": "why the logs were not wholly judged, each with what to do; empty if they were",
+        "engine": '"one process", or Spark with its master',
+        "verdicts": "how many executions have each verdict",
+        "executions_total": "executions audited",
+        "events_total": "their events",
+        "problems_total": "the number of problems in all executions",
+        "taken_from_out": "executions that --out had from an earlier run",
+        "notes": "remarks on the logs",
+        "logs": "what was read of each log",
+        "logs[].file": "its path",
+        "logs[].format": "the format that it was read as",
+        "logs[].events": "its events",
+        "logs[].fields": "for each meaning, such as kind, the names of the fields that were taken for it",
+        "logs[].ignored_fields": "the other fields of its first records",
+        "logs[].passed_over": "lines that do not look like events",
+        **_line_count_fields("logs[].passed_over"),
+        "logs[].without_kind": "events that lack the field for the kind, which other events have",
+        **_line_count_fields("logs[].without_kind"),
+        "logs[].unknown_words": "by word, the events with a message id whose word is unknown; 20 words at most",
+        **_line_count_fields("logs[].unknown_words.*"),
+        "logs[].other_words": "by word, the events that are no send, receipt or delivery; 20 words at most",
+        **_line_count_fields("logs[].other_words.*"),
+        "logs[].unusable_fields": "by optional field, the events that were judged without it",
+        **_line_count_fields("logs[].unusable_fields.*"),
+        "executions": "the executions by name; of more than 1,000, those with violations and problems first",
+        f"{_EXECUTION}.execution": "its name",
+        f"{_EXECUTION}.verdict": "synchronous, causal, fifo, none (no class), or incomplete: not wholly judged",
+        f"{_EXECUTION}.well_formed": "whether there are no problems",
+        f"{_EXECUTION}.messages_from": "ids, or vector clocks (inferred)",
+        f"{_EXECUTION}.processes": "processes, also those that are only destinations",
+        f"{_EXECUTION}.events": "events of the log",
+        f"{_EXECUTION}.messages": "messages whose send the log has",
+        f"{_EXECUTION}.copies": "their copies, one for each destination",
+        f"{_EXECUTION}.undelivered": "copies that the log does not deliver",
+        f"{_EXECUTION}.problem_counts": "problems by code (`precede audit --help`)",
+        f"{_EXECUTION}.problems": "the first 100 of each code",
+        f"{_EXECUTION}.problems[].file": "the log",
+        f"{_EXECUTION}.problems[].line": "the line, the row or the step",
+        f"{_EXECUTION}.problems[].code": "what kind of problem",
+        f"{_EXECUTION}.problems[].text": "what is wrong",
+        f"{_EXECUTION}.not_told": "how often the vector clocks left messages unclear, by cause",
+        f"{_EXECUTION}.early_deliveries": "deliveries that violate causal order",
+        f"{_EXECUTION}.early_before_undelivered": "early deliveries that overtook only messages which are never delivered "
+        "there",
+        f"{_EXECUTION}.early_in_channel": "early deliveries that also violate FIFO",
+        f"{_EXECUTION}.crown": "messages that cross each other, so that the run is not synchronous; null if there are none",
+        f"{_EXECUTION}.crown.size": "its messages",
+        f"{_EXECUTION}.crown.smallest": "whether no crown has fewer messages",
+        f"{_EXECUTION}.crown.messages": "in their order: the send of each causally precedes a delivery of the next",
+        f"{_EXECUTION}.crown.messages[].message": "its id",
+        **_event_fields(f"{_EXECUTION}.crown.messages[].sent", "its send"),
+        **_causal_chain_fields(
+            f"{_EXECUTION}.crown.messages[].chain",
+            "a causal chain from that send to the delivery; empty if both are at one process",
+        ),
+        **_event_fields(
+            f"{_EXECUTION}.crown.messages[].next_delivered", "the delivery of the next message of the crown"
+        ),
+        **_violating_pair_fields(f"{_EXECUTION}.causal_pair", "the smallest violation of causal order, or null"),
+        **_violating_pair_fields(f"{_EXECUTION}.fifo_pair", "the smallest violation of FIFO, or null"),
+        f"{_EXECUTION}.violations": "the first 100 deliveries that violate causal order; --out has all",
+        f"{_EXECUTION}.violations[].early": "the message that was delivered too early",
+        f"{_EXECUTION}.violations[].process": "where",
+        f"{_EXECUTION}.violations[].early_file": "the log with this delivery",
+        f"{_EXECUTION}.violations[].early_line": "its line",
+        f"{_EXECUTION}.violations[].late": "the last message that it overtook there; null if that is never delivered",
+        f"{_EXECUTION}.violations[].late_line": "the line of its delivery, or null",
+        f"{_EXECUTION}.violations[].fifo": "whether FIFO is violated too",
+        f"{_EXECUTION}.violations[].held_events": "events of the process for which it should have been held; null: for ever",
+        f"{_EXECUTION}.violations[].held_time": "the same in the time of the log, or null",
+        f"{_EXECUTION}.delays": "what holding back would have cost",
+        f"{_EXECUTION}.delays.held": "deliveries that would have been held",
+        f"{_EXECUTION}.delays.held_for_ever": "deliveries that would wait for a message that the log never delivers",
+        f"{_EXECUTION}.delays.events_total": "events of their processes for which they would have been held, summed up",
+        f"{_EXECUTION}.delays.events_most": "the longest",
+        f"{_EXECUTION}.delays.time_total": "the same in the time of the log; null without times",
+        f"{_EXECUTION}.delays.time_most": "the longest",
+        f"{_EXECUTION}.control_information": "for each algorithm, the control information that it would have sent; null if "
+        "the log is too large",
+        f"{_EXECUTION}.control_information.*.copies": "copies, without those to their own senders",
+        f"{_EXECUTION}.control_information.*.units_total": "the total size, in the unit of the algorithm's paper",
+        f"{_EXECUTION}.control_information.*.units_mean": "per copy",
+        f"{_EXECUTION}.control_information.*.units_most": "of one copy",
+        f"{_EXECUTION}.control_information.*.bytes_total": "bytes counted as by Jang et al.",
+        f"{_EXECUTION}.control_information.*.bytes_mean": "per copy",
+        f"{_EXECUTION}.control_information.*.bytes_most": "of one copy",
+        f"{_EXECUTION}.control_information.*.held": "deliveries that it would have held back",
+        f"{_EXECUTION}.model": "the replay through the model of --model; null without it",
+        f"{_EXECUTION}.model.name": "the model",
+        f"{_EXECUTION}.model.verdict": "follows, delivered too early, held without need, sent too early, or not judged",
+        f"{_EXECUTION}.model.explanation": "the same in a sentence",
+        f"{_EXECUTION}.model.file": "the log with the first event that the model does not allow, or null",
+        f"{_EXECUTION}.model.line": "the line of that event, or null",
+        f"{_EXECUTION}.notes": "remarks",
+    },
+)

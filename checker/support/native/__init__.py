@@ -1,0 +1,1 @@
+"""Loader of compiled kernels. `kernels` is its interface to the rest of precede."""

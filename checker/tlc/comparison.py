@@ -1,0 +1,156 @@
+"""Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import NamedTuple
+
+from precede.checker.core.report import explain_incomplete
+from precede.checker.core.result import Result
+from precede.checker.search.explicit.decoding import FullState
+from precede.checker.support.errors import EnvironmentProblem
+from .mapping import TlaState, map_state
+from .result import TlcResult
+from .values import TlaParseError, format_value, parse_state
+
+MAX_EXAMPLES = 3
+FrozenTlaState = frozenset[tuple[str, object]]
+"""A TLA+ state in hashable form."""
+
+
+class ComparisonRow(NamedTuple):
+    """One quantity as precede and TLC report it; `equal` is None if the two values are not comparable."""
+
+    what: str
+    ours: str | int | None
+    tlc: str | int | None
+    equal: bool | None
+
+
+@dataclass(frozen=True)
+class StateSetComparison:
+    """The sizes of the intersection and the differences of two state sets, with examples as TLA+ values.
+
+    Under symmetry reduction, TLC's set includes all permutations of its states. `orbits` is then the number of its
+    states up to permutation, and `kept` the number that TLC stored.
+    """
+
+    common: int
+    only_ours: int
+    only_tlc: int
+    examples_ours: tuple[TlaState, ...]
+    examples_tlc: tuple[TlaState, ...]
+    orbits: int | None = None
+    kept: int | None = None
+    strays_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    """All states that only precede reaches."""
+    strays_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    run_ours: tuple[str, ...] | None = None
+    """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
+    run_tlc: tuple[str, ...] | None = None
+
+    @property
+    def equal(self) -> bool:
+        """Whether the sets are equal, and TLC stored only one state of each orbit."""
+        return not self.only_ours and not self.only_tlc and self.orbits == self.kept
+
+
+def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]:
+    """Return the rows that compare precede's result with TLC's.
+
+    Counts are compared if both explored the whole bound: TLC ends at the first violation, precede when every property
+    is decided. With symmetry only the depth is. Counterexample lengths are compared if TLC guarantees a shortest one.
+    """
+    rows = [_build_row("verdict", result.verdict, tlc.verdict, "incomplete" not in (result.verdict, tlc.verdict))]
+    if "violated" in (result.verdict, tlc.verdict):
+        both = result.verdict == tlc.verdict == "violated"
+        shortest, names = _shortest_violations(result)
+        name = tlc.violated_property
+        comparable = both and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
+        agreed = name in names if comparable else None
+        rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, agreed))
+        rows.append(_build_row("trace length", shortest, tlc.trace_length, agreed is not None))
+    whole = result.complete and tlc.complete
+    rows.append(_build_row("distinct states", result.distinct_states, tlc.distinct_states, whole and not tlc.symmetry))
+    rows.append(_build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry))
+    rows.append(_build_row("depth", result.depth, tlc.depth, whole))
+    return tuple(rows)
+
+
+def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
+    """Return TLC's result, with `holds` weakened to `incomplete` if precede found the same runs vacuous."""
+    empty = result.complete and result.verdict == "incomplete" and any(p.empty for p in result.properties)
+    if tlc.verdict != "holds" or not empty:
+        return tlc
+    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), judges_nothing=True)
+
+
+def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, comparable: bool) -> ComparisonRow:
+    return ComparisonRow(quantity, ours, tlc, ours == tlc if comparable else None)
+
+
+def _shortest_violations(result: Result) -> tuple[int | None, list[str]]:
+    """Return the length of the shortest counterexample, and the properties that have one of that length."""
+    lengths = {p.name: p.trace_length for p in result.properties if p.trace_length is not None}
+    shortest = min(lengths.values(), default=None)
+    return shortest, [name for name, length in lengths.items() if length == shortest]
+
+
+def compare_states(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
+    """Compare precede's states, mapped to TLA+ values, with the states in TLC's dump file, as sets."""
+    return compare_state_sets((map_state(model, state, channel) for state in ours), read_dump(dump))
+
+
+def compare_state_sets(
+    ours: Iterable[TlaState], tlc_states: Iterable[TlaState], orbits: tuple[int | None, int | None] = (None, None)
+) -> StateSetComparison:
+    """Compare two sets of TLA+ states element by element."""
+    mapped = set(map(freeze_state, ours))
+    missing = set(mapped)
+    only_tlc = set()
+    for tla_state in map(freeze_state, tlc_states):
+        if tla_state in mapped:
+            missing.discard(tla_state)
+        else:
+            only_tlc.add(tla_state)
+    return StateSetComparison(
+        len(mapped) - len(missing), len(missing), len(only_tlc), _pick_examples(missing), _pick_examples(only_tlc), *orbits,
+        strays_ours=frozenset(missing), strays_tlc=frozenset(only_tlc),
+    )  # fmt: skip
+
+
+def read_dump(path: Path) -> Iterator[TlaState]:
+    """Yield the states in a file that TLC wrote with -dump. Raises EnvironmentProblem if it is unreadable."""
+    try:
+        with path.open(encoding="utf-8") as file:
+            lines: list[str] = []
+            for line in file:
+                if line.startswith("State ") and line.rstrip().endswith(":"):
+                    if lines:
+                        yield parse_state("".join(lines))
+                    lines = []
+                else:
+                    lines.append(line)
+            if "".join(lines).strip():
+                yield parse_state("".join(lines))
+    except OSError as error:
+        raise EnvironmentProblem(f"{path} cannot be read: {error.strerror}") from None
+    except (TlaParseError, UnicodeDecodeError) as error:
+        raise EnvironmentProblem(f"{path} is no dump of TLC that precede can read: {error}") from None
+
+
+def freeze_state(tla_state: TlaState) -> FrozenTlaState:
+    """Return a TLA+ state in hashable form."""
+    return frozenset(tla_state.items())
+
+
+def _pick_examples(states: set[FrozenTlaState]) -> tuple[TlaState, ...]:
+    """Return the few states with the shortest text, deterministically."""
+    texts = {
+        tla_state: " ".join(f"{name} = {format_value(value)}" for name, value in sorted(tla_state))
+        for tla_state in states
+    }
+    first = sorted(texts, key=lambda tla_state: (len(texts[tla_state]), texts[tla_state]))[:MAX_EXAMPLES]
+    return tuple(dict(tla_state) for tla_state in first)

@@ -1,0 +1,112 @@
+"""Loads TLA+ specifications from outside tla/, written by a user or generated from a model, and activates them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from precede.checker.core import tla_specs
+from precede.checker.core.loading import LoadedModel
+from precede.checker.core.tla_specs import GENERATED_MARKER as GENERATED_MARKER
+from precede.checker.support.errors import SpecificationError
+from precede.checker.support.files import read_bytes
+from . import mapping
+from .state_mappings import STATE_MAPPINGS
+from .value_mapping import StateMapping, TlaState, get_fields, map_value
+
+MAX_MODULE_BYTES = 2**22
+"""Bytes of one module, at most."""
+MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
+IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
+VARIABLES_CLAUSE = re.compile(r"\bVARIABLES?\s+(\w+(?:\s*,\s*\w+)*)")
+RESERVED_NAMES = re.compile(
+    "i|to|msg|number|packet|Dests|entry|past|network|held|events|vars|Procs|Load|Groups|Channel|Self|Numbers|Max|Min|"
+    "Init|Next|Spec|Send|Receive|Ready|Control|Nat|Int|Seq|Len|IN|IF|LET|NEW|ALL|STATE|DOMAIN|UNION|OTHER|HAVE|TAKE|"
+    "Each|Listed|Move|Internal|Head|Tail|Append|Range|With|Without|Place|Older|Queues|Packet|Signals?|"
+    "dependsOn|Earlier|Happens|Semantic|Event|Latest|Within|Remote|DependsOn|EventCount"
+)
+
+
+def variable_name(field: str) -> str:
+    """Return the TLA+ variable for a field of a model state: its name, plus an underscore if that is taken."""
+    name = re.sub(r"\W", lambda letter: f"u{ord(letter[0]):x}", field, flags=re.ASCII)
+    return (
+        f"{name}_" if RESERVED_NAMES.fullmatch(name) or name in tla_specs.collect_definitions("CausalSystem") else name
+    )
+
+
+def read_modules(path: Path) -> dict[str, str]:
+    """Read the module in a file, then the modules beside it that it imports; return their sources by name.
+
+    Raises EnvironmentProblem if a file cannot be read, and SpecificationError if it contains no module.
+    """
+    found: dict[str, str] = {}
+    files = [path]
+    for file in files:
+        text = read_bytes(file, "specification", MAX_MODULE_BYTES).decode("utf-8-sig", "replace").replace("\r\n", "\n")
+        header = MODULE_HEADER.search(text)
+        if header is None:
+            raise SpecificationError(f"{file} is not a TLA+ module: it has no line ---- MODULE Name ----")
+        found.setdefault(header[1], text)
+        beside = (path.with_name(f"{name[:200]}.tla") for name in _find_declared_names(IMPORT_CLAUSE, text))
+        files += [other for other in beside if other not in files and other.is_file()]
+    return found
+
+
+def _find_declared_names(pattern: re.Pattern[str], text: str) -> list[str]:
+    return list(dict.fromkeys(re.findall(r"\w+", " ".join(pattern.findall(tla_specs.COMMENT.sub("", text))))))
+
+
+@contextmanager
+def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterator[None]:
+    """Make the first of `modules` (name -> source) the model's specification for this package, within the context.
+
+    A field of the model's state maps to the variable of the same name, if any; a state without named fields maps to the
+    variable `state`. Raises SpecificationError if the module lacks a required base module or definition.
+    """
+    model, name = loaded.name, next(iter(modules))
+    variables = {variable for text in modules.values() for variable in _find_declared_names(VARIABLES_CLAUSE, text)}
+
+    def map_variables(state: Any) -> TlaState:
+        parts = get_fields(state) or {"state": state}
+        own = variables - {"past", "network", "held", "events"}
+        return {n: map_value(x) for field, x in parts.items() for n in (field, variable_name(field)) if n in own}
+
+    tables: list[dict[str, Any]] = [
+        tla_specs.SPEC_MODULES,
+        tla_specs.CUSTOM_SOURCES,
+        tla_specs.CUSTOM_CLASSES,
+        STATE_MAPPINGS,
+    ]
+    before = [dict(table) for table in tables]
+    try:
+        if model not in tla_specs.SPEC_MODULES or GENERATED_MARKER in modules[name]:
+            STATE_MAPPINGS[model] = StateMapping(map_variables)
+        tla_specs.SPEC_MODULES[model], tla_specs.CUSTOM_CLASSES[model] = name, type(loaded.model)
+        tla_specs.CUSTOM_SOURCES.update(modules)
+        _clear_caches()
+        if tla_specs.WORKLOAD_MODULE not in tla_specs.list_extended_modules(name) or not {
+            "Spec",
+            "TypeOK",
+        } <= tla_specs.collect_definitions(name):
+            raise SpecificationError(
+                f"the module {name} must extend CausalSystem or CausalTransport, and define Spec and TypeOK: "
+                "`precede tlc null --write-spec FOLDER` writes a small one to start from"
+            )
+        yield
+    finally:
+        for table, old in zip(tables, before, strict=True):
+            table.clear()
+            table.update(old)
+        _clear_caches()
+
+
+def _clear_caches() -> None:
+    """Empty the caches that are keyed by the name of a model or of a module."""
+    for module in (tla_specs, mapping):
+        for function in vars(module).values():
+            if hasattr(function, "cache_clear"):
+                function.cache_clear()

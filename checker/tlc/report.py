@@ -1,0 +1,131 @@
+"""Formats TLC's result for the terminal, alone and beside precede's result."""
+
+from __future__ import annotations
+
+from rich.text import Text
+
+from precede.checker.core.report import STYLES, describe_bounds, format_readings, format_table
+from precede.checker.core.result import Result
+from precede.checker.core.tla_specs import SPEC_MODULES
+from .comparison import StateSetComparison, compare_results
+from .coverage import ActionCount
+from .result import TlcResult
+from .values import format_value
+
+
+def format_remarks(tlc: TlcResult) -> list[Text]:
+    """Format the notes on temporal formulas and symmetry reduction, and the coverage table."""
+    lines = []
+    if tlc.temporal:
+        lines.append(Text(f"temporal formulas that TLC judged as well: {', '.join(tlc.temporal)}"))
+    if tlc.symmetry:
+        lines.append(Text("of states that differ in the names of processes only, TLC keeps and counts one"))
+    if tlc.coverage is not None:
+        lines += [Text(), *format_coverage(tlc)]
+    return lines
+
+
+def format_coverage(tlc: TlcResult) -> list[Text]:
+    """Format how often each action was taken, and list the actions that never were."""
+    counts: tuple[ActionCount, ...] = tlc.coverage or ()
+    so_far = "" if tlc.verdict == "holds" else " so far"
+    if not counts:
+        return [Text("TLC reported no coverage before it ended")]
+    shown = [name for name in ("taken", "states") if any(getattr(count, name) is not None for count in counts)]
+    titles = {"taken": "taken", "states": "states first reached by it"}
+    rows = [["action", *(titles[name] for name in shown)]]
+    rows += [[count.action, *(_format_action_count(count, name) for name in shown)] for count in counts]
+    never = [count.action for count in counts if count.never]
+    return [
+        Text(f"actions of {SPEC_MODULES[tlc.model]}.tla, counted by TLC"),
+        *format_table(rows, right=range(1, len(shown) + 1)),
+        Text(f"  never taken{so_far}: {', '.join(never)}" if never else "  every action was taken"),
+    ]
+
+
+def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
+    """Format the outcome of random walks. `replay` is a key of `REPLAY_MESSAGES`, or None without a replay."""
+    assert tlc.simulation is not None
+    walks, depth, seed = tlc.simulation
+    readings = " ".join(f"{id}{letter}" for id, letter in tlc.readings.items())
+    runs = describe_bounds(tlc.bounds)
+    title = f"{tlc.model}, readings {readings}" if readings else tlc.model
+    lines = [
+        Text(f"{title}: {tlc.version or 'TLC'}, {walks:,} random walks of at most {depth:,} steps, seed {seed}"),
+    ]
+    if tlc.verdict == "violated":
+        sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
+    else:
+        sentence = f"incomplete: {tlc.stopped}; no violation found so far in runs of {runs}"
+    lines += [Text(sentence, style=STYLES[tlc.verdict]), Text()]
+    if tlc.trace_length is not None:
+        rows = [[f"{tlc.trace_length:,}", f"steps of the counterexample, to {tlc.violated}"]]
+    else:
+        rows = [["not counted" if tlc.transitions is None else f"{tlc.transitions:,}", "steps tried"]]
+    rows.append([f"{tlc.seconds:.2f} s", "of TLC's whole process"])
+    lines += format_table(rows, right=[0])
+    if tlc.coverage is not None:
+        lines += [Text(), *format_coverage(tlc)]
+    if replay is not None:
+        lines += [Text(), Text(REPLAY_MESSAGES[replay].format(property=tlc.violated_property))]
+    return lines
+
+
+REPLAY_MESSAGES = {
+    "there": "the Python model takes the same steps, and {property} is violated there too",
+    "gone": "the Python model takes the same steps, and {property} is not violated there",
+    "not judged": "the Python model takes the same steps; {property} could not be judged there",
+}
+
+
+def _format_action_count(count: ActionCount, name: str) -> str:
+    return "never" if count.never and name == "taken" else f"{getattr(count, name):,}"
+
+
+def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | None = None) -> list[Text]:
+    """Format precede's result and TLC's side by side, and mark their differences."""
+
+    rows = [["", "precede", "TLC", ""]]
+    for row in compare_results(ours, tlc):
+        agreement = "not comparable" if row.equal is None else "equal" if row.equal else "different"
+        rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
+    rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "of our search; of TLC's whole process"])
+    workers = f"{tlc.workers} worker{'s' if tlc.workers > 1 else ''}"
+    readings = f", readings {format_readings(ours)}" if ours.readings else ""
+    lines = [
+        Text(f"{ours.model}{readings}: precede and {tlc.version or 'TLC'} with {workers}"),
+        Text(describe_bounds(ours.bounds)),
+        Text(),
+        *format_table(rows, right=[1, 2]),
+        *format_remarks(tlc),
+    ]
+    if tlc.stopped:
+        lines.append(Text(f"TLC is incomplete: {tlc.stopped}"))
+    if ours.stopped and not ours.complete:
+        lines.append(Text(f"precede ended early: {ours.stopped}"))
+    lines += [Text(f"note: {note}") for note in ours.notes]
+    return lines if sets is None else [*lines, Text(), *format_state_sets(sets)]
+
+
+def format_state_sets(sets: StateSetComparison) -> list[Text]:
+    """Format the comparison of the two state sets, with the first few states that are in only one."""
+
+    verdict = "the same states, one by one" if sets.equal else "the sets of states differ"
+    counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"
+    if sets.orbits is not None:
+        counts += f"; up to the names of processes {sets.orbits:,}, and TLC kept {sets.kept:,}"
+    lines = [Text(f"{verdict}: {counts}")]
+    for owner, examples in (("precede", sets.examples_ours), ("TLC", sets.examples_tlc)):
+        for state in examples:
+            lines.append(Text(f"only in {owner}:"))
+            lines += [Text(f"  {name} = {format_value(value)}") for name, value in sorted(state.items())]
+    for owner, steps in (("precede", sets.run_ours), ("TLC", sets.run_tlc)):
+        if steps is not None:
+            lines += [Text(), Text(f"a shortest run to a state that only {owner} has:")]
+            lines += [Text(f"  {number}  {step}") for number, step in enumerate(steps, 1)]
+            lines += [] if steps else [Text("  no step: it is the initial state")]
+    return lines
+
+
+def _format_cell(value: str | int | None) -> str:
+    return "" if value is None else f"{value:,}" if isinstance(value, int) else value

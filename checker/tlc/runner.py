@@ -1,0 +1,202 @@
+"""Runs TLC on a verification problem: writes its input, builds the command line, and converts its output to a
+result."""
+
+from __future__ import annotations
+
+import shutil
+import tempfile
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.properties import UserProperty
+from precede.checker.core.tla_specs import (
+    SPEC_MODULES,
+    collect_definitions,
+    get_model_class,
+    require_expressible,
+    require_symmetry,
+)
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
+from .configuration import (
+    SEMANTIC_VARIANTS,
+    TEMPORAL_FORMULAS,
+    format_configuration,
+    require_specification,
+    select_invariants,
+    write_specification,
+)
+from .coverage import ActionCount, sum_action_counts
+from .output import TlcOutput
+from .process import OnProgress, TlcProcess, diagnose_incomplete
+from .result import LIVENESS_FORMULA, Simulation, TlcResult
+
+MEGABYTE = 2**20
+GRAPH_OPTIONS = ("-dump", "dot,actionlabels", "graph.dot")
+COVERAGE_OPTIONS = ("-coverage", "1")
+"""The options for a coverage report each minute, and one at the end."""
+
+
+def run_tlc(
+    model: str,
+    readings: Mapping[str, str],
+    bounds: Bounds,
+    properties: Sequence[str | UserProperty],
+    *,
+    workers: int = 1,
+    time_limit: float | None = None,
+    memory: int | None = None,
+    on_progress: OnProgress | None = None,
+    dump: Path | None = None,
+    graph: Path | None = None,
+    settings: Mapping[str, Any] | None = None,
+    temporal: Sequence[str] = (),
+    symmetry: bool = False,
+    coverage: bool = False,
+    simulate: Simulation | None = None,
+    judge: bool = True,
+) -> TlcResult:
+    """Check the specification of a built-in model with TLC.
+
+    `readings` maps every reading's id to its letter, and `settings` holds the parameters that are set. `time_limit` is
+    in seconds, and `memory` bounds Java's heap in bytes; after a limit or Ctrl-C the result is incomplete. The file
+    `dump` receives every distinct state, and `graph` every transition in Graphviz format. `temporal` names further
+    formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
+    can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
+    action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
+    TLC checks no invariant, not even TypeOK, and so explores the whole bound.
+
+    Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
+    missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
+    specification or failed to evaluate it).
+    """
+    require_specification(model, properties)
+    require_expressible(model, readings, bounds, settings)
+    if symmetry:
+        require_symmetry(model, readings, bounds, settings, temporal)
+    java, jar = find_java(), find_jar()
+    if temporal and not supports_parallel_liveness(jar):
+        workers = 1
+    invariants = select_invariants(model, properties) if judge else ()
+    try:
+        with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
+            folder = Path(name)
+            cfg = format_configuration(
+                model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
+            )
+            write_specification(folder, model, cfg)
+            options = [*(GRAPH_OPTIONS if graph else ()), *(COVERAGE_OPTIONS if coverage else ())]
+            options += [] if simulate is None else simulation_options(simulate)
+            command = build_tlc_command(
+                java, jar, folder, SPEC_MODULES[model], workers, memory, dump is not None, options
+            )
+            child = TlcProcess(time_limit, on_progress)
+            child.run(command, folder)
+            if dump is not None and child.finished:
+                shutil.move(folder / "states.dump", dump)
+            if graph is not None and child.finished:
+                shutil.move(folder / "graph.dot", graph)
+    except OSError as error:
+        raise EnvironmentProblem(f"TLC could not be run: {error}") from None
+    output = child.output
+    stopped = None if child.finished else diagnose_incomplete(child)
+    violated = identify_violated_formula(output, temporal)
+    if simulate is not None and violated is None and stopped is None:
+        stopped = f"all {simulate.walks:,} random walks are taken: evidence, not proof"
+    is_vacuous = stopped is None and violated is None and (output.generated or 0) <= 1
+    if is_vacuous:
+        stopped = "nothing was judged: the specification allows no step"
+    return TlcResult(
+        model=model,
+        readings=dict(readings),
+        bounds=bounds,
+        invariants=invariants,
+        workers=workers,
+        version=output.version,
+        verdict="violated" if violated else "incomplete" if stopped else "holds",
+        stopped=stopped,
+        violated=violated,
+        distinct_states=output.distinct,
+        transitions=None if output.generated is None else output.generated - 1,
+        depth=None if output.depth is None else output.depth - 1,
+        queue=output.queue,
+        seconds=child.seconds,
+        trace=tuple(output.trace) if child.finished else (),
+        loop=None if output.back_to is None else output.back_to - 1,
+        temporal=tuple(temporal),
+        symmetry=symmetry,
+        simulation=simulate,
+        coverage=_count_actions(output, simulate, temporal) if coverage else None,
+        judges_nothing=is_vacuous,
+    )
+
+
+def list_temporal_formulas(model: str) -> tuple[str, ...]:
+    """Return the temporal formulas that the model's specification defines: liveness, and the refinement of causal
+    multicast (or of semantic multicast, if the model's order is semantic)."""
+    known = collect_definitions(SPEC_MODULES[model])
+    asked = (
+        (SEMANTIC_VARIANTS.get(name, name) for name in TEMPORAL_FORMULAS)
+        if get_model_class(model).semantic
+        else TEMPORAL_FORMULAS
+    )
+    return tuple(name for name in asked if name in known)
+
+
+def identify_violated_formula(output: TlcOutput, temporal: Sequence[str]) -> str | None:
+    """Return the name of the violated invariant or formula of `temporal`, or None.
+
+    TLC 2.15 names no liveness formula, and gives only the source location of an action property. The kind of violation
+    still identifies the formula: only the refinement constrains single steps, and it constrains nothing else.
+    """
+    if output.kind in (None, "invariant"):
+        return output.violated
+    named = [name for name in temporal if name in (output.violated or "").replace(",", " ").split()]
+    others = [name for name in temporal if (name == LIVENESS_FORMULA) == (output.kind == "liveness")]
+    return next(iter([*named, *others, *temporal]), output.violated or output.kind)
+
+
+def _count_actions(output: TlcOutput, simulate: Simulation | None, temporal: Sequence[str]) -> tuple[ActionCount, ...]:
+    """Return the action counts of TLC's last coverage report."""
+    return sum_action_counts(
+        output.coverage, counts_states=simulate is None, counts_steps=LIVENESS_FORMULA not in temporal
+    )
+
+
+def simulation_options(simulate: Simulation) -> list[str]:
+    """Return TLC's command-line options for random walks."""
+    return [
+        "-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed),
+    ]  # fmt: skip
+
+
+def build_tlc_command(
+    java: str,
+    jar: Path,
+    folder: Path,
+    module: str,
+    workers: int,
+    memory: int | None,
+    dump: bool,
+    options: Sequence[str] = (),
+) -> list[str]:
+    """Build TLC's command line: English, so that its numbers can be parsed; temporary files in `folder`, so that
+    concurrent runs do not collide; no checkpoints; no deadlock check, since every bounded run ends."""
+    heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
+    return [
+        java,
+        *heap,
+        "-XX:+UseParallelGC",
+        "-Duser.language=en",
+        "-Duser.country=US",
+        f"-Djava.io.tmpdir={folder}",
+        "-cp",
+        str(jar),
+        "tlc2.TLC",
+        *("-tool", "-deadlock", "-checkpoint", "0", "-workers", str(workers)),
+        *(("-dump", "states.dump") if dump else ()),
+        *options,
+        f"{module}.tla",
+    ]

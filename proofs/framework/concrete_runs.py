@@ -1,0 +1,130 @@
+"""Scripted runs of a transition system over a few named processes and messages, used to refute claims with Z3.
+
+Quantifiers are expanded over the named elements, and each step gets fresh state symbols, so that no formula grows with
+the run. Integers count messages, so they range only up to the number of messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any, Generic, TypeVar
+
+import z3
+from z3 import Const, Consts
+
+from .conditions import Condition
+from .grounding import distinct, ground, name_state, range_axioms, state_symbols
+from .pasts import MESSAGE_AXIOMS, Message, Process, before, dest, latest_before, newest_before, sender
+from .steps import Action
+from .theorem import Induction, NamedFormulas
+
+State = TypeVar("State")
+Step = Callable[[State], Action]
+"""A step of a script: a function from any state to an action, whose guard need not hold."""
+P1, P2, P3 = Consts("P1 P2 P3", Process)
+A, B, C = Consts("A B C", Message)
+"""The processes of a `Interpretation`, and its messages if it gives them these names."""
+
+
+@dataclass(frozen=True)
+class Interpretation:
+    """A finite interpretation (`world`): the number of processes, and each message's (sender, destinations) by name, in
+    timestamp order. `others` holds the elements of further sorts."""
+
+    processes: int
+    sends: Mapping[str, tuple[int, frozenset[int]]]
+    others: Mapping[z3.SortRef, Sequence[z3.ExprRef]] = field(default_factory=dict)
+
+    def process(self, number: int) -> z3.ExprRef:
+        """Return the constant for a process, numbered from 1."""
+        return Const(f"P{number}", Process)
+
+    def message(self, name: str) -> z3.ExprRef:
+        """Return the constant for a named message."""
+        return Const(name, Message)
+
+    @property
+    def universe(self) -> dict[z3.SortRef, list[z3.ExprRef]]:
+        """The elements of each sort: processes, messages, message numbers and `others`."""
+        processes = [self.process(number) for number in range(1, self.processes + 1)]
+        numbers = [z3.IntVal(number) for number in range(1, len(self.sends) + 1)]
+        messages = [self.message(name) for name in self.sends]
+        found = {Process: processes, Message: messages, z3.IntSort(): numbers}
+        return found | {sort: list(some) for sort, some in self.others.items()}
+
+    def axioms(self, formulas: NamedFormulas = MESSAGE_AXIOMS) -> list[z3.BoolRef]:
+        """Return formulas that define the messages and close the domain, and the grounded `formulas`."""
+        known = distinct(self.universe)
+        names = list(self.sends)
+        for place, (name, (source, dests)) in enumerate(self.sends.items()):
+            M = self.message(name)
+            known.append(sender(M) == self.process(source))
+            for number in range(1, self.processes + 1):
+                known.append(dest(M, self.process(number)) == (number in dests))
+            for other, later in enumerate(names):
+                is_before = place < other and self.sends[later][0] == source
+                known.append(before(M, self.message(later)) == is_before)
+        known += [self.ground(formula) for _, formula in formulas]
+        return [*known, *range_axioms(newest_before, self.universe), *range_axioms(latest_before, self.universe)]
+
+    def ground(self, formula: z3.ExprRef) -> z3.ExprRef:
+        """Return the formula with its quantifiers expanded over this domain."""
+        return ground(formula, self.universe)
+
+
+@dataclass(frozen=True)
+class Run(Generic[State]):
+    """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
+
+    world: Interpretation
+    template: State
+    state: State
+    formulas: tuple[z3.BoolRef, ...]
+    steps: int = 0
+
+    def step(self, action: Step[State]) -> Run[State]:
+        """Return the run extended by one step."""
+        taken = action(self.state)
+        after, definitions = name_state(self.world.universe, self.template, taken.after, self.steps + 1)
+        formulas = (*self.formulas, self.world.ground(taken.guard), *definitions)
+        return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
+
+    def extend(self, steps: Iterable[Step[State]]) -> Run[State]:
+        """Return the run extended by these steps."""
+        run = self
+        for step in steps:
+            run = run.step(step)
+        return run
+
+    def condition(self, name: str, goal: z3.BoolRef) -> Condition:
+        """Return the verification condition that `goal` holds at the end of the run, if it is possible."""
+        return Condition(name, self.formulas, self.world.ground(goal))
+
+
+def interpretation_of(**sends: tuple[int, set[int]]) -> Interpretation:
+    """Return an interpretation with three processes, each message given as name=(sender, destinations)."""
+    return Interpretation(3, {name: (source, frozenset(dests)) for name, (source, dests) in sends.items()})
+
+
+def start_run(
+    world: Interpretation,
+    template: State,
+    initial: Callable[[State], z3.BoolRef],
+    given: NamedFormulas = MESSAGE_AXIOMS,
+) -> Run[State]:
+    """Return the run of no steps. `given` are the axioms about messages."""
+    values = [formula for function in state_symbols(template) for formula in range_axioms(function, world.universe)]
+    return Run(world, template, template, (*world.axioms(given), *values, world.ground(initial(template))))
+
+
+def order_refutation(
+    induction: Induction[Any], world: Interpretation, steps: Sequence[Step[Any]], name: str, given: NamedFormulas = ()
+) -> Callable[[], list[Condition]]:
+    """Return a function that builds the condition to refute: these steps preserve causal order."""
+
+    def conditions() -> list[Condition]:
+        run = start_run(world, induction.state, induction.initial, (*induction.given, *given)).extend(steps)
+        return [run.condition(name, run.state.pasts.causal_order())]
+
+    return conditions

@@ -1,0 +1,221 @@
+"""The first-order theory of causal pasts, shared by the proofs of all algorithms, and delivery conditions stated in it.
+
+Processes and messages are uninterpreted sorts. A message has a fixed sender, destinations and position among its
+sender's messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a
+message's send. They never change and are unconstrained for unsent messages, so a send picks a message for which they
+fit.
+
+A send to d covers the messages in its past, for d. Two ghost functions avoid reasoning about finite sets, since the
+steps compute them: `newest` gives a sender's newest message in a past, and `latest` an uncovered message to d that
+equals or follows m.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import z3
+from z3 import And, Consts, ForAll, Function, If, Implies, Not, Or
+
+Process = z3.DeclareSort("Process")
+Message = z3.DeclareSort("Message")
+Bool = z3.BoolSort()
+
+p, q, d, e = Consts("p q d e", Process)
+m, n, k, x = Consts("m n k x", Message)
+
+sender = Function("sender", Message, Process)
+dest = Function("dest", Message, Process, Bool)
+"""dest(m, d): d is a destination of m."""
+before = Function("before", Message, Message, Bool)
+"""before(m, n): m and n have the same sender, and m the smaller timestamp."""
+
+hb = Function("hb", Message, Message, Bool)
+"""hb(m, x): Send(m) happened before Send(x)."""
+delivered_before = Function("delivered_before", Message, Message, Process, Bool)
+"""delivered_before(x, m, d): the delivery of m at d happened before Send(x)."""
+covered_before = Function("covered_before", Message, Message, Process, Bool)
+"""covered_before(x, m, d): a send to d that follows Send(m) happened before Send(x)."""
+newest_before = Function("newest_before", Message, Process, Message)
+latest_before = Function("latest_before", Message, Message, Process, Message)
+
+Relation = Callable[..., z3.BoolRef]
+
+MESSAGE_AXIOMS = (
+    ("timestamps are those of one sender", ForAll([m, n], Implies(before(m, n), sender(m) == sender(n)))),
+    ("no message is before itself", ForAll([m], Not(before(m, m)))),
+    ("before is transitive", ForAll([m, n, k], Implies(And(before(m, n), before(n, k)), before(m, k)))),
+    ("a sender's messages are ordered",
+     ForAll([m, n], Implies(sender(m) == sender(n), Or(m == n, before(m, n), before(n, m))))),
+)  # fmt: skip
+"""The axioms about messages: `before` totally orders the messages of each sender."""
+
+
+@dataclass(frozen=True)
+class Pasts:
+    """The causal pasts of all processes. sent(m): m has been sent. The past of p contains: Send(m) if past(p, m); the
+    delivery of m at d if delivered(p, m, d); a send to d after Send(m) if covered(p, m, d). So delivered(d, m, d) means
+    that d has delivered m."""
+
+    sent: Relation
+    past: Relation
+    delivered: Relation
+    covered: Relation
+    newest: Callable[..., z3.ExprRef]
+    latest: Callable[..., z3.ExprRef]
+
+    def required(self, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        """Return the Propagation Constraints: p must hold the fact that m must still reach d."""
+        return And(self.past(p, m), dest(m, d), Not(self.delivered(p, m, d)), Not(self.covered(p, m, d)))
+
+    def initially(self) -> z3.BoolRef:
+        """Nothing has happened."""
+        return And(
+            ForAll([m], Not(self.sent(m))),
+            ForAll([p, m], Not(self.past(p, m))),
+            ForAll([p, m, d], Not(Or(self.delivered(p, m, d), self.covered(p, m, d)))),
+        )
+
+    def may_send(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+        """M is the next message of i, and its own past is that of i now."""
+        return And(
+            Not(self.sent(M)),
+            sender(M) == i,
+            ForAll([m], Implies(sender(m) == i, self.sent(m) == before(m, M))),
+            ForAll([m], hb(m, M) == self.past(i, m)),
+            ForAll([m, d], delivered_before(M, m, d) == self.delivered(i, m, d)),
+            ForAll([m, d], covered_before(M, m, d) == self.covered(i, m, d)),
+            ForAll([q], newest_before(M, q) == self.newest(i, q)),
+            ForAll([m, d], latest_before(M, m, d) == self.latest(i, m, d)),
+        )
+
+    def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Pasts:
+        """The pasts just after i has sent M."""
+        return Pasts(
+            sent=lambda m: Or(m == M, self.sent(m)),
+            past=lambda p, m: Or(self.past(p, m), And(p == i, m == M)),
+            delivered=self.delivered,
+            covered=lambda p, m, d: Or(self.covered(p, m, d), And(p == i, self.past(i, m), dest(M, d))),
+            newest=lambda p, q: If(And(p == i, q == i), M, self.newest(p, q)),
+            latest=lambda p, m, d: If(And(p == i, Or(m == M, dest(M, d))), M, self.latest(p, m, d)),
+        )
+
+    def after_delivery(self, j: z3.ExprRef, M: z3.ExprRef) -> Pasts:
+        """The pasts just after j has delivered M."""
+
+        def newest(q: z3.ExprRef) -> z3.ExprRef:
+            ours, theirs = self.newest(j, q), If(q == sender(M), M, newest_before(M, q))
+            has_ours = And(self.past(j, ours), sender(ours) == q)
+            has_theirs = And(Or(theirs == M, hb(theirs, M)), sender(theirs) == q)
+            return If(And(has_ours, Not(And(has_theirs, before(ours, theirs)))), ours, theirs)
+
+        def latest(m: z3.ExprRef, d: z3.ExprRef) -> z3.ExprRef:
+            ours = self.latest(j, m, d)
+            theirs = If(Or(m == M, dest(M, d)), M, latest_before(M, m, d))
+            from_theirs = If(self.past(j, theirs), self.latest(j, theirs, d), theirs)
+            of_ours = If(dest(M, d), M, latest_before(M, ours, d))
+            from_ours = If(hb(ours, M), If(self.past(j, of_ours), self.latest(j, of_ours, d), of_ours), ours)
+            return If(Or(m == M, hb(m, M)), from_theirs, from_ours)
+
+        return Pasts(
+            sent=self.sent,
+            past=lambda p, m: Or(self.past(p, m), And(p == j, Or(m == M, hb(m, M)))),
+            delivered=lambda p, m, d: Or(
+                self.delivered(p, m, d), And(p == j, Or(delivered_before(M, m, d), And(m == M, d == j)))
+            ),
+            covered=lambda p, m, d: Or(
+                self.covered(p, m, d), And(p == j, Or(covered_before(M, m, d), And(hb(m, M), dest(M, d))))
+            ),
+            newest=lambda p, q: If(p == j, newest(q), self.newest(p, q)),
+            latest=lambda p, m, d: If(p == j, latest(m, d), self.latest(p, m, d)),
+        )
+
+    def facts(self) -> list[tuple[str, z3.BoolRef]]:
+        """What is true of all pasts, by name. Every send and every delivery keeps it."""
+        sent, past, delivered, covered = self.sent, self.past, self.delivered, self.covered
+        newest, latest = self.newest(p, sender(m)), self.latest(p, m, d)
+        newest_x, latest_x = newest_before(x, sender(m)), latest_before(x, m, d)
+        return [
+            ("what is known is sent", ForAll([p, m], Implies(past(p, m), sent(m)))),
+            ("a sender knows what it has sent", ForAll([m], Implies(sent(m), past(sender(m), m)))),
+            ("what happened before a send is sent", ForAll([m, x], Implies(And(sent(x), hb(m, x)), sent(m)))),
+            ("pasts are closed", ForAll([p, m, n], Implies(And(past(p, n), hb(m, n)), past(p, m)))),
+            ("happened-before is transitive",
+             ForAll([m, n, x], Implies(And(sent(x), hb(n, x), hb(m, n)), hb(m, x)))),
+            ("happened-before has no cycle", ForAll([x], Implies(sent(x), Not(hb(x, x))))),
+            ("a sender's messages happen in their order",
+             ForAll([m, x], Implies(And(sent(x), before(m, x)), And(sent(m), hb(m, x))))),
+            ("what is delivered is known",
+             ForAll([p, m, d], Implies(delivered(p, m, d), And(past(p, m), dest(m, d), delivered(d, m, d))))),
+            ("what was delivered was known",
+             ForAll([x, m, d], Implies(And(sent(x), delivered_before(x, m, d)),
+                                       And(hb(m, x), dest(m, d), delivered(d, m, d))))),
+            ("what is covered is known", ForAll([p, m, d], Implies(covered(p, m, d), past(p, m)))),
+            ("what was covered was known",
+             ForAll([x, m, d], Implies(And(sent(x), covered_before(x, m, d)), hb(m, x)))),
+            ("a later send to the same destination covers",
+             ForAll([p, m, n, d], Implies(And(past(p, n), hb(m, n), dest(n, d)), covered(p, m, d)))),
+            ("it covered before a send",
+             ForAll([x, m, n, d], Implies(And(sent(x), hb(n, x), hb(m, n), dest(n, d)), covered_before(x, m, d)))),
+            ("the newest message of a sender",
+             ForAll([p, m], Implies(past(p, m), And(past(p, newest), sender(newest) == sender(m),
+                                                    Or(m == newest, before(m, newest)))))),
+            ("the newest message of a sender before a send",
+             ForAll([x, m], Implies(And(sent(x), hb(m, x)), And(hb(newest_x, x), sender(newest_x) == sender(m),
+                                                                Or(m == newest_x, before(m, newest_x)))))),
+            ("the latest send to a destination",
+             ForAll([p, m, d], Implies(And(past(p, m), dest(m, d)),
+                                       And(past(p, latest), dest(latest, d), Not(covered(p, latest, d)),
+                                           Or(m == latest, hb(m, latest)))))),
+            ("the latest send to a destination before a send",
+             ForAll([x, m, d], Implies(And(sent(x), hb(m, x), dest(m, d)),
+                                       And(hb(latest_x, x), dest(latest_x, d), Not(covered_before(x, latest_x, d)),
+                                           Or(m == latest_x, hb(m, latest_x)))))),
+        ]  # fmt: skip
+
+    def basic_facts(self) -> list[tuple[str, z3.BoolRef]]:
+        """Return the facts about sends and deliveries: those that do not mention `covered`, `newest` or `latest`."""
+        unused = ("cover", "newest", "latest")
+        return [(name, fact) for name, fact in self.facts() if not any(word in name for word in unused)]
+
+    def causal_order(self) -> z3.BoolRef:
+        """What is delivered at d has no undelivered message to d in its past: causal order."""
+        return ForAll(
+            [m, n, d],
+            Implies(And(self.delivered(d, n, d), hb(m, n), dest(m, d)), self.delivered(d, m, d)),
+        )
+
+
+def required_before(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+    """Return `Pasts.required` for the sender of x, just before it sends x."""
+    return And(hb(m, x), dest(m, d), Not(delivered_before(x, m, d)), Not(covered_before(x, m, d)))
+
+
+def some_pasts() -> Pasts:
+    """Return arbitrary pasts, made of uninterpreted functions."""
+    return Pasts(
+        Function("sent", Message, Bool),
+        Function("past", Process, Message, Bool),
+        Function("delivered", Process, Message, Process, Bool),
+        Function("covered", Process, Message, Process, Bool),
+        Function("newest", Process, Process, Message),
+        Function("latest", Process, Message, Process, Message),
+    )
+
+
+def undelivered(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: M is sent to j and not yet delivered there. Every delivery guard must imply it."""
+    return And(pasts.sent(M), dest(M, j), Not(pasts.delivered(j, M, j)))
+
+
+def is_due(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: M is undelivered at j, and all its causal predecessors to j are delivered."""
+    return And(undelivered(pasts, j, M), ForAll([m], Implies(And(hb(m, M), dest(m, j)), pasts.delivered(j, m, j))))
+
+
+def waiting_formulas(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef, guard: z3.BoolRef) -> tuple[z3.BoolRef, ...]:
+    """Return formulas for a non-vacuity check: M waits at j, with at most two processes and two messages."""
+    other, first = z3.Const("other", Process), z3.Const("first", Message)
+    few = (ForAll([p], Or(p == j, p == other)), ForAll([m], Or(m == M, m == first)))
+    return undelivered(pasts, j, M), Not(guard), *few

@@ -1,0 +1,97 @@
+"""Prove theorems with Z3: each condition with every seed, and each non-vacuity check once. Results are cached."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any
+
+import z3
+
+from .conditions import SEEDS, TIMEOUT_SECONDS, Condition, ConditionResult, decide, find_model
+from .solver import defer_signals
+from .steps import ALL_STEPS
+from .theorem import Induction, Theorem
+
+
+@dataclass(frozen=True)
+class Proof:
+    """The result for a theorem: proved, refuted (false as printed, with any repaired statement proved) or open.
+
+    `conditions` counts the conditions decided. `unproved` names those that lack the expected verdict with some seed,
+    and the failed non-vacuity checks. `seconds` is the time taken, without conditions already decided in this session.
+    """
+
+    theorem: Theorem
+    verdict: str
+    conditions: int
+    unproved: tuple[str, ...]
+    seconds: float
+
+
+@dataclass
+class Prover:
+    """Proves theorems with these seeds. It calls `on_condition` with each condition's name before deciding it."""
+
+    seeds: Sequence[int] = SEEDS
+    seconds: float = TIMEOUT_SECONDS
+    on_condition: Callable[[str], None] = lambda name: None
+    decided: list[tuple[Condition, str]] = field(default_factory=list, init=False)
+    """Each condition decided so far, with its verdict, which is open unless all seeds agree."""
+    _inductions: dict[str, list[Condition]] = field(default_factory=dict)
+    _results: dict[str, tuple[ConditionResult, ...]] = field(default_factory=dict)
+    _witness_formulas: dict[str, list[tuple[str, tuple[z3.BoolRef, ...]]]] = field(default_factory=dict)
+    _is_satisfiable: dict[str, bool] = field(default_factory=dict)
+
+    def prove(self, claim: Theorem) -> Proof:
+        """Prove or refute a theorem. Ctrl-C raises KeyboardInterrupt; finished conditions stay cached."""
+        with defer_signals():
+            return self._prove(claim)
+
+    def _prove(self, claim: Theorem) -> Proof:
+        started = time.perf_counter()
+        conditions = [*(c for one in claim.rests_on for c in self._conditions(one)), *claim.conditions(ALL_STEPS)]
+        printed = [] if claim.refutation is None else list(claim.refutation.conditions())
+        unproved = [c.name for c in conditions if not self._all_seeds_give(c, "proved")]
+        unproved += [c.name for c in printed if not self._all_seeds_give(c, "refuted")]
+        unproved += [name for name, formulas in self._vacuity_checks(claim) if not self._has_model(name, formulas)]
+        decided = "refuted" if claim.refutation else "proved"
+        to_decide = printed if claim.refutation else conditions
+        verdict = "open" if unproved or not to_decide else decided
+        count = len(conditions) + len(printed)
+        return Proof(claim, verdict, count, tuple(unproved), time.perf_counter() - started)
+
+    def _conditions(self, induction: Induction[Any]) -> list[Condition]:
+        """Return the conditions of an induction, building them only once."""
+        if induction.name not in self._inductions:
+            self._inductions[induction.name] = induction.conditions()
+        return self._inductions[induction.name]
+
+    def _vacuity_checks(self, claim: Theorem) -> Iterator[tuple[str, tuple[z3.BoolRef, ...]]]:
+        """Yield the theorem's non-vacuity checks, building those of each induction only once."""
+        for one in claim.rests_on:
+            if one.name not in self._witness_formulas:
+                self._witness_formulas[one.name] = one.witnesses()
+            yield from self._witness_formulas[one.name]
+        yield from claim.witness()
+
+    def _all_seeds_give(self, condition: Condition, verdict: str) -> bool:
+        """Return whether every seed gives this verdict. False if there are no seeds."""
+        return {answer.verdict for answer in self._decide(condition)} == {verdict}
+
+    def _decide(self, condition: Condition) -> tuple[ConditionResult, ...]:
+        """Return the condition's result for each seed. The cache identifies conditions by name."""
+        if condition.name not in self._results:
+            self.on_condition(condition.name)
+            self._results[condition.name] = tuple(decide(condition, seed, self.seconds) for seed in self.seeds)
+            verdicts = {answer.verdict for answer in self._results[condition.name]}
+            self.decided.append((condition, verdicts.pop() if len(verdicts) == 1 else "open"))
+        return self._results[condition.name]
+
+    def _has_model(self, name: str, formulas: Iterable[z3.BoolRef]) -> bool:
+        if name not in self._is_satisfiable:
+            self.on_condition(name)
+            found = find_model(formulas, self.seeds[0], self.seconds)
+            self._is_satisfiable[name] = found is not None
+        return self._is_satisfiable[name]

@@ -1,0 +1,108 @@
+"""Extract the counterexample run from Z3's model of a refuted condition.
+
+`concrete_runs` and `gk_runs` give the state after each step its own relations, such as `sent@3`. The tuples that are
+new in them identify the step's event.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import z3
+
+from .conditions import decide
+from .theorem import Refutation
+
+
+@dataclass(frozen=True)
+class Step:
+    """An event of a counterexample: a send of `message` to `dests`, its delivery at `process`, or an internal event.
+    Under semantic order, `depends_on` is the number of the process's event that it depends on."""
+
+    kind: str
+    """send | delivery | internal."""
+    process: int
+    message: str = ""
+    dests: frozenset[int] = frozenset()
+    depends_on: int = 0
+
+
+def extract_run(refutation: Refutation) -> tuple[Step, ...] | None:
+    """Return the run that Z3 finds for a refutation's first condition. Return None if the model is a single state, has
+    no per-step relations, or has steps that are not events."""
+    condition = next(iter(refutation.conditions()))
+    model = decide(condition).model
+    return None if model is None else _ModelReader(model).read_run()
+
+
+class _ModelReader:
+    """Reads the events of a run from a Z3 model."""
+
+    def __init__(self, model: z3.ModelRef) -> None:
+        self.model = model
+        self.functions = {function.name(): function for function in model.decls()}
+        constants = [function() for name, function in self.functions.items() if function.arity() == 0]
+        self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
+        self.named = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
+
+    def read_run(self) -> tuple[Step, ...] | None:
+        """Return the event of each step, or None if some step does not add exactly one."""
+        happens = self._sends_and_deliveries if "sent@1" in self.functions else self._events
+        if not {"sent@1", "happened@1"} & set(self.functions):
+            return None
+        steps: list[Step] = []
+        seen: set[Step] = set()
+        number = 1
+        while {f"sent@{number}", f"happened@{number}"} & set(self.functions):
+            new = set(happens(number)) - seen
+            if len(new) != 1:
+                return None
+            seen |= new
+            steps += new
+            number += 1
+        return tuple(steps)
+
+    def _sends_and_deliveries(self, number: int) -> Iterator[Step]:
+        """Yield all sends and deliveries of the first `number` steps."""
+        for message in self.named["Message"]:
+            name = message.decl().name()
+            if self.holds(f"sent@{number}", message):
+                yield Step("send", self.process("sender", message), name, self.destinations("dest", message))
+            for d, process in self.processes.items():
+                if self.holds(f"delivered@{number}", process, message, process):
+                    yield Step("delivery", d, name)
+
+    def _events(self, number: int) -> Iterator[Step]:
+        """Yield all events of the first `number` steps. A message is named after its send event."""
+        for event in self.named["Event"]:
+            if not self.holds(f"happened@{number}", event):
+                continue
+            process, depends_on = self.process("proc", event), self.value("latest_number", event).as_long()
+            if self.holds("is_send", event):
+                yield Step("send", process, event.decl().name(), self.destinations("to", event), depends_on)
+            elif self.holds("is_delivery", event):
+                of = self.value("of", event)
+                sent = next(other for other in self.named["Event"] if z3.eq(self.model.eval(other), of))
+                yield Step("delivery", process, sent.decl().name(), depends_on=depends_on)
+            else:
+                yield Step("internal", process, depends_on=depends_on)
+
+    def value(self, name: str, *arguments: z3.ExprRef) -> Any:
+        """Return the value of the named function in the model."""
+        return self.model.eval(self.functions[name](*arguments), model_completion=True)
+
+    def holds(self, name: str, *arguments: z3.ExprRef) -> bool:
+        """Return whether the named relation holds. A relation that the model omits counts as false."""
+        return name in self.functions and z3.is_true(self.value(name, *arguments))
+
+    def process(self, name: str, of: z3.ExprRef) -> int:
+        """Return the number of the process that the named function gives for `of`."""
+        value = self.value(name, of)
+        return next(number for number, constant in self.processes.items() if z3.eq(self.model.eval(constant), value))
+
+    def destinations(self, name: str, message: z3.ExprRef) -> frozenset[int]:
+        """Return the destinations of a message."""
+        return frozenset(number for number, process in self.processes.items() if self.holds(name, message, process))

@@ -1,0 +1,94 @@
+"""Symbols, conditions and lemmas that the proofs of causal order and of delivery share.
+
+In an action, i sends the message M, and j receives it. M1 and M2 are any two messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import wraps
+from typing import Any
+
+import z3
+from z3 import And, Consts, ForAll, Implies, Or
+
+from .conditions import Condition
+from .pasts import Message, Pasts, Process, before, dest, hb, latest_before, m, p, sender, waiting_formulas
+from .steps import ALL_STEPS, Action, Steps
+from .theorem import Induction, NamedFormulas, Refutation, State, Theorem
+
+i, j = Consts("i j", Process)
+M, M1, M2 = Consts("M M1 M2", Message)
+
+RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
+
+Transition = Callable[[State, z3.ExprRef, z3.ExprRef, Steps], Action]
+"""The action of a process with a message."""
+
+
+def with_pasts(facts: Callable[[Any], NamedFormulas]) -> Callable[[Any], NamedFormulas]:
+    """Return the invariant that consists of the theory of pasts and the `facts` of an algorithm."""
+    return wraps(facts)(lambda s: [*s.pasts.facts(), *facts(s)])
+
+
+def send_or_deliver(send: Transition[State], deliver: Transition[State]) -> Callable[[State, Steps], Sequence[Action]]:
+    """Return the actions of an algorithm that has no others: i sends M, or j delivers M."""
+    return lambda s, steps: (send(s, i, M, steps), deliver(s, j, M, steps))
+
+
+def one_message_among(*processes: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula that M is the only message, and that there are only these processes."""
+    return And(ForAll([m], m == M), ForAll([p], Or(*(p == one for one in processes))))
+
+
+def delivered_in_order(name: str, induction: Induction[Any]) -> Condition:
+    """Return causal order as a condition: if j has delivered M2, it has delivered each M1 to j sent before M2."""
+    delivered = induction.state.pasts.delivered
+    return Condition(name, (*induction.hypotheses, delivered(j, M2, j), hb(M1, M2), dest(M1, j)), delivered(j, M1, j))
+
+
+def predecessors_delivered(pasts: Pasts, j: z3.ExprRef) -> NamedFormulas:
+    """Return two lemmas about a copy of M that j may deliver: its latest predecessors are delivered, and so are all."""
+    must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
+    return (
+        ("the latest of what must come first is delivered", ForAll([m], Implies(must, pasts.delivered(j, latest, j)))),
+        ("what must come first is delivered", ForAll([m], Implies(must, pasts.delivered(j, m, j)))),
+    )
+
+
+SENDER_ORDER = (
+    "earlier messages of its sender are earlier",
+    ForAll([m], Implies(And(hb(m, M), sender(m) == sender(M)), before(m, M))),
+)
+"""A lemma about a sent message M: among the messages of its sender, happened-before implies the order of timestamps."""
+
+
+def waiting_copy(
+    name: str, induction: Induction[Any], deliver: Transition[Any]
+) -> Callable[[], list[tuple[str, tuple[z3.BoolRef, ...]]]]:
+    """Return the witness that the guard of `deliver` holds back some copy in some state of the invariant."""
+    s = induction.state
+    return lambda: [
+        (
+            f"{name}: a copy waits",
+            (*induction.hypotheses, *waiting_formulas(s.pasts, j, M, deliver(s, j, M, ALL_STEPS).guard)),
+        )
+    ]
+
+
+def unsafe_reading(
+    algorithm: str,
+    assumptions: tuple[str, ...],
+    reading: str,
+    steps: int,
+    conditions: Callable[[], Sequence[Condition]],
+    options: tuple[str, ...] = (),
+) -> Theorem:
+    """Return the refuted claim that a reading of an algorithm keeps causal order.
+
+    `precede check` with 3 processes, 3 sends and `options` finds a counterexample of `steps` steps.
+    """
+    check = (algorithm.lower(), "--reading", reading, "--processes", "3", "--sends", "3", *options)
+    statement = f"{algorithm} with the reading {reading} preserves causal order"
+    refutation = Refutation(conditions, check, steps)
+    return Theorem(f"C-B-1-{reading}", "models/README.md", statement, assumptions=assumptions, refutation=refutation)

@@ -1,0 +1,59 @@
+"""Small-model non-vacuity checks and premise selection.
+
+A witness is a model that shows an action to be possible, so that an induction is not vacuous. Z3 finds witnesses at
+once when they are limited to a few elements, and a model with the limit is also a model without it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import TypeVar
+
+import z3
+from z3 import Const, ForAll, Or
+
+from .pasts import Message, Process, m, p
+from .safety import i, j, one_message_among
+from .theorem import Induction, NamedFormulas, State
+
+
+@dataclass(frozen=True)
+class SmallInduction(Induction[State]):
+    """An induction whose witnesses are looked for among `witness_size` processes and as many messages."""
+
+    witness_size: int = 3
+
+    def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
+        """Return the usual non-vacuity checks, with the size limit added."""
+        return [(name, (*formulas, *size_limit(self.witness_size))) for name, formulas in super().witnesses()]
+
+
+def size_limit(count: int = 3) -> tuple[z3.BoolRef, z3.BoolRef]:
+    """Return the formulas that there are at most `count` processes and at most `count` messages."""
+    processes = [Const(f"P{number}", Process) for number in range(1, count + 1)]
+    messages = [Const(f"M{number}", Message) for number in range(1, count + 1)]
+    return ForAll([p], Or(*(p == one for one in processes))), ForAll([m], Or(*(m == one for one in messages)))
+
+
+def select_facts(facts: NamedFormulas, *names: str) -> tuple[z3.BoolRef, ...]:
+    """Return the named conjuncts only. Z3 finds a proof much faster without irrelevant hypotheses."""
+    return tuple(formula for name, formula in facts if name in names)
+
+
+StateT = TypeVar("StateT")
+
+
+@dataclass(frozen=True)
+class WitnessedInduction(SmallInduction[StateT]):
+    """`small` restricts the witnesses only: a model with it is one without it. `written` says of formulas that they
+    have a model with a few named elements, without quantifiers: such a model is one of the formulas. By default a
+    witness has one message and two processes."""
+
+    small: Callable[[StateT], z3.BoolRef] = lambda state: one_message_among(i, j)
+    written: Callable[[tuple[z3.BoolRef, ...]], tuple[z3.BoolRef, ...]] = lambda formulas: formulas
+
+    def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
+        """Return a non-vacuity check per action, limited by `small` and grounded by `written`."""
+        found = Induction.witnesses(self)
+        return [(name, self.written((*formulas, self.small(self.state)))) for name, formulas in found]

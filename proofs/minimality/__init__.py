@@ -1,0 +1,1 @@
+"""Z3 encodings of the minimal control information that causal delivery needs."""

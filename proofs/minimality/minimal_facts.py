@@ -1,0 +1,125 @@
+"""Find a smallest set of facts that preserves causal order, to test Theorem 2 of Kshemkalyani and Singhal (KS-33).
+
+`minimal_cut` defines facts, the holder and the observer. All others hold what the Propagation Constraints require.
+- A set of facts is sufficient if, given to the holder, no continuation within the bound violates causal order.
+- `z3.Optimize` finds a smallest sufficient set, and whether it is unique.
+- For each fact in it, Z3 finds a shortest continuation that violates causal order without that fact.
+- A fact is indistinguishable if such a continuation has a twin (see `minimal_continuations`): then no algorithm that
+  sees only the other facts is correct. Otherwise the copy's receiver has the fact itself, and could stay safe by
+  keeping facts that are not required.
+
+More facts never enable more deliveries, so a set is sufficient exactly if, for each violating continuation, it has a
+fact that alone blocks it. The search is counterexample-guided: it tests the smallest set not yet refuted. The observer
+re-executes every continuation that Z3 finds.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+import z3
+
+from ..framework.solver import has_model
+from .minimal_continuations import Continuations
+from .minimal_cut import Cut, Fact, Facts, Move, Observer
+
+
+@dataclass(frozen=True)
+class NecessaryFact:
+    """A fact with a shortest violation that follows without it. `indistinguishable`: one has a twin run."""
+
+    fact: Fact
+    continuation: tuple[Move, ...]
+    indistinguishable: bool
+
+
+@dataclass(frozen=True)
+class Optimum:
+    """A smallest sufficient set of facts, whether it is unique, and the violation without each fact."""
+
+    facts: Facts
+    is_unique: bool
+    dropped: tuple[NecessaryFact, ...]
+    questions: int
+    """The number of Z3 searches for a continuation."""
+
+
+@dataclass
+class FactMinimiser:
+    """The search for the facts that a cut's holder needs, over continuations with at most `sends` more sends.
+
+    `deadline` is a `time.monotonic()` value. Methods raise DeadlineExceeded after it, and Undecided on `unknown`.
+    """
+
+    cut: Cut
+    sends: int
+    deadline: float | None = None
+
+    def __post_init__(self) -> None:
+        self._continuations = Continuations(self.cut, self.sends, self.deadline)
+        self._queries = 0
+
+    def find_violation(self, facts: Facts, *, twin: bool = False, shortest: bool = False) -> tuple[Move, ...] | None:
+        """Return a continuation that violates causal order if the holder has these facts, or None. Raises
+        AssertionError if Z3 and the observer disagree."""
+        self._queries += 1
+        found = self._continuations.find_violation(facts, twin=twin, shortest=shortest)
+        if found is None:
+            return None
+        if Observer(self.cut, facts).violates(found.moves) is not True:
+            raise AssertionError(f"the observer does not do what Z3 found: {found.moves}")
+        if found.twin and not is_twin(self.cut, found.twin, facts, found.moves):
+            raise AssertionError(f"this is no twin: {found.twin} of {self.cut}")
+        return found.moves
+
+    def find_optimum(self) -> Optimum:
+        """Return a smallest sufficient set of facts, with the evidence for each fact."""
+        optimizer = z3.Optimize()
+        chosen = {fact: z3.Bool(str(fact)) for fact in self.cut.candidate_facts}
+        optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in chosen.values()]) if chosen else z3.IntVal(0))
+        smallest = self._find_smallest(optimizer, chosen)
+        if smallest is None:
+            raise AssertionError(f"no set of facts keeps causal order after {self.cut}")
+        optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in chosen.items())))
+        optimizer.add(z3.AtMost(*chosen.values(), len(smallest)) if chosen else z3.BoolVal(False))
+        other = self._find_smallest(optimizer, chosen)
+        dropped = tuple(self._show_necessary(fact, smallest) for fact in sorted(smallest))
+        return Optimum(smallest, other is None, dropped, self._queries)
+
+    def _find_smallest(self, optimizer: z3.Optimize, chosen: dict[Fact, z3.BoolRef]) -> Facts | None:
+        """Return the smallest sufficient set that the optimizer's constraints allow, or None."""
+        while has_model(optimizer, self.deadline):
+            model = optimizer.model()
+            facts = frozenset(fact for fact, bit in chosen.items() if z3.is_true(model.eval(bit)))
+            found = self.find_violation(facts)
+            if found is None:
+                return facts
+            optimizer.add(z3.Or(*(chosen[fact] for fact in self._blocking_facts(found, facts))))
+        return None
+
+    def _blocking_facts(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
+        """Return the facts each of which, added to `facts`, blocks the continuation before its violation."""
+        moves = tuple(continuation)
+        more = [fact for fact in self.cut.candidate_facts if fact not in facts]
+        return [fact for fact in more if Observer(self.cut, facts | {fact}).violates(moves) is None]
+
+    def _show_necessary(self, fact: Fact, facts: Facts) -> NecessaryFact:
+        rest = facts - {fact}
+        found = self.find_violation(rest, shortest=True)
+        if found is None:
+            raise AssertionError(f"{fact} is part of a smallest set and can be dropped")
+        return NecessaryFact(fact, found, self.find_violation(rest, twin=True) is not None)
+
+
+def is_twin(cut: Cut, twin: Cut, facts: Facts, moves: Iterable[Move]) -> bool:
+    """Return whether `twin` requires exactly `facts` of the holder, gives all acting processes and received copies the
+    same facts and destinations as `cut`, and lets the continuation run without a violation."""
+    moves = tuple(moves)
+    acting = {move.process for move in moves} - ({cut.at} if cut.copy is None else set())
+    received = {(m.taken, m.process) for m in moves if m.taken in cut.sent}
+    copies = [(name, d) for name, d in received if name is not None]
+    same = all(cut.required_at(p) == twin.required_at(p) for p in acting)
+    same = same and all(cut.sent[name].dests == twin.sent[name].dests for name, _ in copies)
+    same = same and all(cut.required_on(c) == twin.required_on(c) for c in copies if c != cut.copy)
+    return same and twin.required == facts and Observer(twin, facts).violates(moves) is False

@@ -1,0 +1,201 @@
+"""Proofs for Psync (Peterson, Buchholz and Schlichting, ACM TOCS 7(3), 1989), for any number of participants.
+
+With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
+participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
+or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
+models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, Const, Exists, ForAll, Function, If, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import Interpretation, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    undelivered,
+    x,
+)
+from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Theorem
+from .bss import is_broadcast
+
+LABELS = ("s1", "s2", "d1", "d2")
+
+above_before = Function("above_before", Message, Message, Message)
+"""above_before(x, m): the value of `above` at the sender of x just before it sends x."""
+ln_ = Const("ln_", Message)
+
+
+@dataclass(frozen=True)
+class Psync:
+    """The state. G(p, m): m is in the view of p. edge(p, n, m): in that view, n names m as a predecessor. names(x, m):
+    x carries the id of m. above(p, m): a leaf of p's view that equals or follows m."""
+
+    pasts: Pasts
+    G: Relation
+    edge: Relation
+    names: Relation
+    above: Relation
+
+
+def some_state() -> Psync:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return Psync(
+        some_pasts(),
+        Function("G", Process, Message, Bool),
+        Function("edge", Process, Message, Message, Bool),
+        Function("names", Message, Message, Bool),
+        Function("above", Process, Message, Message),
+    )
+
+
+def initial(s: Psync) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.G(p, m))))
+
+
+def leaf(s: Psync, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: m is in the view of p, and no message of the view names it."""
+    return And(s.G(p, m), Not(Exists([ln_], And(s.G(p, ln_), s.edge(p, ln_, m)))))
+
+
+def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which i broadcasts M with the leaves of its view. M becomes the only leaf."""
+    named = lambda m: steps("s1", leaf(s, i, m), BoolVal(False))  # noqa: E731
+    after = replace(
+        s,
+        pasts=s.pasts.after_send(i, M),
+        G=lambda p, m: Or(s.G(p, m), steps("s2", And(p == i, m == M), BoolVal(False))),
+        edge=lambda p, n, m: If(And(p == i, n == M), named(m), s.edge(p, n, m)),
+        names=lambda x, m: If(x == M, named(m), s.names(x, m)),
+        above=lambda p, m: If(p == i, M, s.above(p, m)),
+    )
+    remembered = ForAll([m], above_before(M, m) == s.above(i, m))
+    return Action("send", And(s.pasts.may_send(i, M), is_broadcast(M), remembered), after)
+
+
+def ready(s: Psync, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the delivery condition d1: all messages that M names are in the view of j."""
+    return ForAll([m], Implies(s.names(M, m), s.G(j, m)))
+
+
+def receive(s: Psync, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which j delivers M. The messages that M names cease to be leaves."""
+
+    def above(m: z3.ExprRef) -> z3.ExprRef:
+        return If(Or(m == M, s.names(M, s.above(j, m))), M, s.above(j, m))
+
+    after = replace(
+        s,
+        pasts=s.pasts.after_delivery(j, M),
+        G=lambda p, m: Or(s.G(p, m), steps("d2", And(p == j, m == M), BoolVal(False))),
+        edge=lambda p, n, m: If(And(p == j, n == M), s.names(M, m), s.edge(p, n, m)),
+        above=lambda p, m: If(p == j, above(m), s.above(p, m)),
+    )
+    return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
+
+
+def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts that a view is the causal past and a copy names its leaves."""
+    sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
+    leaf_above, named_above = s.above(p, m), above_before(x, m)
+    return [
+        ("every message goes to all others", ForAll([x, d], Implies(sent(x), dest(x, d) == (d != sender(x))))),
+        ("the view is the past", ForAll([p, m], s.G(p, m) == past(p, m))),
+        ("the view has the edges of its messages",
+         ForAll([p, n, m], Implies(s.G(p, n), s.edge(p, n, m) == s.names(n, m)))),
+        ("a copy names the leaves of the past",
+         ForAll([x, m], Implies(sent(x), s.names(x, m) == And(hb(m, x), Not(Exists([n], And(hb(n, x),
+                                                                                           s.names(n, m)))))))),
+        ("a leaf is above each message of the view",
+         ForAll([p, m], Implies(past(p, m), And(past(p, leaf_above), Or(m == leaf_above, hb(m, leaf_above)),
+                                                ForAll([n], Implies(past(p, n), Not(s.names(n, leaf_above)))))))),
+        ("a named message is above each message of the past",
+         ForAll([x, m], Implies(And(sent(x), hb(m, x)), And(s.names(x, named_above),
+                                                            Or(m == named_above, hb(m, named_above)))))),
+        ("what a process knows to be sent to it is delivered",
+         ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+S = some_state()
+
+
+def delivery_lemmas(s: Psync, action: Action) -> list[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that a copy passes d1 only if its whole past is in the view."""
+    if action.name != "delivery":
+        return []
+    above, known = above_before(M, m), s.pasts.past
+    return [
+        ("a named message above is in the view", ForAll([m], Implies(hb(m, M), known(j, above)))),
+        ("what happened before it is in the view", ForAll([m], Implies(hb(m, M), known(j, m)))),
+    ]
+
+
+INDUCTION = WitnessedInduction(
+    "Psync", S, MESSAGE_AXIOMS, initial, with_pasts(facts), send_or_deliver(send, receive), delivery_lemmas
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("Psync: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
+    due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
+    yield Condition("Psync: what is due is ready", (*HYPOTHESES, undelivered(S.pasts, j, M), due), ready(S, j, M))
+
+
+def size_bound(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that a copy names only concurrent messages, and so at most one per sender."""
+    named = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m))
+    yield Condition("Psync: a named message is a latest one", (*named, hb(n, x)), Not(hb(m, n)))
+    yield Condition("Psync: the latest are named", (*HYPOTHESES, S.pasts.sent(x), hb(m, x), Not(S.names(x, m))),
+                    Exists([n], And(hb(n, x), hb(m, n))))  # fmt: skip
+    two = (*named, S.names(x, n), sender(m) == sender(n))
+    yield Condition("B-5: a copy names one message of each participant at most", two, m == n)
+
+
+def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    """Yield a run that attains the bound: two processes send, and one delivers and then names both."""
+    world = Interpretation(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
+    one, two = world.process(1), world.process(2)
+    a, b, c = (world.message(name) for name in world.sends)
+    run = start_run(world, S, initial).step(lambda s: send(s, one, a)).step(lambda s: send(s, two, b))
+    run = run.step(lambda s: receive(s, one, b)).step(lambda s: send(s, one, c))
+    both = And(run.state.names(c, a), run.state.names(c, b))
+    yield "B-5: a copy can name a message of each of two participants", (*run.formulas, both)
+
+
+SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/README.md"
+ASSUMPTIONS = (RELIABLE, "every message goes to all participants (PS-1a)")
+THEOREMS = (
+    Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,
+          on_paper=("minimal", "fairness"), steps=LABELS,
+          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+    Theorem("C-B-5", SOURCE, "the number of attached ids never exceeds the number of participants", (INDUCTION,),
+          size_bound, bound_is_tight, assumptions=ASSUMPTIONS, on_paper=("injection",), steps=LABELS,
+          formula="a copy names the messages of its past that no other of them follows: one of each sender at most"),
+)  # fmt: skip

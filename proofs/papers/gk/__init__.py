@@ -1,0 +1,1 @@
+"""Proofs for the semantic-order algorithms of Gambhire and Kshemkalyani."""

@@ -1,0 +1,187 @@
+"""Proofs about Definitions 3 to 5 of Gambhire-Kshemkalyani (GK): Proposition 1, Lemma 1, Property 1 and the remarks.
+
+They concern events and their vector clocks (see `semantic_pasts`), not the algorithm of Figure 3, and hold for any
+channel and delivery order. MCV follows Definition 5, and the latest local dependency decides the test E1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import z3
+from z3 import And, Consts, ForAll, Function, If, Implies, Not
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import Int
+from precede.proofs.framework.pasts import Process, d, p, q
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import Action, Steps
+from precede.proofs.framework.theorem import Paper, Refutation, Theorem
+from . import gk
+from .gk_runs import EVERY_STEP, Script, delivery, event, send
+from .semantic_pasts import (
+    Event,
+    SemanticPasts,
+    after_delivery,
+    after_local_event,
+    depends_after,
+    ecv,
+    happens_before,
+    has_kind,
+    initially,
+    is_delivery,
+    latest,
+    latest_number,
+    may_happen,
+    mcv,
+    num,
+    of,
+    pasts_invariant,
+    proc,
+    sem,
+    some_pasts,
+    to,
+    x,
+)
+
+S = some_pasts()
+i, j = Consts("i j", Process)
+E, F, X = Consts("E F X", Event)
+
+
+class PastsInduction(SmallInduction[SemanticPasts]):
+    """An induction whose non-vacuity check is a run of Figure 3 with every kind of event."""
+
+    def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
+        """Return the formulas that are satisfiable if that run is possible."""
+        return [(f"{self.name}: {EVERY_STEP.name} is possible", EVERY_STEP.run(gk.FIGURE_3).formulas)]
+
+
+def actions(s: SemanticPasts, steps: Steps) -> Sequence[Action]:
+    """Return the actions: a send or internal event of i, and a first delivery of a message at j."""
+
+    def local(name: str) -> Action:
+        after = after_local_event(s, i, F, name == "send", steps)
+        return Action(name, And(may_happen(s, i, F, after), has_kind(F, name)), after)
+
+    after = after_delivery(s, j, F, X, steps)
+    new = And(s.happened(X), to(X, j), Not(s.delivered(j, X)))
+    guard = And(may_happen(s, j, F, after), has_kind(F, "delivery"), of(F) == X, new)
+    return local("send"), local("internal event"), Action("delivery", guard, after)
+
+
+PASTS = PastsInduction("GK events", S, (), initially, pasts_invariant, actions)
+HYPOTHESES = PASTS.hypotheses
+
+
+def local_events(steps: Steps) -> Iterable[tuple[Action, tuple[z3.BoolRef, ...]]]:
+    """Return the send and the internal event F, each with the hypotheses under which it happens."""
+    return [(action, (*HYPOTHESES, action.guard)) for action in actions(S, steps)[:2]]
+
+
+def proposition_1(steps: Steps) -> Iterable[Condition]:
+    """Yield Proposition 1: for any vector that meets Definition 3 at a send F, if the messages up to the vector are
+    delivered before that of F, then so are all messages on which F depends."""
+    vector = Function("any_MCV", Process, Int)
+    meets = ForAll([x], Implies(sem(x, F), num(x) <= vector(proc(x))))
+    sent = And(happens_before(x, F), to(x, d), num(x) <= vector(proc(x)))
+    in_order = ForAll([x, d], Implies(And(S.delivered(d, F), sent), S.delivered(d, x)))
+    hypotheses = (*HYPOTHESES, S.happened(F), meets, in_order, S.delivered(j, F), sem(X, F), to(X, j))
+    yield Condition("GK P1", hypotheses, S.delivered(j, X))
+
+
+def lemma_1(steps: Steps) -> Iterable[Condition]:
+    """Yield Lemma 1 for sends and internal events, and MCV <= ECV for all events."""
+    yield Condition("GK L1: containment", HYPOTHESES, ForAll([p, q], S.MCV(p, q) <= S.ECV(p, q)))
+    for action, known in local_events(steps):
+        yield Condition(f"GK L1: {action.name}", (*known, sem(E, F)), num(E) <= action.after.MCV(i, proc(E)))
+
+
+def refute_lemma_1() -> list[Condition]:
+    """Refute Lemma 1 at a delivery: 2 delivers a message of 1 whose send depends on nothing."""
+    script = Script(2, {"x": send(1, 2), "r": delivery(2, "x")})
+    run, r = script.run(gk.FIGURE_3), event("r")
+    within = ForAll([x], Implies(sem(x, r), num(x) <= mcv(r, proc(x))))
+    return [Condition("GK L1: refuted", run.formulas, run.at_end(lambda s: within))]
+
+
+def definitions_agree(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that Definition 4 (events of all processes) equals Definition 5 (own events)."""
+    for action, known in local_events(steps):
+        after = And(sem(E, F), num(E) > S.MCV(i, proc(E)))
+        moved = depends_after(S, i, F)
+        yield Condition(f"GK D45: {action.name}: 4 implies 5", (*known, after), moved)
+        last = latest(F)
+        yield Condition(
+            f"GK D45: {action.name}: 5 implies 4", (*known, moved), And(sem(last, F), num(last) > S.MCV(i, proc(last)))
+        )
+
+
+def property_1(steps: Steps) -> Iterable[Condition]:
+    """Yield Property 1: testing the latest local dependency is equivalent to Definition 5.2, and a process can compute
+    the new vectors from its own two and those on the copy."""
+    for action, known in local_events(steps):
+        after = And(sem(E, F), proc(E) == i, num(E) > S.MCV(i, i))
+        moved, last = depends_after(S, i, F), latest(F)
+        yield Condition(f"GK PR1: {action.name}: some event implies the latest", (*known, after), moved)
+        some = And(sem(last, F), proc(last) == i, num(last) > S.MCV(i, i))
+        yield Condition(f"GK PR1: {action.name}: the latest is some event", (*known, moved), some)
+        ECV = S.ECV(i, q) + If(q == i, 1, 0)
+        yield Condition(f"GK PR1: {action.name}: MCV", known, mcv(F, q) == If(moved, ECV, S.MCV(i, q)))
+    delivered = actions(S, steps)[2]
+    largest = If(S.MCV(j, q) >= mcv(X, q), S.MCV(j, q), mcv(X, q))
+    yield Condition("GK PR1: delivery: MCV", (*HYPOTHESES, delivered.guard), mcv(F, q) == largest)
+    own, theirs = S.ECV(j, q) + If(q == j, 1, 0), ecv(X, q)
+    largest = If(own >= theirs, own, theirs)
+    yield Condition("GK PR1: delivery: ECV", (*HYPOTHESES, delivered.guard), ecv(F, q) == largest)
+
+
+def refute_without_ECV() -> list[Condition]:
+    """Refute that MCV can be computed without ECV. Two events can agree on MCV and the latest dependency and differ in
+    ECV: a process's second event, which depends on its first, may be a send or a delivery."""
+    MCV, ECV1, ECV2 = (Function(name, Process, Int) for name in ("MCV_before", "ECV_1", "ECV_2"))
+    contained = And(MCV(p) <= ECV1(p), MCV(p) <= ECV2(p), MCV(p) >= 0, ECV1(i) == ECV2(i))
+    moved = latest_number(F) > MCV(i)
+    first, second = If(moved, ECV1(p), MCV(p)), If(moved, ECV2(p), MCV(p))
+    return [Condition("GK PR1: refuted", (contained, latest_number(F) < ECV1(i)), first == second)]
+
+
+def closed_prefix(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that the prefix MC has the sends of its deliveries, and MCV is a maximum of ECVs."""
+    known = (*HYPOTHESES, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
+    yield Condition("GK DS: sends of deliveries", known, num(of(F)) <= S.MCV(p, proc(of(F))))
+    top = S.source(p, q)
+    r = z3.Const("r", Process)
+    is_maximum = And(S.past(p, top), ecv(top, q) == S.MCV(p, q), ForAll([r], ecv(top, r) <= S.MCV(p, r)))
+    yield Condition("GK DS: a maximum", (*HYPOTHESES, S.MCV(p, q) > 0), is_maximum)
+
+
+PAPER = "Gambhire, Kshemkalyani 2000, "
+NO_SELF = "no process sends to itself (GK-13a)"
+make_theorem = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
+THEOREMS = (
+    make_theorem("C-GK-P1", "Proposition 1",
+          "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with respect "
+          "to messages sent at e, then all messages of the past of e are delivered in semantic order with respect to "
+          "them", proposition_1),
+    make_theorem("C-GK-L1", "Lemma 1",
+          "Definition 5 meets Definition 3: containment, and e_j^l ->s e_i^k implies l <= MCV(e_i^k)[j]", lemma_1,
+          steps=("Definition 5.2",),
+          refutation=Refutation(refute_lemma_1,
+                                ("gk", "--sends", "1", "--dests", "unicast", "--property", "C-GK-L1"), 2),
+          repaired="at sends and internal events (GK-6b); containment at all events"),
+    make_theorem("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
+    make_theorem("C-GK-DS", "between Definitions 4 and 5",
+          "if Deliver(M) is in the MC of an event, so is Send(M); MCV is a maximum of ECVs of past events", closed_prefix,
+          steps=("Definition 5.3",)),
+    make_theorem("C-GK-PR1", "Property 1",
+          "MCV at a send requires MCV of the previous local event and the latest local dependency; at a delivery "
+          "also MCV of the send, which can be piggybacked", property_1, steps=("Definition 5.2", "Definition 5.3"),
+          formula="a process that knows the ECV of its events, which takes that of the send at a delivery, needs no "
+          "more (GK-5c)"),
+    Theorem("GK-5b", PAPER + "Property 1, in one reading",
+          "what Property 1 names is enough to compute MCV, without ECV on messages",
+          refutation=Refutation(refute_without_ECV, ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b",
+                                            "--property", "C-GK-PR1"), 3),
+          repaired="with ECV as well: C-GK-PR1"),
+)  # fmt: skip

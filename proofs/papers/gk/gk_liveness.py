@@ -1,0 +1,96 @@
+"""Liveness of Gambhire-Kshemkalyani (GK), in each variant for which Theorem 1 is proved.
+
+Among its causal predecessors to the same destination, a message waits only for those of its own sender and those that
+its matrix SP counts, as decided by the test E1. The paper states no liveness. It holds because the counts that the
+delivery condition R1 waits for never exceed the messages in the past.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from z3 import And, Consts, ForAll, If, Implies, Not, Or
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import Process, d
+from precede.proofs.framework.steps import Steps
+from precede.proofs.framework.theorem import Theorem
+from .gk_definitions import NO_SELF, PASTS
+from .gk_theorems import ANY, DELIVERED_FIFO, FIFO, MULTICAST, TESTED
+from .gk_theorems import S as GK
+from .semantic_pasts import Event, dep, happens_before, has_kind, index, may_happen, num, of, proc, to, x
+
+i, j, k = Consts("i j k", Process)
+F, X, Y = Consts("F X Y", Event)
+
+counted = Or(index(x, j) <= GK.SP(X, proc(x), j), proc(x) == proc(X))
+DUE = And(
+    GK.pasts.happened(X),
+    to(X, j),
+    Not(GK.pasts.delivered(j, X)),
+    ForAll([x], Implies(And(happens_before(x, X), to(x, j), counted), GK.pasts.delivered(j, x))),
+)
+"""The message of X is undelivered at j, and its predecessors that SP counts or that have the same sender are delivered
+there. It does not wait for the others, which SC counts."""
+
+
+def liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that a due message can be delivered as the next event F. It passes R1, since the last
+    counted message of each sender is delivered, and the channel releases it, since its sender's older ones are."""
+    delivered = GK.pasts.delivered
+    total = If(k == proc(X), GK.SP(X, k, j) + GK.SC(X, k, j), GK.SP(X, k, j))
+    last = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == k, index(Y, j) == total)
+    older = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == proc(X), num(Y) < num(X))
+    reached = ForAll([k], And(GK.SC(X, k, j) >= 0, total <= GK.DELIV(j, k)))
+    in_order = ForAll([Y], Implies(older, delivered(j, Y)))
+    for one in (FIFO, DELIVERED_FIFO, TESTED):
+        known = (*one.hypotheses, DUE)
+        named = (GK.pasts.nth(k, j, total) == Y, total >= 1)
+        yield Condition(f"{one.name}: the last message that a copy counts is one", (*known, *named), last)
+        yield Condition(f"{one.name}: if the copy is due, that is delivered", (*known, last), total <= GK.DELIV(j, k))
+        naturals = And(GK.SC(X, k, j) >= 0, GK.DELIV(j, k) >= 0)
+        yield Condition(f"{one.name}: counts are natural", known, naturals)
+        yield Condition(f"{one.name}: older messages are delivered", (*known, older), delivered(j, Y))
+        delivery = one.actions(GK, steps)[2]
+        event = And(may_happen(GK.pasts, j, F, delivery.after.pasts), has_kind(F, "delivery"), of(F) == X)
+        yield Condition(f"{one.name}: what is due is ready", (DUE, reached, in_order, event), delivery.guard)
+        undelivered = And(GK.pasts.happened(X), to(X, j), Not(delivered(j, X)))
+        yield Condition(f"{one.name}: a message is delivered once", (delivery.guard,), undelivered)
+
+
+def effect_of_E1(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that a send moves CONC into PREV, where receivers wait for it, exactly if it depends on an
+    event of its process after the last event that did so."""
+    send = FIFO.actions(GK, steps)[0]
+    carried = And(send.after.SP(F, k, d) == GK.PREV(i, k, d), send.after.SC(F, k, d) == GK.CONC(i, k, d))
+    known = (*FIFO.hypotheses, send.guard)
+    none = ForAll([Y], Implies(dep(F, Y), num(Y) <= GK.known(i)))
+    kept = And(carried, send.after.known(i) == GK.known(i))
+    yield Condition("GK E1: without a later dependency", (*known, none), kept)
+    carried = And(send.after.SP(F, k, d) == GK.PREV(i, k, d) + GK.CONC(i, k, d), send.after.SC(F, k, d) == 0)
+    moved = And(carried, send.after.known(i) == num(F))
+    yield Condition("GK E1: with a later dependency", (*known, dep(F, Y), num(Y) > GK.known(i)), moved)
+
+
+THEOREMS = (
+    Theorem(
+        "C-GK-LIVE",
+        "Gambhire, Kshemkalyani 2000, Figure 3 (the paper states no liveness)",
+        "every message is delivered at all its destinations",
+        (PASTS, FIFO, DELIVERED_FIFO, TESTED),
+        liveness,
+        assumptions=(ANY + " (or, without GK-2b, X-4c or X-4d)", NO_SELF, MULTICAST),
+        on_paper=("minimal", "fairness"),
+        formula="a message in transit passes R1 and is the oldest of its channel if those messages to its destination "
+        "are delivered there that happened before it and that SP counts or that are of its sender",
+    ),
+    Theorem(
+        "C-GK-E1",
+        "Gambhire, Kshemkalyani 2000, Figure 3, E1 and Property 1",
+        "E1 is true just when the event depends on an event of its process after the own component of MCV",
+        (PASTS, FIFO),
+        effect_of_E1,
+        assumptions=(ANY, NO_SELF, MULTICAST, "the own component of MCV is what a process knows of it (GK-5a)"),
+        steps=("E1", "E4", "E5", "E6"),
+    ),
+)

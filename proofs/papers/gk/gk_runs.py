@@ -1,0 +1,168 @@
+"""Scripted runs of the Gambhire-Kshemkalyani algorithm over a few named events, for refutations and non-vacuity checks.
+
+Quantifiers are expanded over the named elements, and each step gets fresh state symbols.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TypeVar
+
+import z3
+from z3 import And, Const
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import Int
+from precede.proofs.framework.grounding import distinct, ground, name_state, range_axioms, state_symbols
+from precede.proofs.framework.pasts import Process
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas
+from . import gk
+from .gk import Variant
+from .semantic_pasts import Event, dep, is_delivery, is_send, latest, latest_number, num, of, proc, source_of, to, via
+
+State = TypeVar("State")
+
+MAX_NUMBER = 3
+"""Quantifiers over message numbers range from 1 to this."""
+
+
+@dataclass(frozen=True)
+class ScriptEvent:
+    """An event of process `at` that depends on event `on`: a send to `to`, the delivery of the send `of`, or an
+    internal event."""
+
+    at: int
+    to: frozenset[int] = frozenset()
+    of: str = ""
+    on: str = ""
+
+
+def send(at: int, *to: int, on: str = "") -> ScriptEvent:
+    """Return the event in which process `at` sends a message to `to`."""
+    return ScriptEvent(at, frozenset(to), on=on)
+
+
+def internal(at: int, on: str = "") -> ScriptEvent:
+    """Return an internal event of process `at`."""
+    return ScriptEvent(at, on=on)
+
+
+def delivery(at: int, of: str) -> ScriptEvent:
+    """Return the event in which process `at` delivers the message of the send `of`."""
+    return ScriptEvent(at, of=of)
+
+
+@dataclass(frozen=True)
+class Script:
+    """A run to execute: the number of processes, and named events in their order."""
+
+    processes: int
+    events: Mapping[str, ScriptEvent]
+    name: str = "a run"
+
+    @property
+    def universe(self) -> dict[z3.SortRef, list[z3.ExprRef]]:
+        """The elements of each sort: processes, events and the first natural numbers."""
+        return {
+            Process: [process(number) for number in range(1, self.processes + 1)],
+            Event: [event(name) for name in self.events],
+            Int: [z3.IntVal(number) for number in range(1, MAX_NUMBER + 1)],
+        }
+
+    def axioms(self) -> Iterable[z3.BoolRef]:
+        """Yield the formulas that define the events and exclude any others."""
+        yield from distinct(self.universe)
+        numbers: dict[int, int] = {}
+        number_of = {"": 0}
+        for name, what in self.events.items():
+            E = event(name)
+            number_of[name] = numbers[what.at] = numbers.get(what.at, 0) + 1
+            yield And(proc(E) == process(what.at), num(E) == numbers[what.at])
+            yield And(is_send(E) == bool(what.to), is_delivery(E) == bool(what.of))
+            yield of(E) == event(what.of or name)
+            yield And(latest(E) == event(what.on or name), latest_number(E) == number_of[what.on])
+            yield And(*(to(E, process(d)) == (d in what.to) for d in range(1, self.processes + 1)))
+            yield And(*(dep(E, event(other)) == (other == what.on) for other in self.events))
+        for function in (via, source_of):
+            yield from range_axioms(function, self.universe)
+
+    def run(self, variant: Variant) -> Run:
+        """Encode the run of this script from the initial state."""
+        some = gk.some_state()
+        state, formulas = some, [*self.axioms(), ground(gk.initial(some), self.universe)]
+        for function in state_symbols(some):
+            formulas += range_axioms(function, self.universe)
+        for step, (name, what) in enumerate(self.events.items(), 1):
+            action = action_of(state, event(name), what, variant)
+            formulas.append(ground(action.guard, self.universe))
+            state, definitions = name_state(self.universe, some, action.after, step)
+            formulas += definitions
+        return Run(self, state, tuple(formulas))
+
+
+EVERY_STEP = Script(
+    2,
+    {"x": send(1, 2), "y": internal(1, on="x"), "z": send(1, 2, on="y"), "u": delivery(2, "x")},
+    "a run with a send, an internal event and a delivery",
+)
+
+
+@dataclass(frozen=True)
+class LayeredInduction(SmallInduction[State]):
+    """An induction that refines a base induction, whose invariant is `known` and whose actions are `below`. Its own
+    actions add to their guards and state. Its non-vacuity check is a run with every kind of step, which is stronger
+    than one invariant state per action."""
+
+    variant: Variant = gk.FIGURE_3
+    below: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()
+    known: Callable[[State], NamedFormulas] = lambda state: ()
+
+    def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
+        """Return the usual conditions, and that each guard implies the guard of the base action."""
+        pairs = zip(self.actions(self.state, steps), self.below(self.state, steps), strict=True)
+        of_below = [
+            Condition(f"{self.name}: {own.name} is one of events", (own.guard,), other.guard) for own, other in pairs
+        ]
+        return [*of_below, *super().conditions(steps)]
+
+    @property
+    def hypotheses(self) -> tuple[z3.BoolRef, ...]:
+        """The base invariant and this invariant in the state before a step."""
+        return (*(formula for _, formula in self.known(self.state)), *super().hypotheses)
+
+    def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
+        """Return the formulas that are satisfiable if the run `EVERY_STEP` is possible."""
+        return [(f"{self.name}: {EVERY_STEP.name} is possible", EVERY_STEP.run(self.variant).formulas)]
+
+
+@dataclass(frozen=True)
+class Run:
+    """An encoded run: its final state, and formulas that are satisfiable if it is possible."""
+
+    script: Script
+    state: gk.GK
+    formulas: tuple[z3.BoolRef, ...]
+
+    def at_end(self, goal: Callable[[gk.GK], z3.BoolRef]) -> z3.BoolRef:
+        """Return `goal` applied to the final state, with its quantifiers expanded."""
+        return ground(goal(self.state), self.script.universe)
+
+
+def process(number: int) -> z3.ExprRef:
+    """Return the constant for a process, numbered from 1."""
+    return Const(f"P{number}", Process)
+
+
+def event(name: str) -> z3.ExprRef:
+    """Return the constant for a named event."""
+    return Const(name, Event)
+
+
+def action_of(s: gk.GK, E: z3.ExprRef, what: ScriptEvent, variant: Variant) -> Action:
+    """Return the action that performs a scripted event."""
+    if what.of:
+        return gk.receive(s, process(what.at), E, event(what.of), variant)
+    return gk.local_event(s, process(what.at), E, bool(what.to), variant, ALL_STEPS)

@@ -1,0 +1,263 @@
+"""Proofs and refutations for Gambhire-Kshemkalyani (GK): Theorem 1, Lemmas 2 to 4, Property 2, reduction to RST.
+
+Theorem 1 (semantic causal order) holds for Figure 3 as printed only if each channel delivers in order (X-4c, X-4d).
+There are two reasons: step E7 leaves a message in CONC although it lies within MCV (GK-1a), and R1 compares only counts
+(GK-2a). The first also makes Lemmas 3 and 4 false. `gk` defines the transition system and its variants.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+import z3
+from z3 import And, Consts, ForAll, If, Implies, Not
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import larger
+from precede.proofs.framework.pasts import Process, d, p
+from precede.proofs.framework.steps import Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas, Refutation, Theorem
+from . import gk
+from .gk import FIGURE_3, GK, REPAIRED, Variant
+from .gk_definitions import NO_SELF, PAPER, PASTS
+from .gk_definitions import actions as events
+from .gk_runs import LayeredInduction, Script, delivery, send
+from .semantic_pasts import Event, ecv, index, mcv, num, pasts_invariant, proc, sem, semantic_order, to, x
+
+S = gk.some_state()
+i, j, k = Consts("i j k", Process)
+F, X = Consts("F X", Event)
+
+FIFO_DELIVERY = Variant(channel="fifo-delivery")
+UNORDERED = Variant(channel="unordered")
+IN_ORDER = Variant(channel="unordered", tested="b")
+ALWAYS = Variant(channel="unordered", precedence="b")
+
+
+ConditionSource = Callable[[Steps], Iterable[Condition]]
+RefutationSource = Callable[[], Sequence[Condition]]
+
+
+def make_induction(
+    name: str, variant: Variant, facts: Callable[[GK], NamedFormulas], in_order: bool = False
+) -> LayeredInduction[GK]:
+    """Return the induction for a variant. `in_order` adds the lemmas about the order of deliveries."""
+
+    def actions(s: GK, steps: Steps) -> Sequence[Action]:
+        local = (gk.local_event(s, i, F, sends, variant, steps) for sends in (True, False))
+        return (*local, gk.receive(s, j, F, X, variant, steps))
+
+    return LayeredInduction(
+        name,
+        S,
+        (),
+        gk.initial,
+        facts,
+        actions,
+        lemmas=lambda s, action: gk.lemmas(s, j, X) if in_order and action.name == "delivery" else (),
+        variant=variant,
+        known=lambda s: pasts_invariant(s.pasts),
+        below=lambda s, steps: events(s.pasts, steps),
+    )
+
+
+def order_invariant(variant: Variant) -> Callable[[GK], NamedFormulas]:
+    """Return the invariant that implies semantic causal order."""
+    return lambda s: [*gk.counter_facts(s), *gk.facts_of_figure_3(s), *gk.delivery_facts(s, variant)]
+
+
+def no_CONC(s: GK) -> NamedFormulas:
+    """Return the invariant under GK-12b, where E1 is always true: copies carry an empty SC."""
+    sent = gk.has_sent(s, x)
+    return [
+        ("copies carry no SC", ForAll([x, k, d], Implies(sent, And(s.SP(x, k, d) >= 0, s.SC(x, k, d) == 0)))),
+        ("counts are natural", ForAll([p, k, d], And(s.PREV(p, k, d) >= 0, s.CONC(p, k, d) >= 0))),
+    ]
+
+
+FIFO = make_induction("GK, fifo", FIGURE_3, order_invariant(FIGURE_3), True)
+DELIVERED_FIFO = make_induction("GK, fifo-delivery", FIFO_DELIVERY, order_invariant(FIFO_DELIVERY), True)
+TESTED = make_induction("GK-2b, unordered", IN_ORDER, order_invariant(IN_ORDER), True)
+COUNTS = make_induction("GK, unordered", UNORDERED, gk.counter_facts)
+LEMMAS = make_induction("GK-1d, GK-5c", REPAIRED, lambda s: [*gk.counter_facts(s), *gk.facts_of_lemmas(s)])
+IS_RST = make_induction("GK-12b", ALWAYS, no_CONC)
+
+
+def safety(*inductions: LayeredInduction[GK]) -> Callable[[Steps], Iterable[Condition]]:
+    """Return the conditions that restate the invariants' semantic causal order as the paper defines it."""
+
+    def conditions(steps: Steps) -> Iterable[Condition]:
+        depends = (S.pasts.delivered(j, F), sem(X, F), to(X, j))
+        for one in inductions:
+            yield Condition(f"GK T1: {one.name}", (*one.hypotheses, *depends), S.pasts.delivered(j, X))
+
+    return conditions
+
+
+def sent_within(s: GK, vector: Callable[..., z3.ArithRef], represented: Callable[..., z3.BoolRef]) -> z3.BoolRef:
+    """Return the formula: p represents exactly the messages of the first vector(p, k) events of each k."""
+    sent = And(s.pasts.happened(x), to(x, d))
+    return ForAll([p, x, d], Implies(sent, represented(p, x, d) == (num(x) <= vector(p, proc(x)))))
+
+
+def in_PREV(s: GK) -> Callable[..., z3.BoolRef]:
+    """Return the relation: PREV of p counts the message of x to d."""
+    return lambda p, x, d: index(x, d) <= s.PREV(p, proc(x), d)
+
+
+def in_both(s: GK) -> Callable[..., z3.BoolRef]:
+    """Return the relation: PREV + CONC of p counts the message of x to d."""
+    return lambda p, x, d: index(x, d) <= s.PREV(p, proc(x), d) + s.CONC(p, proc(x), d)
+
+
+def lemma_2(steps: Steps) -> Iterable[Condition]:
+    """Yield Lemma 2 for states after a step (GK-14a), and for copies, without their own message (GK-14b)."""
+    yield Condition("GK L2", COUNTS.hypotheses, sent_within(S, S.pasts.ECV, in_both(S)))
+    total = S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
+    known = (gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)
+    within = index(X, d) <= total
+    yield Condition("GK L2: copies", (*COUNTS.hypotheses, *known), within == (num(X) <= ecv(F, proc(X))))
+
+
+def lemma_3(s: GK) -> z3.BoolRef:
+    """Return Lemma 3: PREV counts the messages up to MCV."""
+    return sent_within(s, s.pasts.MCV, in_PREV(s))
+
+
+def lemma_4(s: GK) -> z3.BoolRef:
+    """Return Lemma 4: CONC counts the messages after MCV, up to ECV."""
+    mine = And(index(x, d) > s.PREV(p, proc(x), d), in_both(s)(p, x, d))
+    after = And(num(x) > s.pasts.MCV(p, proc(x)), num(x) <= s.pasts.ECV(p, proc(x)))
+    return ForAll([p, x, d], Implies(And(s.pasts.happened(x), to(x, d)), mine == after))
+
+
+def lemma_conditions(name: str, of_states: Callable[[GK], z3.BoolRef], after: bool) -> ConditionSource:
+    """Return the conditions of a lemma for all states, and for copies without their own message."""
+
+    def conditions(steps: Steps) -> Iterable[Condition]:
+        yield Condition(f"GK {name}", LEMMAS.hypotheses, of_states(S))
+        known = (*LEMMAS.hypotheses, gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)
+        in_SP, total = S.SP(F, proc(X), d), S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
+        represented = And(index(X, d) > in_SP, index(X, d) <= total) if after else index(X, d) <= in_SP
+        up_to = num(X) <= mcv(F, proc(X))
+        expected = And(Not(up_to), num(X) <= ecv(F, proc(X))) if after else up_to
+        yield Condition(f"GK {name}: copies", known, represented == expected)
+
+    return conditions
+
+
+def property_2(steps: Steps) -> Iterable[Condition]:
+    """Yield Property 2: no step of Figure 3 as printed decreases MCV or PREV, on any channel."""
+    for action in COUNTS.actions(S, steps):
+        known = (*COUNTS.hypotheses, action.guard)
+        grows = action.after.pasts.MCV(p, k) >= S.pasts.MCV(p, k)
+        yield Condition(f"GK PR2: {action.name}: MCV", known, grows)
+        yield Condition(f"GK PR2: {action.name}: PREV", known, action.after.PREV(p, k, d) >= S.PREV(p, k, d))
+
+
+def reduces_to_rst(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that each step equals that of Raynal-Schiper-Toueg, with SENT = PREV + CONC, ST = SP."""
+    sent, _, delivered = IS_RST.actions(S, steps)
+
+    def SENT(s: GK, p: z3.ExprRef) -> z3.ArithRef:
+        return s.PREV(p, k, d) + s.CONC(p, k, d)
+
+    def counted(e: z3.ExprRef, matrix: z3.ArithRef) -> z3.ArithRef:
+        return matrix + If(And(k == proc(e), to(e, d)), 1, 0)
+
+    known = (*IS_RST.hypotheses, sent.guard)
+    yield Condition("GK RST: s1", known, And(sent.after.SP(F, k, d) == SENT(S, i), sent.after.SC(F, k, d) == 0))
+    yield Condition("GK RST: s2", known, SENT(sent.after, i) == counted(F, SENT(S, i)))
+    d1 = ForAll([k], S.DELIV(j, k) >= S.SP(X, k, j))
+    known = (*IS_RST.hypotheses, delivered.guard)
+    yield Condition("GK RST: d1", (*IS_RST.hypotheses,), gk.ready(S, j, X, ALWAYS) == d1)
+    one = If(k == proc(X), 1, 0)
+    yield Condition("GK RST: d3", known, delivered.after.DELIV(j, k) == S.DELIV(j, k) + one)
+    largest = larger(SENT(S, j), counted(X, S.SP(X, k, d)))
+    yield Condition("GK RST: d4, d5", known, SENT(delivered.after, j) == largest)
+
+
+def refute_by(name: str, script: Script, variant: Variant, goal: Callable[[GK], z3.BoolRef]) -> RefutationSource:
+    """Return a function that builds the condition to refute: `goal` holds at the end of the script."""
+
+    def conditions() -> list[Condition]:
+        run = script.run(variant)
+        return [Condition(f"GK {name}: refuted", run.formulas, run.at_end(goal))]
+
+    return conditions
+
+
+def check_args(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
+    """Return the arguments for `precede check gk`."""
+    more = [text for name, value in options.items() for text in (f"--{name}", value)]
+    read = [text for id in readings for text in ("--reading", id)]
+    return ("gk", "--sends", str(sends), "--dests", dests, *read, *more)
+
+
+OWN = Script(3, {"x": send(1, 2), "y": send(1, 3, on="x"), "z": send(1, 3, on="y"), "r": delivery(3, "z")})
+"""A run in which z depends on y, whose E1 is true, and overtakes it."""
+OVERTAKEN = Script(
+    3,
+    {
+        "x": send(1, 2, 3),
+        "y": send(1, 2, 3),
+        "r": delivery(3, "y"),
+        "q": delivery(2, "x"),
+        "z": send(2, 1, 3, on="q"),
+        "w": delivery(3, "z"),
+    },
+)
+"""A run in which z depends on x. At process 3, y overtakes x and is counted in its place."""
+TWICE = Script(2, {"x": send(1, 2), "y": send(1, 2, on="x")})
+"""A run in which y depends on x, so that MCV is 2 while PREV counts only x."""
+
+ORDERED = "no message is lost or duplicated; messages of a channel are delivered in their order"
+MULTICAST = "E7 and R3 count all destinations of a multicast (GK-3b)"
+VECTORS = "MCV is kept as in Definition 5, with MCV and ECV on copies (GK-5c), and E1 to E5 at internal events (GK-7b)"
+ANY = "no message is lost or duplicated; channels need not be FIFO"
+
+
+def order_at_end(s: GK) -> z3.BoolRef:
+    """Return the formula for semantic causal order in this state."""
+    return semantic_order(s.pasts)
+
+
+VECTOR_STEPS = ("E1", "E4", "E5", "E6", "E7", "R3", "R7", "R8", "Definition 5.2", "Definition 5.3")
+ORDER = "Figure 3 implements message ordering with respect to ->s"
+THEOREMS = (
+    Theorem("C-GK-T1", PAPER + "Theorem 1", ORDER, (PASTS, FIFO, DELIVERED_FIFO), safety(FIFO, DELIVERED_FIFO),
+          assumptions=(ORDERED + " (X-4c, the oldest that is ready; X-4d, the oldest)", NO_SELF, MULTICAST),
+          steps=gk.LABELS),
+    Theorem("C-GK-T1-unordered", PAPER + "Theorem 1, without FIFO delivery (X-4a, X-4b)", ORDER,
+          (PASTS, TESTED), safety(TESTED), steps=gk.LABELS, assumptions=(ANY, NO_SELF, MULTICAST),
+          refutation=Refutation(refute_by("T1, unordered", OWN, UNORDERED, order_at_end),
+                                check_args(channel="unordered", property="CausalOrder"), 4),
+          repaired="R1 waits for all earlier messages of the sender as well (GK-2b)"),
+    Theorem("C-GK-T1-counts", PAPER + "Theorem 1, without FIFO delivery, E7 and R3 repaired (GK-1d, GK-5c)", ORDER,
+          (PASTS, TESTED), safety(TESTED), steps=gk.LABELS, assumptions=(ANY, NO_SELF, MULTICAST),
+          refutation=Refutation(refute_by("T1, counts", OVERTAKEN, Variant("d", vectors="c", channel="unordered"),
+                                        order_at_end),
+                                check_args("GK-1d", "GK-5c", dests="broadcast", channel="unordered",
+                                      property="CausalOrder"), 6),
+          repaired="R1 waits for all earlier messages of the sender as well (GK-2b)"),
+    Theorem("C-GK-L2", PAPER + "Lemma 2", "PREV + CONC = SENT_ECV (messages sent in the causal past, per pair)",
+          (PASTS, COUNTS), lemma_2, steps=("E4", "E5", "E6", "E7", "R3", "R7", "R8"),
+          assumptions=(ANY, NO_SELF, MULTICAST)),
+    Theorem("C-GK-L3", PAPER + "Lemma 3", "PREV[j][*] counts exactly the messages sent by j up to event MCV[j]",
+          (PASTS, LEMMAS), lemma_conditions("L3", lemma_3, False),
+          steps=VECTOR_STEPS, assumptions=(ANY, NO_SELF, MULTICAST, VECTORS),
+          refutation=Refutation(refute_by("L3", TWICE, FIGURE_3, lemma_3), check_args(property="C-GK-L3"), 2),
+          repaired="with GK-1d: at all events, and on copies but for the message itself"),
+    Theorem("C-GK-L4", PAPER + "Lemma 4",
+          "CONC[j][*] counts exactly the messages sent by j in the interval (MCV[j], ECV[j]]",
+          (PASTS, LEMMAS), lemma_conditions("L4", lemma_4, True),
+          steps=VECTOR_STEPS, assumptions=(ANY, NO_SELF, MULTICAST, VECTORS),
+          refutation=Refutation(refute_by("L4", TWICE, FIGURE_3, lemma_4), check_args(property="C-GK-L4"), 2),
+          repaired="with GK-1d: at all events, and on copies but for the message itself"),
+    Theorem("C-GK-PR2", PAPER + "Property 2",
+          "MCV[j] never decreases at a process; hence SENT entries do not decrease",
+          (PASTS, COUNTS), property_2, assumptions=(ANY, NO_SELF, MULTICAST)),
+    Theorem("C-GK-RST", PAPER + "Section 2", "with MCV = ECV the algorithm is RST", (PASTS, IS_RST), reduces_to_rst,
+          formula="with E1 true at every send (GK-12b) each step is that of RST, with SENT = PREV + CONC and ST = SP",
+          steps=("E1", "E4", "E5", "E6", "E7", "R3", "R4", "R7", "R8"), assumptions=(ANY, NO_SELF, MULTICAST)),
+)  # fmt: skip

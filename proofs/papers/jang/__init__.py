@@ -1,0 +1,1 @@
+"""Proofs for the algorithm of Jang, Park, Cho and Yoon."""

@@ -1,0 +1,243 @@
+"""The algorithm of Jang, Park, Cho and Yoon (IEEE FTDCS 1997, Section 4.2) as a Z3 transition system.
+
+It covers any number of processes, with the default readings (J-3b, and letter a of the others up to J-10). The control
+information CI has a tuple (t, D) per message, where D lists the destinations that the message must still reach.
+Timestamps are the order of a sender's messages, so S1, which counts them, needs no formula. DLV[k] is the last
+delivered message of k, if any. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`,
+`required`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, Const, Consts, Exists, ForAll, Function, If, Implies, Not, Or
+
+from precede.proofs.framework.pasts import (
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    dest,
+    e,
+    hb,
+    k,
+    m,
+    n,
+    newest_before,
+    p,
+    q,
+    required_before,
+    sender,
+    some_pasts,
+    x,
+)
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+
+LABELS = (
+    "S2 insert", "S2 strike", "S3", "S4", "S5",
+    "R1", "R3", "R4 insert", "R4 strike", "R5 CI", "R5 CI_m", "R6 CI", "R6 CI_m", "R7", "R8", "R9",
+)  # fmt: skip
+
+
+left = Const("left", Process)
+later, newer, other, named = Consts("later newer other named", Message)
+"""The steps' bound variables. They have separate names because steps are nested in other formulas."""
+
+
+@dataclass(frozen=True)
+class Jang:
+    """The state. tuple(p, m): CI of p has a tuple for m. D(p, m, d): the tuple lists d. CI_m(x, m), D_m(x, m, d): the
+    same for the CI carried by all copies of x. DC(x, e, m): the copy of x to e waits for m. DLV(p, k): the last message
+    of k delivered at p, if heard(p, k)."""
+
+    pasts: Pasts
+    tuple: Relation
+    D: Relation
+    CI_m: Relation
+    D_m: Relation
+    DC: Relation
+    heard: Relation
+    DLV: Relation
+
+
+def some_state() -> Jang:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return Jang(
+        some_pasts(),
+        Function("tuple", Process, Message, Bool),
+        Function("CI.D", Process, Message, Process, Bool),
+        Function("CI_m", Message, Message, Bool),
+        Function("CI_m.D", Message, Message, Process, Bool),
+        Function("DC", Message, Process, Message, Bool),
+        Function("heard", Process, Process, Bool),
+        Function("DLV", Process, Process, Message),
+    )
+
+
+def initial(s: Jang) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
+
+
+def prune(tuples: Relation, D: Relation) -> Relation:
+    """Return the tuples of one CI without the empty ones, except each sender's latest (S3 and R9)."""
+    return lambda m: And(
+        tuples(m), Or(Exists([left], D(m, left)), Not(Exists([later], And(tuples(later), before(m, later)))))
+    )
+
+
+def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action SEND: i sends M to its destinations."""
+
+    def CI(m: z3.ExprRef) -> z3.BoolRef:
+        return s.tuple(i, m)
+
+    def constraints(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+        return steps("S2 insert", And(CI(m), s.D(i, m, e)), BoolVal(False))
+
+    def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        return steps("S2 strike", And(s.D(i, m, d), Not(dest(M, d))), s.D(i, m, d))
+
+    left = steps("S3", prune(CI, D), CI)
+
+    def carried(m: z3.ExprRef) -> z3.BoolRef:
+        return steps("S4", left(m), BoolVal(False))
+
+    def tuples(m: z3.ExprRef) -> z3.BoolRef:
+        return steps("S5", Or(m == M, left(m)), left(m))
+
+    after = replace(
+        s,
+        pasts=s.pasts.after_send(i, M),
+        tuple=lambda p, m: If(p == i, tuples(m), s.tuple(p, m)),
+        D=lambda p, m, d: If(p == i, If(m == M, dest(M, d), D(m, d)), s.D(p, m, d)),
+        CI_m=lambda x, m: If(x == M, carried(m), s.CI_m(x, m)),
+        D_m=lambda x, m, d: If(x == M, D(m, d), s.D_m(x, m, d)),
+        DC=lambda x, e, m: If(x == M, constraints(e, m), s.DC(x, e, m)),
+    )
+    return Action("SEND", And(s.pasts.may_send(i, M), Not(dest(M, i))), after)
+
+
+def has_reached(s: Jang, i: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the timestamp of m is at most DLV of its sender at i."""
+    last = s.DLV(i, sender(m))
+    return And(s.heard(i, sender(m)), Or(m == last, before(m, last)))
+
+
+def ready(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the delivery condition R1: DLV has reached every message in the copy's DC."""
+    return ForAll([named], Implies(s.DC(M, i, named), has_reached(s, i, named)))
+
+
+def in_transit(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the copy of M to i is sent and not yet delivered."""
+    return And(s.pasts.sent(M), dest(M, i), Not(s.pasts.delivered(i, M, i)))
+
+
+def merge_tuples(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> tuple[Relation, Relation]:
+    """Return the tuples of CI and their sets D after steps R4 to R7."""
+
+    def CI(m: z3.ExprRef) -> z3.BoolRef:
+        return s.tuple(i, m)
+
+    def CI_m(m: z3.ExprRef) -> z3.BoolRef:
+        return steps("R4 insert", Or(m == M, s.CI_m(M, m)), s.CI_m(M, m))
+
+    def D_m(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        return If(m == M, steps("R4 strike", And(dest(M, d), d != i), dest(M, d)), s.D_m(M, m, d))
+
+    def CI_left(m: z3.ExprRef) -> z3.BoolRef:
+        redundant = And(Not(CI_m(m)), Exists([newer], And(CI_m(newer), before(m, newer))))
+        return steps("R5 CI", And(CI(m), Not(redundant)), CI(m))
+
+    def CI_m_left(m: z3.ExprRef) -> z3.BoolRef:
+        redundant = And(Not(CI(m)), Exists([newer], And(CI(newer), before(m, newer))))
+        return steps("R5 CI_m", And(CI_m(m), Not(redundant)), CI_m(m))
+
+    def tuples(m: z3.ExprRef) -> z3.BoolRef:
+        return steps("R7", Or(CI_left(m), CI_m_left(m)), CI_left(m))
+
+    def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        common = steps("R6 CI", And(s.D(i, m, d), D_m(m, d)), s.D(i, m, d))
+        both = steps("R6 CI_m", common, Or(common, D_m(m, d)))
+        return If(And(CI_left(m), CI_m_left(m)), both, If(CI_left(m), s.D(i, m, d), D_m(m, d)))
+
+    return tuples, D
+
+
+def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action RECEIVE: i receives and delivers M."""
+    union, D_union = merge_tuples(s, i, M, steps)
+
+    def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        again = Exists([other], And(union(other), before(m, other), D_union(other, d)))
+        return steps("R8", And(D_union(m, d), Not(again)), D_union(m, d))
+
+    tuples = steps("R9", prune(union, D), union)
+    heard = steps("R3", lambda p, q: Or(s.heard(p, q), And(p == i, q == sender(M))), s.heard)
+    DLV = steps("R3", lambda p, q: If(And(p == i, q == sender(M)), M, s.DLV(p, q)), s.DLV)
+    after = replace(
+        s,
+        pasts=s.pasts.after_delivery(i, M),
+        tuple=lambda p, m: If(p == i, tuples(m), s.tuple(p, m)),
+        D=lambda p, m, d: If(p == i, D(m, d), s.D(p, m, d)),
+        heard=heard,
+        DLV=DLV,
+    )
+    return Action("RECEIVE", And(in_transit(s, i, M), steps("R1", ready(s, i, M), BoolVal(True))), after)
+
+
+def exactness(s: Jang) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts that CI, CI_m, DC and DLV hold exactly the required information."""
+    newest, newest_x = s.pasts.newest(p, sender(m)), newest_before(x, sender(m))
+    sent_to = And(s.pasts.sent(x), dest(x, e))
+    last = s.DLV(p, q)
+    return [
+        ("CI has tuples of known messages", ForAll([p, m], Implies(s.tuple(p, m), s.pasts.past(p, m)))),
+        ("CI_m has tuples of known messages",
+         ForAll([x, m], Implies(And(s.pasts.sent(x), s.CI_m(x, m)), hb(m, x)))),
+        ("CI is exact",
+         ForAll([p, m, d], And(s.tuple(p, m), s.D(p, m, d)) == s.pasts.required(p, m, d))),
+        ("CI_m is exact",
+         ForAll([x, m, d], Implies(s.pasts.sent(x), And(s.CI_m(x, m), s.D_m(x, m, d))
+                                   == And(required_before(x, m, d), Not(dest(x, d)))))),
+        ("DC is exact", ForAll([x, e, m], Implies(sent_to, s.DC(x, e, m) == required_before(x, m, e)))),
+        ("CI has the latest message of every known sender",
+         ForAll([p, m], Implies(s.pasts.past(p, m), s.tuple(p, newest)))),
+        ("CI_m has the latest message of every known sender",
+         ForAll([x, m], Implies(And(s.pasts.sent(x), hb(m, x)), s.CI_m(x, newest_x)))),
+        ("DLV is a message that is delivered",
+         ForAll([p, q], Implies(s.heard(p, q), And(sender(last) == q, s.pasts.delivered(p, last, p))))),
+        ("DLV has reached what is delivered",
+         ForAll([p, m], Implies(s.pasts.delivered(p, m, p), has_reached(s, p, m)))),
+        ("what DLV has reached is delivered",
+         ForAll([p, m], Implies(And(has_reached(s, p, m), dest(m, p)), s.pasts.delivered(p, m, p)))),
+        ("no process sends to itself", ForAll([x], Implies(s.pasts.sent(x), Not(dest(x, sender(x)))))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+def empty_tuples(s: Jang) -> list[tuple[str, z3.BoolRef]]:
+    """Return the conjuncts about which tuples may be empty. S5 follows the pruning in S3, so the sender's own
+    second-latest message may keep an empty tuple."""
+    empty = lambda p, m: And(s.tuple(p, m), Not(Exists([d], s.D(p, m, d))))  # noqa: E731
+    return [
+        ("an empty tuple of CI is the latest of its sender, or the process's own",
+         ForAll([p, m, n], Implies(And(empty(p, m), s.tuple(p, n), before(m, n)), sender(m) == p))),
+        ("at most one tuple is later than an empty one",
+         ForAll([p, m, n, k], Implies(And(empty(p, m), s.tuple(p, n), before(m, n), s.tuple(p, k), before(m, k)),
+                                      n == k))),
+        ("an empty tuple of CI_m is the latest of its sender",
+         ForAll([x, m, n], Implies(And(s.pasts.sent(x), s.CI_m(x, m), s.CI_m(x, n), before(m, n)),
+                                   Exists([d], s.D_m(x, m, d))))),
+    ]  # fmt: skip
+
+
+def invariant(s: Jang) -> list[tuple[str, z3.BoolRef]]:
+    """Return the inductive invariant: causal pasts, `exactness` and `empty_tuples`."""
+    return [*s.pasts.facts(), *exactness(s), *empty_tuples(s)]

@@ -1,0 +1,134 @@
+"""Size bounds for the control information CI of Jang et al. (Section 6.1), the role of R6, and equivalence with KS.
+
+The bounds use an injection from a sender's tuples to processes: `place(p, m)` is a destination still in the tuple's D,
+or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+
+import z3
+from z3 import And, Exists, ForAll, Function, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import interpretation_of, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import Message, Process, before, d, dest, k, m, n, p, sender, x
+from precede.proofs.framework.safety import RELIABLE, M, j
+from precede.proofs.framework.small_models import select_facts, size_limit
+from precede.proofs.framework.steps import Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from ..ks import ks
+from ..ks.ks_safety import HYPOTHESES as KS_KNOWN
+from ..ks.ks_safety import INDUCTION as KS_INDUCTION
+from ..ks.ks_safety import S as KS
+from ..ks.ks_sizes import is_place
+from . import jang
+from .jang import left
+from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, make_theorem
+
+place = Function("place", Process, Message, Process)
+place_m = Function("place_m", Message, Message, Process)
+
+
+def is_latest_or_nonempty(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the tuple of m in CI of p is its sender's latest, or its D is not empty."""
+    return Or(Exists([left], S.D(p, m, left)), Not(Exists([k], And(S.tuple(p, k), before(m, k)))))
+
+
+def size_bound(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for at most n - 1 tuples per sender: their places differ, and none is the sender. The one
+    empty tuple that S5 may leave in the sender's own CI is counted separately."""
+    places = ForAll([m], Implies(S.tuple(p, m), is_place(lambda d: S.D(p, m, d), place(p, m), m)))
+    two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
+    unlike = And(two, m != n, is_latest_or_nonempty(p, m), is_latest_or_nonempty(p, n))
+    yield Condition("J-B1: places in CI", (*HYPOTHESES, places, unlike), place(p, m) != place(p, n))
+    yield Condition(
+        "J-B1: the sender is no place in CI", (*HYPOTHESES, places, S.tuple(p, m)), place(p, m) != sender(m)
+    )
+    left = And(S.tuple(p, m), Not(is_latest_or_nonempty(p, m)))
+    yield Condition("J-B1: the empty tuple before the latest is the process's own", (*HYPOTHESES, left), sender(m) == p)
+    both = And(two, Not(is_latest_or_nonempty(p, m)), Not(is_latest_or_nonempty(p, n)))
+    yield Condition("J-B1: it is one at most", (*HYPOTHESES, both), m == n)
+    sent = S.pasts.sent(x)
+    places = ForAll([m], Implies(S.CI_m(x, m), is_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
+    two = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)
+    yield Condition("J-B1: places in CI_m", (*HYPOTHESES, sent, places, two), place_m(x, m) != place_m(x, n))
+    alone = (*HYPOTHESES, sent, places, S.CI_m(x, m))
+    yield Condition("J-B1: the sender is no place in CI_m", alone, place_m(x, m) != sender(m))
+
+
+def refute_size_bound() -> Sequence[Condition]:
+    """Refute the printed bound: of three processes, 1 sends to 3, 2 and 2, and has three tuples of its own."""
+    world = interpretation_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
+    run = start_run(world, jang.some_state(), jang.initial)
+    for name in world.sends:
+        run = run.step(lambda s, name=name: jang.send(s, world.process(1), world.message(name)))  # type: ignore[misc]
+    three = And(*(run.state.tuple(world.process(1), world.message(name)) for name in world.sends))
+    return [run.condition("J-B1 as printed: at most n - 1 tuples of one sender", Not(three))]
+
+
+def refute_r6_remark() -> Sequence[Condition]:
+    """Refute that R6 matters only for multicast. Process 1 sends to 3, which delivers and replies. At 1, CI says that
+    the first message must reach 3 and CI_m does not, so R6 removes it."""
+    world = interpretation_of(a=(1, {3}), b=(3, {1}))
+    P, named = world.process, world.message
+    run = start_run(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
+    run = run.step(lambda s: jang.receive(s, P(3), named("a"))).step(lambda s: jang.send(s, P(3), named("b")))
+    without_R6 = jang.receive(run.state, P(1), named("b"), Steps(frozenset({"R6 CI", "R6 CI_m"}))).after
+    run = run.step(lambda s: jang.receive(s, P(1), named("b")))
+    after = And(run.state.tuple(P(1), m), run.state.D(P(1), m, d))
+    same = ForAll([m, d], after == And(without_R6.tuple(P(1), m), without_R6.D(P(1), m, d)))
+    return [run.condition("J-I4 as printed: without multicast R6 changes nothing", same)]
+
+
+def equivalent_to_ks(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that Jang and KS hold the same facts over the same pasts. A joint action is one action of
+    each system. Each invariant concerns only its own relations and the pasts, so both are preserved."""
+    assert KS.pasts == S.pasts
+    known = (*HYPOTHESES, *KS_KNOWN)
+    copy = jang.in_transit(S, j, M)
+    yield Condition("J-14: the same copies are receivable", (*known, copy), jang.ready(S, j, M) == ks.ready(KS, j, M))
+    exact = select_facts(jang.exactness(S), "CI is exact") + select_facts(ks.facts(KS), "LOG is exact")
+    stored = And(S.tuple(p, m), S.D(p, m, d)) == And(KS.entry(p, m), KS.D(p, m, d))
+    yield Condition("J-14: CI and LOG", exact, stored)
+    exact = select_facts(jang.exactness(S), "CI_m is exact", "DC is exact") + select_facts(ks.facts(KS), "O_M is exact")
+    carried = Or(And(S.CI_m(x, m), S.D_m(x, m, d)), And(S.DC(x, j, m), d == j))
+    same = carried == And(KS.O(x, j, m), KS.OD(x, j, m, d))
+    yield Condition("J-14: CI_m with DC, and O_M", (*exact, S.pasts.sent(x), dest(x, j)), same)
+
+
+def joint_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    """Yield the non-vacuity check that both invariants can hold with a ready copy in transit."""
+    yield "J-14: both at once", (*HYPOTHESES, *KS_KNOWN, jang.in_transit(S, j, M), jang.ready(S, j, M), *size_limit(2))
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "C-J-B1",
+        "Section 6.1",
+        'a component of CI has at most n-1 tuples ("one for each process")',
+        size_bound,
+        refutation=Refutation(refute_size_bound, ("jang", "--sends", "3", "--property", "C-J-B1"), 3),
+        repaired="at most n-1 tuples in every component of CI_m, and of CI but for the process's own, which may have "
+        "one empty tuple more: at most n",
+        on_paper=("injection",),
+        assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
+    ),
+    make_theorem(
+        "C-J-I4",
+        "Section 4.3",
+        "R6 matters only for multicast",
+        refutation=Refutation(
+            refute_r6_remark, ("jang", "--sends", "3", "--dests", "unicast", "--property", "C-J-I4"), 4
+        ),
+    ),
+    make_theorem(
+        "J-14",
+        "Sections 4.2 and, of KS, 4.3",
+        "in one and the same run, the facts of CI and DC of every copy and of every state equal those of KS",
+        equivalent_to_ks,
+        rests_on=(INDUCTION, KS_INDUCTION),
+        witness=joint_witness,
+    ),
+)

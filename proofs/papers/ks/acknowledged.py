@@ -1,0 +1,216 @@
+"""Proof that transport acknowledgements give causal order without control information, for any number of processes.
+
+The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the readings KS-28b, MF-1a, MF-2a and MF-3a. A
+process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
+acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes
+messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import interpretation_of, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Relation,
+    before,
+    d,
+    dest,
+    e,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    x,
+)
+from precede.proofs.framework.safety import M1, M2, RELIABLE, SENDER_ORDER, M, delivered_in_order, i, j, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from .synchronous import is_unicast
+
+LABELS = ("s2", "a2", "d1")
+
+
+@dataclass(frozen=True)
+class Buffers:
+    """The state. pasts: the applications' causal pasts. transmitted(m): m has left OUT. arrived(m): m has entered IN.
+    acknowledged(m): its sender knows of the arrival. ahead(m, n): m entered the same IN before n."""
+
+    pasts: Pasts
+    transmitted: Relation
+    arrived: Relation
+    acknowledged: Relation
+    ahead: Relation
+
+
+def some_state() -> Buffers:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    one = lambda name: Function(name, Message, Bool)  # noqa: E731
+    ahead = Function("ahead", Message, Message, Bool)
+    return Buffers(some_pasts(), one("transmitted"), one("arrived"), one("acknowledged"), ahead)
+
+
+def initial(s: Buffers) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    nothing = Not(Or(s.transmitted(m), s.arrived(m), s.acknowledged(m)))
+    return And(s.pasts.initially(), ForAll([m], nothing), ForAll([m, n], Not(s.ahead(m, n))))
+
+
+def send(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action s1: the application of i appends M to OUT."""
+    return Action("send", And(s.pasts.may_send(i, M), is_unicast(M)), replace(s, pasts=s.pasts.after_send(i, M)))
+
+
+def transmit(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action s2: the transport of i transmits M once all earlier messages are acknowledged."""
+    waits = steps("s2", ForAll([m], Implies(before(m, M), s.acknowledged(m))), BoolVal(True))
+    guard = And(s.pasts.sent(M), sender(M) == i, Not(s.transmitted(M)), waits)
+    return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
+
+
+def arrive(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action a1: M is appended to IN of j."""
+    after = replace(
+        s,
+        arrived=lambda m: Or(m == M, s.arrived(m)),
+        ahead=lambda m, n: Or(s.ahead(m, n), And(n == M, s.arrived(m), dest(m, j))),
+    )
+    return Action("arrival", And(s.transmitted(M), dest(M, j), Not(s.arrived(M))), after)
+
+
+def acknowledge(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action a2, a3: i receives the acknowledgement of M."""
+    there = steps("a2", s.arrived(M), s.transmitted(M))
+    after = replace(s, acknowledged=lambda m: Or(m == M, s.acknowledged(m)))
+    return Action("acknowledgement", And(there, sender(M) == i, Not(s.acknowledged(M))), after)
+
+
+def take(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action d1: the application of j takes M from the head of IN."""
+    head = ForAll([m], Implies(s.ahead(m, M), s.pasts.delivered(j, m, j)))
+    guard = And(s.arrived(M), dest(M, j), Not(s.pasts.delivered(j, M, j)), steps("d1", head, BoolVal(True)))
+    return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
+
+
+def facts(s: Buffers) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts about OUT and IN."""
+    sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
+    return [
+        ("a message has one destination",
+         ForAll([x, d, e], Implies(And(sent(x), dest(x, d), dest(x, e)), d == e))),
+        ("what is transmitted is sent", ForAll([m], Implies(s.transmitted(m), sent(m)))),
+        ("what arrives is transmitted", ForAll([m], Implies(s.arrived(m), s.transmitted(m)))),
+        ("what is acknowledged has arrived", ForAll([m], Implies(s.acknowledged(m), s.arrived(m)))),
+        ("what is delivered has arrived", ForAll([m, d], Implies(delivered(d, m, d), s.arrived(m)))),
+        ("OUT is emptied in order, and after an acknowledgement",
+         ForAll([m, n], Implies(And(before(m, n), s.transmitted(n)), s.acknowledged(m)))),
+        ("what others know has arrived", ForAll([p, m], Implies(And(past(p, m), p != sender(m)), s.arrived(m)))),
+        ("what others knew has arrived",
+         ForAll([x, m], Implies(And(sent(x), hb(m, x), sender(m) != sender(x)), s.arrived(m)))),
+        ("what is ahead has arrived at the same process",
+         ForAll([m, n, d], Implies(s.ahead(m, n), And(s.arrived(m), s.arrived(n), dest(m, d) == dest(n, d))))),
+        ("IN is in causal order",
+         ForAll([m, n, d], Implies(And(s.arrived(n), hb(m, n), dest(m, d), dest(n, d)), s.ahead(m, n)))),
+        ("what comes into IN one after the other is in order",
+         ForAll([m, n, d], Implies(And(s.arrived(m), s.arrived(n), dest(m, d), dest(n, d)),
+                                   Or(m == n, s.ahead(m, n), s.ahead(n, m))))),
+        ("nothing is ahead of itself", ForAll([m], Not(s.ahead(m, m)))),
+        ("what is ahead is so in one order",
+         ForAll([m, n, x], Implies(And(s.ahead(m, n), s.ahead(n, x)), s.ahead(m, x)))),
+        ("IN is emptied in order",
+         ForAll([m, n, d], Implies(And(s.ahead(m, n), delivered(d, n, d)), delivered(d, m, d)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+S = some_state()
+
+
+def arrival_lemmas(s: Buffers, action: Action) -> list[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that all messages in the past of M have arrived when M arrives."""
+    if action.name != "arrival":
+        return []
+    return [SENDER_ORDER, ("what happened before it has arrived", ForAll([m], Implies(hb(m, M), s.arrived(m))))]
+
+
+INDUCTION = WitnessedInduction(
+    "acknowledged",
+    S,
+    MESSAGE_AXIOMS,
+    initial,
+    with_pasts(facts),
+    lambda s, steps: (
+        send(s, i, M, steps),
+        transmit(s, i, M, steps),
+        arrive(s, j, M, steps),
+        acknowledge(s, i, M, steps),
+        take(s, j, M, steps),
+    ),
+    arrival_lemmas,
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that the heads of OUT and IN can always advance."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("acknowledged: M is delivered before M'", INDUCTION)
+    first = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
+    moves = Or(transmit(S, i, M).guard, arrive(S, j, M).guard, acknowledge(S, i, M).guard)
+    waits = (*HYPOTHESES, S.pasts.sent(M), sender(M) == i, dest(M, j), first, Not(S.acknowledged(M)))
+    yield Condition("acknowledged: the first message of OUT moves", waits, moves)
+    head = ForAll([m], Implies(S.ahead(m, M), delivered(j, m, j)))
+    waits = (*HYPOTHESES, S.arrived(M), dest(M, j), head, Not(delivered(j, M, j)))
+    yield Condition("acknowledged: the first message of IN can be taken", waits, take(S, j, M).guard)
+
+
+def one_unacknowledged(steps: Steps) -> Iterable[Condition]:
+    """Yield the condition that each sender has at most one transmitted, unacknowledged message."""
+    on_its_way = lambda m: And(S.transmitted(m), Not(S.acknowledged(m)))  # noqa: E731
+    two = (*HYPOTHESES, on_its_way(M1), on_its_way(M2), sender(M1) == sender(M2))
+    yield Condition("acknowledged: one message of a sender is on its way", two, M1 == M2)
+
+
+def refute_any_order() -> list[Condition]:
+    """Refute causal order if the application may take any message from IN (MF-1b). Process 2 sends a to 3, which
+    acknowledges it, and then b, which 3 takes first. The transport's steps count as separate steps here."""
+    w = interpretation_of(a=(2, {3}), b=(2, {3}))
+    two, three, a, b = w.process(2), w.process(3), w.message("a"), w.message("b")
+    run = start_run(w, S, initial).extend([
+        lambda s: send(s, two, a), lambda s: transmit(s, two, a), lambda s: arrive(s, three, a),
+        lambda s: acknowledge(s, two, a), lambda s: send(s, two, b), lambda s: transmit(s, two, b),
+        lambda s: arrive(s, three, b), lambda s: take(s, three, b, Steps(frozenset({"d1"}))),
+    ])  # fmt: skip
+    return [run.condition("MF-1b: causal order", run.state.pasts.causal_order())]
+
+
+ANY_ORDER_ARGS = (
+    "mattern-fuenfrocken", "--reading", "MF-1b", "--dests", "unicast", "--processes", "3", "--sends", "3",
+    "--property", "CausalOrder",
+)  # fmt: skip
+ASSUMPTIONS = (RELIABLE, "every message goes to one other process (MF-2a)")
+THEOREMS = (
+    Theorem("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
+          "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+          formula="causal order, also where a message is acknowledged before it is delivered (KS-28b); the first of OUT"
+          " can move until it is acknowledged, the first of IN can be taken"),
+    Theorem("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/README.md",
+          "CO without control information for unicast; at most one unacknowledged message per sender", (INDUCTION,),
+          one_unacknowledged, assumptions=ASSUMPTIONS, steps=("s2",)),
+    Theorem("C-KS-SC-MF-1b", "models/README.md", "with acknowledgements at the arrival, and any order of taking "
+          "messages from IN, causal order is kept", assumptions=ASSUMPTIONS, refutation=Refutation(refute_any_order, ANY_ORDER_ARGS, 6)),
+)  # fmt: skip

@@ -1,0 +1,206 @@
+"""Proof that a central coordinator gives causal order without control information, for any number of processes.
+
+Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
+Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, Const, ForAll, Function, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import interpretation_of, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    x,
+)
+from precede.proofs.framework.safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from .relays import ite_pasts
+
+LABELS = ("c1", "d1")
+
+coordinator = Const("coordinator", Process)
+
+
+@dataclass(frozen=True)
+class Centralised:
+    """The state. served(m): the coordinator has multicast m. ahead(m, n): it multicast m before n."""
+
+    pasts: Pasts
+    served: Relation
+    ahead: Relation
+
+
+def some_state() -> Centralised:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    ahead = Function("ahead", Message, Message, Bool)
+    return Centralised(some_pasts(), Function("served", Message, Bool), ahead)
+
+
+def initial(s: Centralised) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    return And(s.pasts.initially(), ForAll([m], Not(s.served(m))), ForAll([m, n], Not(s.ahead(m, n))))
+
+
+def multicast(s: Centralised, M: z3.ExprRef) -> Centralised:
+    """Return the state after the coordinator sends a copy of M to each destination."""
+    return replace(
+        s,
+        served=lambda m: Or(m == M, s.served(m)),
+        ahead=lambda m, n: Or(s.ahead(m, n), And(n == M, s.served(m))),
+    )
+
+
+def send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action s2: i asks the coordinator to multicast M."""
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i != coordinator)
+    return Action("request", guard, replace(s, pasts=s.pasts.after_send(i, M)))
+
+
+def coordinator_send(s: Centralised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which the coordinator multicasts a message of its own."""
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), i == coordinator)
+    return Action("own multicast", guard, multicast(replace(s, pasts=s.pasts.after_send(i, M)), M))
+
+
+def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action c1, c3: the coordinator multicasts a process's next request and delivers its own copy."""
+    fifo = steps("c1", ForAll([m], Implies(before(m, M), s.served(m))), BoolVal(True))
+    guard = And(s.pasts.sent(M), Not(s.served(M)), fifo)
+    taken = ite_pasts(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
+    return Action("multicast", guard, multicast(replace(s, pasts=taken), M))
+
+
+def receive(s: Centralised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action d1, d2: j delivers the next copy from the coordinator."""
+    due = ForAll([m], Implies(And(s.ahead(m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
+    copy = And(s.served(M), dest(M, j), j != coordinator, Not(s.pasts.delivered(j, M, j)))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M))
+    return Action("delivery", And(copy, steps("d1", due, BoolVal(True))), after)
+
+
+def facts(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts about the coordinator's order of multicasts."""
+    sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
+    return [
+        ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
+        ("what is served is sent", ForAll([m], Implies(s.served(m), sent(m)))),
+        ("the coordinator serves itself at once",
+         ForAll([m], Implies(And(sent(m), sender(m) == coordinator), s.served(m)))),
+        ("the coordinator delivers what it serves",
+         ForAll([m], Implies(And(s.served(m), dest(m, coordinator)), delivered(coordinator, m, coordinator)))),
+        ("what is delivered is served", ForAll([m, d], Implies(delivered(d, m, d), s.served(m)))),
+        ("requests are served in order", ForAll([m, n], Implies(And(before(m, n), s.served(n)), s.served(m)))),
+        ("what others know is served", ForAll([p, m], Implies(And(past(p, m), p != sender(m)), s.served(m)))),
+        ("what others knew is served",
+         ForAll([x, m], Implies(And(sent(x), hb(m, x), sender(m) != sender(x)), s.served(m)))),
+        ("what is ahead is served", ForAll([m, n], Implies(s.ahead(m, n), And(s.served(m), s.served(n))))),
+        ("one multicast is before another",
+         ForAll([m, n], Implies(And(s.served(m), s.served(n)), Or(m == n, s.ahead(m, n), s.ahead(n, m))))),
+        ("nothing is ahead of itself", ForAll([m], Not(s.ahead(m, m)))),
+        ("what is ahead is so in one order",
+         ForAll([m, n, x], Implies(And(s.ahead(m, n), s.ahead(n, x)), s.ahead(m, x)))),
+        ("the coordinator keeps causal order", ForAll([m, n], Implies(And(s.served(n), hb(m, n)), s.ahead(m, n)))),
+        ("copies are delivered in the order of the coordinator",
+         ForAll([m, n, d], Implies(And(s.ahead(m, n), dest(m, d), delivered(d, n, d)), delivered(d, m, d)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+S = some_state()
+
+
+def serve_lemmas(s: Centralised, action: Action) -> list[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that the coordinator serves all messages in the past of M before M."""
+    if action.name != "multicast":
+        return []
+    return [SENDER_ORDER, ("what happened before it is served", ForAll([m], Implies(hb(m, M), s.served(m))))]
+
+
+INDUCTION = WitnessedInduction(
+    "centralised",
+    S,
+    MESSAGE_AXIOMS,
+    initial,
+    with_pasts(facts),
+    lambda s, steps: (
+        send(s, i, M, steps),
+        coordinator_send(s, i, M, steps),
+        serve(s, M, steps),
+        receive(s, j, M, steps),
+    ),
+    serve_lemmas,
+    small=lambda s: one_message_among(i, j, coordinator),
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that the next request and the next copy can advance."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("centralised: M is delivered before M'", INDUCTION)
+    first = ForAll([m], Implies(before(m, M), S.served(m)))
+    yield Condition("centralised: the next request can be served",
+                    (*HYPOTHESES, S.pasts.sent(M), Not(S.served(M)), first), serve(S, M).guard)  # fmt: skip
+    due = ForAll([m], Implies(And(S.ahead(m, M), dest(m, j)), delivered(j, m, j)))
+    copy = (*HYPOTHESES, S.served(M), dest(M, j), Not(delivered(j, M, j)), due)
+    yield Condition("centralised: the next copy can be delivered", copy, receive(S, j, M).guard)
+
+
+def refute_unordered() -> list[Condition]:
+    """Refute causal order without FIFO: the coordinator sends a to 3, then b to 2 and 3; 3 delivers b first."""
+    w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
+    one, three, a, b = w.process(1), w.process(3), w.message("a"), w.message("b")
+    run = start_run(w, S, lambda s: And(initial(s), coordinator == one)).extend([
+        lambda s: coordinator_send(s, one, a), lambda s: coordinator_send(s, one, b),
+        lambda s: receive(s, three, b, Steps(frozenset({"d1"}))),
+    ])  # fmt: skip
+    return [run.condition("KS-29 without FIFO channels: causal order", run.state.pasts.causal_order())]
+
+
+UNORDERED_ARGS = (
+    "centralised",
+    "--channel",
+    "unordered",
+    "--processes",
+    "3",
+    "--sends",
+    "3",
+    "--property",
+    "CausalOrder",
+)
+SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, centralised"
+ASSUMPTIONS = (
+    "no copy is lost or duplicated",
+    "channels to and from the coordinator are FIFO (or numbered: KS-29seq d)",
+    "no process sends to itself; everything goes through the coordinator (KS-29a)",
+)
+THEOREMS = (
+    Theorem("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+          formula="causal order; the next request of a process can be served, the next copy to a process delivered"),
+    Theorem("C-KS-SC-KS-29", "models/README.md", "centralised, over channels that are not FIFO: causal order",
+          assumptions=ASSUMPTIONS[:1] + ASSUMPTIONS[2:], refutation=Refutation(refute_unordered, UNORDERED_ARGS, 3)),
+)  # fmt: skip

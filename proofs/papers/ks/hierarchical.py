@@ -1,0 +1,192 @@
+"""The hierarchical organisation (Kshemkalyani and Singhal 1998, Section 7.1; reading KS-30a) as a Z3 transition system.
+
+There are any number of processes and clusters. A process sends up to its cluster's representative, representatives send
+across to each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no
+control information. `pasts` defines the shared symbols (`hb`, `dest`).
+
+The only assumption about the algorithm among representatives is that each delivers a message once it has delivered its
+causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
+
+from precede.proofs.framework.pasts import (
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    x,
+)
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from .relays import ite_pasts
+
+LABELS = ("FIFO up", "r1", "FIFO down")
+
+rep = Function("rep", Process, Process)
+"""rep(p): the representative of the cluster of p."""
+reaches = Function("reaches", Message, Process, Bool)
+"""reaches(m, r): m goes to a process that r represents."""
+zone_hb = Function("zone_hb", Message, Message, Bool)
+"""zone_hb(m, x): m happened before x in the run among the representatives."""
+
+CLUSTER_AXIOMS = (
+    ("a representative represents itself", ForAll([p], rep(rep(p)) == rep(p))),
+    ("a message reaches the representatives of its destinations",
+     ForAll([m, p], reaches(m, p) == Exists([d], And(dest(m, d), rep(d) == p)))),
+)  # fmt: skip
+"""The axioms about clusters."""
+
+
+@dataclass(frozen=True)
+class Hierarchical:
+    """The state. passed(m): the representative of m's sender has forwarded m. taken(r, m): r has delivered m from
+    another representative. zone_past(r, m): m is in r's past among the representatives. ahead(r, m, n): r sent m down
+    before n."""
+
+    pasts: Pasts
+    passed: Relation
+    taken: Relation
+    zone_past: Relation
+    ahead: Relation
+
+    def down(self, r: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+        """Return the formula: r has sent m down to its destinations in r's cluster."""
+        return Or(self.taken(r, m), And(self.passed(m), rep(sender(m)) == r))
+
+
+def some_state() -> Hierarchical:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return Hierarchical(
+        some_pasts(),
+        Function("passed", Message, Bool),
+        Function("taken", Process, Message, Bool),
+        Function("zone_past", Process, Message, Bool),
+        Function("ahead", Process, Message, Message, Bool),
+    )
+
+
+def initial(s: Hierarchical) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    nothing = Not(Or(s.passed(m), s.taken(p, m), s.zone_past(p, m)))
+    return And(s.pasts.initially(), ForAll([p, m], nothing), ForAll([p, m, n], Not(s.ahead(p, m, n))))
+
+
+def after_send_down(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
+    """Return the state after r delivers M, if r is a destination, and sends it down to its cluster."""
+    return replace(
+        s,
+        pasts=ite_pasts(dest(M, r), s.pasts.after_delivery(r, M), s.pasts),
+        ahead=lambda p, m, n: Or(s.ahead(p, m, n), And(p == r, n == M, s.down(r, m))),
+    )
+
+
+def after_forward(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> Hierarchical:
+    """Return the state after r, the representative of M's sender, sends M across and down."""
+    return replace(
+        after_send_down(s, r, M),
+        passed=lambda m: Or(m == M, s.passed(m)),
+        zone_past=lambda p, m: Or(s.zone_past(p, m), And(p == r, m == M)),
+    )
+
+
+def records_past(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: M's past among the representatives is the current past of r."""
+    return ForAll([m], zone_hb(m, M) == s.zone_past(r, m))
+
+
+def send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which i sends M to its representative."""
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) != i)
+    return Action("send", guard, replace(s, pasts=s.pasts.after_send(i, M)))
+
+
+def representative_send(s: Hierarchical, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which the representative i sends M and forwards it at once."""
+    guard = And(s.pasts.may_send(i, M), Not(dest(M, i)), rep(i) == i, records_past(s, i, M))
+    sent = after_forward(s, i, M)
+    return Action("send of a representative", guard, replace(sent, pasts=s.pasts.after_send(i, M)))
+
+
+def pass_up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which r takes the next message of a cluster member and forwards it."""
+    fifo = steps("FIFO up", ForAll([m], Implies(before(m, M), s.passed(m))), BoolVal(True))
+    guard = And(s.pasts.sent(M), rep(sender(M)) == r, Not(s.passed(M)), fifo, records_past(s, r, M))
+    return Action("passing up", guard, after_forward(s, r, M))
+
+
+def pass_across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action r1: r delivers M from another representative, in causal order among them."""
+    due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), s.taken(r, m)))
+    copy = And(s.passed(M), reaches(M, r), rep(r) == r, rep(sender(M)) != r, Not(s.taken(r, M)))
+    after = replace(
+        after_send_down(s, r, M),
+        taken=lambda p, m: Or(s.taken(p, m), And(p == r, m == M)),
+        zone_past=lambda p, m: Or(s.zone_past(p, m), And(p == r, Or(m == M, zone_hb(m, M)))),
+    )
+    return Action("passing across", And(copy, steps("r1", due, BoolVal(True))), after)
+
+
+def receive(s: Hierarchical, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which j delivers the next copy from its representative."""
+    due = ForAll([m], Implies(And(s.ahead(rep(j), m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
+    copy = And(s.down(rep(j), M), dest(M, j), rep(j) != j, Not(s.pasts.delivered(j, M, j)))
+    after = replace(s, pasts=s.pasts.after_delivery(j, M))
+    return Action("delivery", And(copy, steps("FIFO down", due, BoolVal(True))), after)
+
+
+def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts about messages that pass up, across and down."""
+    sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
+    return [
+        ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
+        ("what is passed on is sent", ForAll([m], Implies(s.passed(m), sent(m)))),
+        ("a representative passes its own on at once",
+         ForAll([m], Implies(And(sent(m), rep(sender(m)) == sender(m)), s.passed(m)))),
+        ("what comes across is passed on",
+         ForAll([p, m], Implies(s.taken(p, m), And(s.passed(m), reaches(m, p), rep(sender(m)) != p, rep(p) == p)))),
+        ("what goes up goes up in order", ForAll([m, n], Implies(And(before(m, n), s.passed(n)), s.passed(m)))),
+        ("a representative delivers what it sends down",
+         ForAll([p, m], Implies(And(s.down(p, m), dest(m, p)), delivered(p, m, p)))),
+        ("what is delivered was sent down", ForAll([m, d], Implies(delivered(d, m, d), s.down(rep(d), m)))),
+        ("what representatives know is passed on", ForAll([p, m], Implies(s.zone_past(p, m), s.passed(m)))),
+        ("what they knew is passed on", ForAll([x, m], Implies(And(s.passed(x), zone_hb(m, x)), s.passed(m)))),
+        ("what a representative sends down it knows", ForAll([p, m], Implies(s.down(p, m), s.zone_past(p, m)))),
+        ("pasts of representatives are closed",
+         ForAll([p, m, n], Implies(And(s.zone_past(p, n), zone_hb(m, n)), s.zone_past(p, m)))),
+        ("their happened-before is transitive",
+         ForAll([m, n, x], Implies(And(s.passed(x), zone_hb(n, x), zone_hb(m, n)), zone_hb(m, x)))),
+        ("a representative has what it knows to be sent to it",
+         ForAll([p, m], Implies(And(s.zone_past(p, m), reaches(m, p)), s.down(p, m)))),
+        ("a representative knows what others in its cluster know",
+         ForAll([p, m], Implies(And(past(p, m), p != sender(m)), s.zone_past(rep(p), m)))),
+        ("it knows what others in its cluster knew",
+         ForAll([x, m], Implies(And(sent(x), hb(m, x), sender(m) != sender(x)), s.zone_past(rep(sender(x)), m)))),
+        ("what happened before happened before among representatives",
+         ForAll([m, x], Implies(And(s.passed(x), hb(m, x)), zone_hb(m, x)))),
+        ("what is ahead is sent down", ForAll([p, m, n], Implies(s.ahead(p, m, n), And(s.down(p, m), s.down(p, n))))),
+        ("a representative sends down one after the other",
+         ForAll([p, m, n], Implies(And(s.down(p, m), s.down(p, n)), Or(m == n, s.ahead(p, m, n), s.ahead(p, n, m))))),
+        ("nothing is ahead of itself", ForAll([p, m], Not(s.ahead(p, m, m)))),
+        ("what is ahead is so in one order",
+         ForAll([p, m, n, x], Implies(And(s.ahead(p, m, n), s.ahead(p, n, x)), s.ahead(p, m, x)))),
+        ("a representative sends down in causal order",
+         ForAll([p, m, n], Implies(And(s.down(p, n), hb(m, n), reaches(m, p)), s.ahead(p, m, n)))),
+        ("copies are delivered in the order of the representative",
+         ForAll([m, n, d], Implies(And(s.ahead(rep(d), m, n), dest(m, d), delivered(d, n, d)), delivered(d, m, d)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip

@@ -1,0 +1,180 @@
+"""Proof that Kshemkalyani-Singhal (KS) for broadcasts is safe, live and equivalent to Birman-Schiper-Stephenson (BSS).
+
+In this special case (Section 7.1; reading KS-24a) LOG and O_M hold one clock per sender. The number of processes is
+arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Message,
+    Pasts,
+    Process,
+    d,
+    dest,
+    hb,
+    m,
+    p,
+    sender,
+    some_pasts,
+    undelivered,
+    x,
+)
+from precede.proofs.framework.safety import M1, RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction, select_facts
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Theorem
+from ..baselines import bss
+from ..baselines.bss_theorems import INDUCTION as BSS_INDUCTION
+from ..baselines.bss_theorems import S as BSS
+
+LABELS = ("SND(2)", "SND(4)", "RCV(1)", "RCV(2)", "RCV(3)", "RCV(4)")
+
+
+@dataclass(frozen=True)
+class KSBroadcast:
+    """The state: ghost `pasts` and `senders`, the clocks LOG(p, a) and SR(p, a) of p, and O(x, a) on x."""
+
+    pasts: Pasts
+    senders: SenderCounts
+    LOG: Number
+    SR: Number
+    O: Number
+
+
+def some_state() -> KSBroadcast:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return KSBroadcast(
+        some_pasts(),
+        some_senders(),
+        Function("LOG", Process, Process, Int),
+        Function("SR", Process, Process, Int),
+        Function("O", Message, Process, Int),
+    )
+
+
+def initial(s: KSBroadcast) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    clocks = ForAll([p, a], And(s.LOG(p, a) == 0, s.SR(p, a) == 0))
+    return And(s.pasts.initially(), s.senders.initially(), clocks)
+
+
+def snd(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action SND: j broadcasts M with its LOG, and then advances its own clock in LOG."""
+    LOG = lambda p, a: If(And(p == j, a == j), number(M), s.LOG(p, a))  # noqa: E731
+    after = replace(
+        s,
+        pasts=s.pasts.after_send(j, M),
+        senders=s.senders.after_send(j, M),
+        LOG=steps("SND(4)", LOG, s.LOG),
+        O=lambda x, a: If(x == M, steps("SND(2)", s.LOG(j, a), IntVal(0)), s.O(x, a)),
+    )
+    return Action("SND", And(s.pasts.may_send(j, M), s.senders.takes(j, M), bss.is_broadcast(M)), after)
+
+
+def ready(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the delivery condition RCV(1): j has delivered the broadcasts of others that the copy counts."""
+    return ForAll([a], Implies(a != j, s.O(M, a) <= s.SR(j, a)))
+
+
+def rcv(s: KSBroadcast, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action RCV: j receives and delivers M."""
+    SR = lambda p, a: If(And(p == j, a == sender(M)), number(M), s.SR(p, a))  # noqa: E731
+
+    def O(a: z3.ExprRef) -> z3.ArithRef:
+        return steps("RCV(3)", If(a == sender(M), number(M), s.O(M, a)), s.O(M, a))
+
+    LOG = lambda p, a: If(p == j, larger(s.LOG(j, a), O(a)), s.LOG(p, a))  # noqa: E731
+    after = replace(
+        s,
+        pasts=s.pasts.after_delivery(j, M),
+        LOG=steps("RCV(4)", LOG, s.LOG),
+        SR=steps("RCV(2)", SR, s.SR),
+    )
+    return Action("RCV", And(undelivered(s.pasts, j, M), steps("RCV(1)", ready(s, j, M), BoolVal(True))), after)
+
+
+def facts(s: KSBroadcast) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts that relate the clocks to the causal pasts."""
+    sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
+    return [
+        *s.senders.facts(sent),
+        ("every message goes to all others", ForAll([x, d], Implies(sent(x), dest(x, d) == (d != sender(x))))),
+        ("LOG has clocks of messages sent", ForAll([p, a], And(s.LOG(p, a) >= 0, s.LOG(p, a) <= count(a)))),
+        ("SR has clocks of messages sent", ForAll([p, a], And(s.SR(p, a) >= 0, s.SR(p, a) <= count(a)))),
+        ("O_M has clocks of messages sent",
+         ForAll([x, a], Implies(sent(x), And(s.O(x, a) >= 0, s.O(x, a) <= count(a))))),
+        ("LOG has the own clock", ForAll([p], s.LOG(p, p) == count(p))),
+        ("O_M has the clock before its own", ForAll([x], Implies(sent(x), s.O(x, sender(x)) == number(x) - 1))),
+        ("LOG is the past", ForAll([p, m], Implies(sent(m), past(p, m) == (number(m) <= s.LOG(p, sender(m)))))),
+        ("O_M is the past of the message",
+         ForAll([x, m], Implies(And(sent(x), sent(m)), hb(m, x) == (number(m) <= s.O(x, sender(m)))))),
+        ("the first SR[a] messages of a are delivered",
+         ForAll([p, m], Implies(And(sent(m), sender(m) != p),
+                                delivered(p, m, p) == (number(m) <= s.SR(p, sender(m)))))),
+        ("what a process knows to be sent to it is delivered",
+         ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+S = some_state()
+INDUCTION = WitnessedInduction(
+    "KS, broadcast", S, (*MESSAGE_AXIOMS, *NUMBER_AXIOMS), initial, with_pasts(facts), send_or_deliver(snd, rcv)
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that RCV(1) holds once a copy's predecessors are delivered."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
+    due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
+    here = (*HYPOTHESES, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
+    named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == S.O(M, a), hb(M1, M))
+    yield Condition("KS, broadcast: the clock in O_M is that of a message", here, named)
+    yield Condition("KS, broadcast: what is due is ready", (*here, named), S.O(M, a) <= S.SR(j, a))
+
+
+KS_CLOCK_FACTS = select_facts(
+    facts(S), "LOG has clocks of messages sent", "LOG is the past",
+    "O_M has clocks of messages sent", "O_M is the past of the message", "O_M has the clock before its own",
+)  # fmt: skip
+BSS_CLOCK_FACTS = select_facts(
+    bss.facts(BSS), "V counts messages sent", "V is the past", "T counts messages sent",
+    "T is the past of the message, and the message", "T has the number of its message",
+)  # fmt: skip
+
+
+def same_as_bss(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself."""
+    vector = If(a == sender(M), BSS.T(M, a) - 1, BSS.T(M, a))
+    pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", BSS.V(p, a))]
+    for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
+        known = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), ours >= 1)
+        last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == ours)
+        numbered = select_facts(facts(S), "no number is left out")
+        nth = (*known, *numbered, S.senders.nth(a, ours) == M1)
+        yield Condition(f"KS-24: the last that {left} counts is a message", nth, last)
+        yield Condition(f"KS-24: {left} is not more than {right}", (*known, last), ours <= theirs)
+
+
+SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"
+ASSUMPTIONS = (RELIABLE, "every message goes to all others (KS-24a)")
+THEOREMS = (
+    Theorem("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
+          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+          formula="causal order; a copy whose predecessors are delivered passes RCV(1); O_M is one number a process"),
+    Theorem("C-KS-SC-VECTORS", SOURCE, "the broadcast case is equivalent to vector timestamps",
+          (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
+          formula="in the same run, LOG is the vector V of BSS, and O_M its timestamp without the message itself"),
+)  # fmt: skip

@@ -1,0 +1,173 @@
+"""Theorems 1 and 2 of Kshemkalyani-Singhal (KS): two rules are sufficient and necessary for causal order.
+
+The Propagation Constraints say which facts "m must still reach e" a copy has to carry, and the Delivery Condition makes
+it wait for those messages. A protocol is modelled only by `carries(x, e, m)`: the copy of x to e carries that fact. All
+other control information and state is left open. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
+state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, Implies, Not
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    d,
+    dest,
+    e,
+    hb,
+    m,
+    required_before,
+    some_pasts,
+    undelivered,
+    x,
+)
+from precede.proofs.framework.safety import M1, RELIABLE, M, i, j, predecessors_delivered
+from precede.proofs.framework.small_models import SmallInduction, size_limit
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from . import ks
+from .ks_safety import HYPOTHESES as KS_KNOWN
+from .ks_safety import S as KS
+
+LABELS = ("Propagation Constraints", "Delivery Condition")
+
+carries = Function("carries", Message, Process, Message, Bool)
+
+
+@dataclass(frozen=True)
+class Protocol:
+    """The state of an arbitrary protocol: only the causal pasts, since sent copies never change."""
+
+    pasts: Pasts
+
+
+S = Protocol(some_pasts())
+
+
+def ready(s: Protocol, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the Delivery Condition: j has delivered every message that the copy lists for j."""
+    return ForAll([m], Implies(carries(M, j, m), s.pasts.delivered(j, m, j)))
+
+
+def carries_required(x: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: each copy of x carries all required facts about its own destination."""
+    return ForAll([e, m], Implies(And(dest(x, e), required_before(x, m, e)), carries(x, e, m)))
+
+
+def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
+    """Return the actions: any send that carries the required facts, and any delivery that is ready."""
+    told = steps("Propagation Constraints", carries_required(M), BoolVal(True))
+    waits = steps("Delivery Condition", ready(s, j, M), BoolVal(True))
+    send = Action("a send", And(s.pasts.may_send(i, M), told), Protocol(s.pasts.after_send(i, M)))
+    delivery = Action("a delivery", And(undelivered(s.pasts, j, M), waits), Protocol(s.pasts.after_delivery(j, M)))
+    return send, delivery
+
+
+def delivery_lemmas(s: Protocol, action: Action) -> NamedFormulas:
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
+    return predecessors_delivered(s.pasts, j) if action.name == "a delivery" else ()
+
+
+INDUCTION = SmallInduction(
+    "any protocol",
+    S,
+    MESSAGE_AXIOMS,
+    lambda s: s.pasts.initially(),
+    lambda s: [
+        *s.pasts.facts(),
+        ("copies carry what is required", ForAll([x], Implies(s.pasts.sent(x), carries_required(x)))),
+        ("causal order", s.pasts.causal_order()),
+    ],
+    actions,
+    delivery_lemmas,
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def theorem_1(steps: Steps) -> Iterable[Condition]:
+    """Yield Theorem 1 (sufficiency): the invariant's causal order, as the paper defines it."""
+    hypotheses = (*HYPOTHESES, S.pasts.delivered(d, M, d), hb(M1, M), dest(M1, d))
+    yield Condition(
+        "T1: M' is delivered at d, M goes to d and was sent before M'", hypotheses, S.pasts.delivered(d, M1, d)
+    )
+
+
+MISSING = And(S.pasts.required(j, M1, d), Not(S.pasts.delivered(d, M1, d)))
+"""The fact that M1 must reach d is required at j, and d has not delivered M1 (delays are unbounded)."""
+OTHERS = ForAll([m], Implies(And(S.pasts.past(j, m), dest(m, d), m != M1), S.pasts.delivered(d, m, d)))
+"""Process d has delivered all other messages to d that j knows of."""
+PAST = (
+    *(formula for _, formula in (*MESSAGE_AXIOMS, *S.pasts.facts())),
+    S.pasts.causal_order(),
+    S.pasts.may_send(j, M),
+)
+"""Hypotheses: the run has kept causal order so far, and j now sends M."""
+OMITS_FACT = And(dest(M, d), ForAll([m], Implies(carries(M, d, m), And(hb(m, M), dest(m, d), m != M1))))
+"""M goes to d, and its copy carries any true facts except the one about M1."""
+AFTER = Protocol(S.pasts.after_send(j, M))
+
+
+def theorem_2(steps: Steps) -> Iterable[Condition]:
+    """Yield Theorem 2 (necessity): d delivers all that j knows of except M1, and then j's next message M."""
+    before = (*PAST[:-1], MISSING)
+    other = And(S.pasts.past(j, m), dest(m, d), m != M1)
+    yield Condition("T2: none of the others needs M1 first", (*before, other), Not(hb(M1, m)))
+    due = ForAll([x], Implies(And(hb(x, m), dest(x, d)), S.pasts.delivered(d, x, d)))
+    copy = And(other, Not(S.pasts.delivered(d, m, d)), due)
+    yield Condition("T2: of what must precede another, M1 is nothing", (*before, copy, hb(x, m), dest(x, d)), x != M1)
+    delivered = Protocol(S.pasts.after_delivery(d, m))
+    kept = And(delivered.pasts.required(j, M1, d), Not(delivered.pasts.delivered(d, M1, d)))
+    yield Condition("T2: its delivery leaves the fact required", (*before, copy, d != j), kept)
+    due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
+    known = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
+    yield Condition("T2: KS delivers what is due", known, ks.ready(KS, d, M))
+    sent = (*PAST, MISSING, OTHERS, OMITS_FACT)
+    yield Condition("T2: without the fact, M passes the Delivery Condition", sent, ready(AFTER, d, M))
+    wrong = AFTER.pasts.after_delivery(d, M)
+    order = And(wrong.delivered(d, M, d), hb(M1, M), dest(M1, d), Not(wrong.delivered(d, M1, d)))
+    yield Condition("T2: with M, causal order is lost", (*sent, d != j), order)
+    unheeded = (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j)
+    yield Condition("T2: so it is with the fact, if nobody waits", unheeded, order)
+
+
+def necessity_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    """Yield the non-vacuity checks: the fact can be missing from the copy, or carried and ignored."""
+    yield "T2: the fact can be missing", (*PAST, MISSING, OTHERS, OMITS_FACT, d != j, *size_limit())
+    yield "T2: it can be ignored", (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j, *size_limit())
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    Theorem(
+        "C-KS-T1",
+        "Kshemkalyani, Singhal 1998, Theorem 1",
+        "propagation constraints + Delivery Condition imply CO",
+        (INDUCTION,),
+        theorem_1,
+        assumptions=(RELIABLE,),
+        steps=LABELS,
+        formula="it suffices that every copy carries what is required of its own destination",
+    ),
+    Theorem(
+        "C-KS-T2",
+        "Kshemkalyani, Singhal 1998, Theorem 2",
+        "both are necessary: if a required fact is missing, or the Delivery Condition is ignored, CO is violated",
+        (),
+        theorem_2,
+        necessity_witnesses,
+        assumptions=(RELIABLE, "no process sends to itself", "what copies carry is true"),
+        on_paper=("minimal", "cut", "one path"),
+        formula="of what a copy says about its own destination: without it, some continuation violates CO:"
+        " d delivers all that j knows to be sent to d but M, which is still on its "
+        "way; then j sends M' to d, whose copy may carry any other facts, and d delivers it (KS-33)",
+    ),
+)

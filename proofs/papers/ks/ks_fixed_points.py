@@ -1,0 +1,76 @@
+"""Section 3.2 and Corollary 1 of Kshemkalyani-Singhal (KS): the fixed points of the fact "m must still reach d".
+
+The fact travels until a fixed point: the delivery of m at d (FP1), or a first later send to d (FP2). `S` is an
+arbitrary state of the system in `ks`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+import z3
+from z3 import And, ForAll, Implies, Not
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import MESSAGE_AXIOMS, d, delivered_before, dest, hb, m, p, required_before, x
+from precede.proofs.framework.safety import M, j
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import Steps
+from precede.proofs.framework.theorem import Theorem
+from . import ks
+from .ks_paths import INVARIANT, carried, stored, y
+from .ks_safety import HYPOTHESES, INDUCTION, S, delivery_lemmas, make_theorem
+
+OWN_DELIVERIES = SmallInduction(
+    "KS, own deliveries",
+    S,
+    (*MESSAGE_AXIOMS, *INVARIANT),
+    ks.initial,
+    lambda s: [
+        (
+            "what a process knows to be sent to it is delivered there",
+            ForAll([p, m], Implies(And(s.pasts.past(p, m), dest(m, p)), s.pasts.delivered(p, m, p))),
+        )
+    ],
+    INDUCTION.actions,
+    delivery_lemmas,
+)
+
+
+def corollary_1(steps: Steps) -> Iterable[Condition]:
+    """Yield Corollary 1: the fact is in LOG before an FP2, and that send carries it to d."""
+    snd, _ = INDUCTION.actions(S, steps)
+    fp2 = And(
+        S.pasts.past(j, m), dest(m, d), dest(M, d), Not(S.pasts.covered(j, m, d)), Not(S.pasts.delivered(j, m, d))
+    )
+    yield Condition("C1: the fact is in LOG before an FP2", (*HYPOTHESES, snd.guard, fp2), stored(S, j, m, d))
+    yield Condition("C1: an FP2 carries it to d", (*HYPOTHESES, snd.guard, fp2), carried(snd.after, M, d, m, d))
+
+
+def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: x is a fixed point FP2 of the fact that m must reach d."""
+    return And(S.pasts.sent(x), required_before(x, m, d), dest(x, d))
+
+
+def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that fixed points are concurrent, and no send to d lies between m and FP1."""
+    two = (*HYPOTHESES, is_fp2(x, m, d), is_fp2(y, m, d))
+    yield Condition("FP: two FP2 are concurrent", two, Not(hb(x, y)))
+    yield Condition("FP: no FP1 is before an FP2", (*HYPOTHESES, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))
+    _, rcv = INDUCTION.actions(S, steps)
+    own = tuple(formula for _, formula in OWN_DELIVERIES.invariant(S))
+    known = (*HYPOTHESES, *own, rcv.guard, dest(x, j), hb(M, x))
+    yield Condition("FP: no later send to d is before FP1", (*known, rcv.after.pasts.past(j, x)), z3.BoolVal(False))
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "C-KS-FP",
+        "Section 3.2",
+        "distinct fixed points of one fact are concurrent; at an FP2 the delivery is not in "
+        "the past; no send to d lies strictly between (i,a) and an FP1",
+        fixed_points_concurrent,
+        rests_on=(INDUCTION, OWN_DELIVERIES),
+    ),
+    make_theorem("C-KS-C1", "Corollary 1", "the fact reaches its fixed points", corollary_1),
+)

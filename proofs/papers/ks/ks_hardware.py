@@ -1,0 +1,142 @@
+"""Proof that Kshemkalyani-Singhal (KS) works with hardware multicast (Section 4.5, first note; reading KS-9a).
+
+All destinations get the same packet with the sender's whole LOG. At the start of RCV(3), each reduces it as SND(2)
+otherwise would. `ks` defines the original steps. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
+state.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+import z3
+from z3 import And, BoolVal, ForAll, Implies, Not, Or
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    d,
+    delivered_before,
+    dest,
+    e,
+    hb,
+    is_due,
+    latest_before,
+    m,
+    p,
+    required_before,
+    undelivered,
+    x,
+)
+from precede.proofs.framework.safety import M, j, predecessors_delivered, with_pasts
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Theorem
+from . import ks
+from .ks_safety import make_theorem
+
+S = ks.some_state()
+
+
+def snd(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action SND, in which SND(2) attaches the whole LOG."""
+    action = ks.snd(s, j, M, steps)
+    sent = replace(
+        action.after,
+        O=lambda x, e, m: z3.If(x == M, s.entry(j, m), s.O(x, e, m)),
+        OD=lambda x, e, m, d: z3.If(x == M, s.D(j, m, d), s.OD(x, e, m, d)),
+    )
+    return replace(action, after=sent)
+
+
+def reduce_packet(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS:
+    """Return the state in which the copy of M to j is reduced as SND(2) would have done."""
+
+    def OD(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        left = steps("SND(2) delete", And(s.OD(M, j, m, d), Not(dest(M, d))), s.OD(M, j, m, d))
+        return Or(left, steps("SND(2) keep", And(d == j, s.OD(M, j, m, j)), BoolVal(False)))
+
+    entries = lambda m: s.O(M, j, m)  # noqa: E731
+    O = steps("SND(2) purge", ks.purged(entries, OD), entries)
+    here = lambda x, e: And(x == M, e == j)  # noqa: E731
+    return replace(
+        s,
+        O=lambda x, e, m: z3.If(here(x, e), O(m), s.O(x, e, m)),
+        OD=lambda x, e, m, d: z3.If(here(x, e), OD(m, d), s.OD(x, e, m, d)),
+    )
+
+
+def rcv(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action RCV: RCV(1) tests the packet as it arrived, and RCV(2) to RCV(5) use the reduced one. The state
+    keeps the original packet, which no later step reads."""
+    after = replace(ks.rcv(reduce_packet(s, j, M, steps), j, M, steps).after, O=s.O, OD=s.OD)
+    return Action("RCV", And(ks.in_transit(s, j, M), steps("RCV(1)", ks.ready(s, j, M), BoolVal(True))), after)
+
+
+def facts(s: ks.KS) -> list[tuple[str, z3.BoolRef]]:
+    """Return the conjuncts of KS, except that a packet carries all facts required at its sender."""
+    exact = ForAll(
+        [x, e, m, d],
+        Implies(And(s.pasts.sent(x), dest(x, e)), And(s.O(x, e, m), s.OD(x, e, m, d)) == required_before(x, m, d)),
+    )
+    return [(name, exact if name == "O_M is exact" else formula) for name, formula in ks.facts(s)]
+
+
+def delivery_lemmas(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
+    if action.name != "RCV":
+        return ()
+    must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
+    return (
+        (
+            "the latest of what must come first was delivered or required",
+            ForAll([m], Implies(must, Or(delivered_before(M, latest, j), required_before(M, latest, j)))),
+        ),
+        *predecessors_delivered(s.pasts, j),
+    )
+
+
+INDUCTION = SmallInduction(
+    "KS on hardware multicast",
+    S,
+    MESSAGE_AXIOMS,
+    ks.initial,
+    with_pasts(facts),
+    lambda s, steps: (snd(s, j, M, steps), rcv(s, j, M, steps)),
+    delivery_lemmas,
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def same_behaviour(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that LOG and the receivable copies are as in plain KS, and that a packet carries extra facts
+    only about its own destinations."""
+    stored = And(S.entry(p, m), S.D(p, m, d))
+    yield Condition("V1: LOG", HYPOTHESES, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, j))
+    carried = And(S.O(x, j, m), S.OD(x, j, m, d))
+    without = And(required_before(x, m, d), Or(d == j, Not(dest(x, d))))
+    yield Condition("V1: what is more is about Dests", (*sent, carried, Not(without)), And(dest(x, d), d != j))
+    yield Condition("V1: nothing is less", (*sent, without), carried)
+    send, delivery = INDUCTION.actions(S, steps)
+    yield Condition("V1: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), send.guard)
+    yield Condition("V1: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
+    yield Condition("V1: what is due is ready", (*HYPOTHESES, is_due(S.pasts, j, M)), delivery.guard)
+    before_it = (*HYPOTHESES, delivery.guard, hb(m, M), dest(m, j))
+    first = tuple(formula for _, formula in delivery_lemmas(S, delivery))
+    yield Condition("V1: what is ready is due", (*before_it, first[-1]), S.pasts.delivered(j, m, j))
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "C-KS-V1",
+        "Section 4.5",
+        "hardware multicast: same behaviour, larger control part only on the multicast itself, no further growth",
+        same_behaviour,
+        rests_on=(INDUCTION,),
+        formula="LOG is exact as ever, causal order holds, a copy is ready just when what must precede it is delivered,"
+        " and a packet carries more only about its own other destinations",
+        steps=tuple(label for label in ks.LABELS if label not in ("SND(2) keep", "SND(2) purge")),
+    ),
+)

@@ -1,0 +1,262 @@
+"""Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): how facts travel along paths.
+
+A fact says "m must still reach d". A path is a sequence of edges of the computation graph, so each statement is proved
+for the edges into and out of one event. Local edges are labelled with LOG. Message edges are labelled with O_M and, on
+arrival, the message's own entry. `S` is an arbitrary state of the system in `ks`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+import z3
+from z3 import And, Const, Exists, ForAll, Function, If, Implies, Not, Or
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Message,
+    Process,
+    before,
+    covered_before,
+    d,
+    delivered_before,
+    dest,
+    e,
+    hb,
+    m,
+    n,
+    p,
+    required_before,
+    x,
+)
+from precede.proofs.framework.safety import M, j
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Induction, Theorem
+from . import ks
+from .ks_safety import HYPOTHESES, INDUCTION, S, make_theorem
+
+y = Const("y", Message)
+INVARIANT = tuple((f"KS: {name}", formula) for name, formula in ks.invariant(S))
+
+
+def stored(s: ks.KS, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: LOG of p, the label of the local edge, says that m must reach d."""
+    return And(s.entry(p, m), s.D(p, m, d))
+
+
+def carried(s: ks.KS, x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: O_M of the copy of x to e says that m must reach d."""
+    return And(s.O(x, e, m), s.OD(x, e, m, d))
+
+
+@dataclass(frozen=True)
+class CoverState:
+    """A KS state with the ghost first(p, m, d): the first send to d after m that p knows of, if any."""
+
+    state: ks.KS
+    first: z3.FuncDeclRef
+
+
+first_before = Function("first_before", Message, Message, Process, Message)
+COVERS = CoverState(S, Function("first", Process, Message, Process, Message))
+
+
+def cover_facts(s: CoverState) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant about `first`, which exists because pasts are finite; each event updates it."""
+    c, b = s.first(p, m, d), first_before(x, m, d)
+    is_first = And(hb(m, c), dest(c, d), Not(covered_before(c, m, d)))
+    was_first = And(hb(b, x), hb(m, b), dest(b, d), Not(covered_before(b, m, d)))
+    return [
+        ("deliveries in a past stay in it",
+         ForAll([p, x, m, d], Implies(And(s.state.pasts.past(p, x), delivered_before(x, m, d)),
+                                      s.state.pasts.delivered(p, m, d)))),
+        ("deliveries before a send stay before what follows",
+         ForAll([x, y, m, d], Implies(And(s.state.pasts.sent(x), hb(y, x), delivered_before(y, m, d)),
+                                      delivered_before(x, m, d)))),
+        ("the first cover",
+         ForAll([p, m, d], Implies(s.state.pasts.covered(p, m, d), And(s.state.pasts.past(p, c), is_first)))),
+        ("the first cover before a send",
+         ForAll([x, m, d], Implies(And(s.state.pasts.sent(x), covered_before(x, m, d)), was_first))),
+    ]  # fmt: skip
+
+
+def cover_actions(s: CoverState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
+    """Return the actions of KS, extended to update `first`."""
+    snd, rcv = INDUCTION.actions(s.state, steps)
+    covered = s.state.pasts.covered
+    same = ForAll([m, d], first_before(M, m, d) == s.first(j, m, d))
+    sent = CoverState(snd.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), M, s.first(p, m, d)))
+    brought = lambda m, d: If(covered_before(M, m, d), first_before(M, m, d), M)  # noqa: E731
+    received = CoverState(
+        rcv.after,
+        lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), brought(m, d), s.first(p, m, d)),
+    )
+    return Action("SND", And(snd.guard, same), sent), Action("RCV", rcv.guard, received)
+
+
+FIRST_COVERS = Induction(
+    "KS, first covers",
+    COVERS,
+    (*MESSAGE_AXIOMS, *INVARIANT),
+    lambda s: ks.initial(s.state),
+    cover_facts,
+    cover_actions,
+)
+
+
+def lemma_3(steps: Steps) -> Iterable[Condition]:
+    """Yield Lemma 3: outgoing edges have each incoming entry, or a newer one of the same sender."""
+
+    def newer(entry: Callable[[z3.ExprRef], z3.BoolRef]) -> z3.BoolRef:
+        return Exists([n], And(entry(n), Or(n == m, before(m, n))))
+
+    snd, rcv = INDUCTION.actions(S, steps)
+    known = (*HYPOTHESES, snd.guard, S.entry(j, m))
+    yield Condition("L3: LOG to LOG, SND", known, newer(lambda n: snd.after.entry(j, n)))
+    yield Condition("L3: LOG to O_M", (*known, dest(M, e)), newer(lambda n: snd.after.O(M, e, n)))
+    known = (*HYPOTHESES, rcv.guard)
+    yield Condition("L3: LOG to LOG, RCV", (*known, S.entry(j, m)), newer(lambda n: rcv.after.entry(j, n)))
+    brought = Or(m == M, S.O(M, j, m))
+    yield Condition("L3: O_M to LOG", (*known, brought), newer(lambda n: rcv.after.entry(j, n)))
+
+
+def lemma_5(steps: Steps) -> Iterable[Condition]:
+    """Yield Lemma 5: a fact about m on an outgoing edge was on every incoming edge whose past has m."""
+    snd, rcv = INDUCTION.actions(S, steps)
+    known = (*HYPOTHESES, snd.guard, S.pasts.past(j, m))
+    yield Condition("L5: LOG to LOG, SND", (*known, stored(snd.after, j, m, d)), stored(S, j, m, d))
+    yield Condition("L5: LOG to O_M", (*known, dest(M, e), carried(snd.after, M, e, m, d)), stored(S, j, m, d))
+    known = (*HYPOTHESES, rcv.guard, stored(rcv.after, j, m, d))
+    yield Condition("L5: LOG to LOG, RCV", (*known, S.pasts.past(j, m)), stored(S, j, m, d))
+    yield Condition("L5: O_M to LOG", (*known, hb(m, M)), carried(S, M, j, m, d))
+    yield Condition("L5: the own entry to LOG", (*known, m == M), dest(M, d))
+
+
+def lemma_6(steps: Steps) -> Iterable[Condition]:
+    """Yield Lemma 6: if the incoming edges have the fact and an outgoing one drops it, LOG had it."""
+    snd, rcv = INDUCTION.actions(S, steps)
+    local = Implies(S.pasts.past(j, m), stored(S, j, m, d))
+    dropped = Or(Not(stored(snd.after, j, m, d)), And(dest(M, e), Not(carried(snd.after, M, e, m, d))))
+    yield Condition("L6: SND", (*HYPOTHESES, snd.guard, S.pasts.past(j, m), local, dropped), stored(S, j, m, d))
+    message = Implies(hb(m, M), carried(S, M, j, m, d))
+    known = And(Or(S.pasts.past(j, m), m == M, hb(m, M)), dest(m, d), Not(And(m == M, d == j)))
+    hypotheses = (*HYPOTHESES, rcv.guard, known, local, message)
+    yield Condition("L6: RCV passes it on, and is no such event", hypotheses, stored(rcv.after, j, m, d))
+
+
+def is_guaranteed(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: p's past has the delivery of m at d, or a later send that carried the fact to d."""
+    carrier = And(s.pasts.past(p, y), hb(m, y), dest(y, d), carried(s, y, d, m, d))
+    return Or(s.pasts.delivered(p, m, d), Exists([y], carrier))
+
+
+def theorem_3(steps: Steps) -> Iterable[Condition]:
+    """Yield Theorem 3 after each event: the first send to d after m carried the fact, unless its sender knew of the
+    delivery."""
+    snd, rcv = cover_actions(COVERS, steps)
+    given = (*HYPOTHESES, *(formula for _, formula in cover_facts(COVERS)))
+    for action in (snd, rcv):
+        after = action.after.state
+        c = action.after.first(j, m, d)
+        held = (*given, action.guard, after.pasts.past(j, m), dest(m, d))
+        lemma = Implies(
+            after.pasts.covered(j, m, d),
+            And(after.pasts.past(j, c), hb(m, c), dest(c, d), Not(covered_before(c, m, d))),
+        )
+        yield Condition(f"T3: the first cover, {action.name}", held, lemma)
+        told = Implies(delivered_before(c, m, d), after.pasts.delivered(j, m, d))
+        kept = tuple(f for name, f in cover_facts(action.after) if name == "deliveries in a past stay in it")
+        held = (*held, *kept)
+        yield Condition(f"T3: what it knew is known, {action.name}", (*held, lemma, after.pasts.covered(j, m, d)), told)
+        exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
+        sent = after.pasts.sent(c)
+        yield Condition(f"T3: it is sent, {action.name}", (*held, lemma, after.pasts.covered(j, m, d)), sent)
+        cut = (
+            *exact,
+            after.pasts.past(j, m),
+            dest(m, d),
+            lemma,
+            Implies(after.pasts.covered(j, m, d), And(told, sent)),
+        )
+        yield Condition(f"T3: LOG, {action.name}", (*cut, Not(stored(after, j, m, d))), is_guaranteed(after, j))
+    after = snd.after.state
+    exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
+    dropped = Not(carried(after, M, e, m, d))
+    held = (*HYPOTHESES, snd.guard, S.pasts.past(j, m), dest(m, d), dest(M, e), dropped, stored(S, j, m, d))
+    yield Condition("T3: O_M", held, And(dest(M, d), carried(after, M, d, m, d)))
+
+
+def theorem_6(steps: Steps) -> Iterable[Condition]:
+    """Yield Theorem 6: no outgoing edge has a fact whose fixed point is at or before the event."""
+    snd, rcv = INDUCTION.actions(S, steps)
+    ended = Or(S.pasts.delivered(j, m, d), S.pasts.covered(j, m, d))
+    known = (*HYPOTHESES, snd.guard)
+    yield Condition("T6: LOG, SND", (*known, ended), Not(stored(snd.after, j, m, d)))
+    yield Condition("T6: O_M", (*known, ended, dest(M, e)), Not(carried(snd.after, M, e, m, d)))
+    ended = Or(rcv.after.pasts.delivered(j, m, d), rcv.after.pasts.covered(j, m, d))
+    yield Condition("T6: LOG, RCV", (*HYPOTHESES, rcv.guard, ended), Not(stored(rcv.after, j, m, d)))
+    to_d = And(S.pasts.past(j, m), dest(M, d))
+    yield Condition("T6: LOG, at an FP2", (*known, to_d), Not(stored(snd.after, j, m, d)))
+    yield Condition("T6: O_M, at an FP2", (*known, to_d, dest(M, e), carried(snd.after, M, e, m, d)), e == d)
+
+
+def implicit_entries(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that no fact about m is required if m has no entry and a newer message has one."""
+    known = (*HYPOTHESES, before(m, n), S.entry(p, n), Not(S.entry(p, m)))
+    yield Condition("IMPL: LOG", known, And(S.pasts.past(p, m), Not(S.pasts.required(p, m, d))))
+    known = (*HYPOTHESES, S.pasts.sent(x), dest(x, e), before(m, n), S.O(x, e, n), Not(S.O(x, e, m)))
+    lost = And(required_before(x, m, d), Or(d == e, Not(dest(x, d))))
+    yield Condition("IMPL: O_M", known, And(hb(m, x), Not(lost)))
+
+
+PATHS = ("paths",)
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "C-KS-IMPL",
+        "Section 4.2",
+        "if l(i,a2) is in LOG and a1 < a2 then l(i,a1) is (explicitly or implicitly) in LOG",
+        implicit_entries,
+        formula="a known message that is older than one with an entry, and has none, is required nowhere",
+    ),
+    make_theorem(
+        "C-KS-L3",
+        "Lemma 3",
+        "TS never decreases along any path of the computation graph (LOG on local edges, O_M on message edges)",
+        lemma_3,
+        on_paper=PATHS,
+    ),
+    make_theorem(
+        "C-KS-L5",
+        "Lemma 5",
+        "along any path from (i,a) the D-field of entry (i,a) only shrinks",
+        lemma_5,
+        on_paper=PATHS,
+    ),
+    make_theorem(
+        "C-KS-L6",
+        "Lemma 6",
+        "if (k,c), not Deliver_d(M(i,a)), is a first event after (i,a) that fails to pass the fact "
+        "on some outgoing edge, the fact is in LOG_k just before (k,c)",
+        lemma_6,
+        formula="of the events before (k,c) only those with an edge into it need to have passed the fact",
+    ),
+    make_theorem(
+        "C-KS-T3",
+        "Theorem 3",
+        "if (j,b) after (i,a) does not pass the fact on some outgoing edge, then "
+        "Deliver_d(M(i,a)) is at or before (j,b), or some send (k,c) to d, after (i,a), at or before (j,b), carried the"
+        " fact to d",
+        theorem_3,
+        rests_on=(INDUCTION, FIRST_COVERS),
+    ),
+    make_theorem(
+        "C-KS-T6",
+        "Theorem 6",
+        "the fact is on no outgoing edge of (j,b) if Deliver_d(M) is at or before (j,b), or a "
+        "send to d lies strictly between (i,a) and (j,b); if there is none and (j,b) sends to d, the fact goes only on "
+        "the copy to d",
+        theorem_6,
+    ),
+)

@@ -1,0 +1,198 @@
+"""Refutations of Kshemkalyani-Singhal (KS) as printed, of other readings of its steps, and of lookahead (Section 4.5).
+
+Each refutation scripts a counterexample of the Python model. Z3 confirms that the run is possible in the system of `ks`
+and that the claim fails after it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+import z3
+from z3 import And, ForAll, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import Interpretation, Run, Step, interpretation_of, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import before, d, dest, m, n, p
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from . import ks
+from .ks_paths import stored
+from .ks_safety import make_theorem
+
+PRINTED = Steps(frozenset({"RCV(4) first test"}))
+"""RCV(4) as printed. Its first test requires an entry of LOG to be absent from LOG, so it never fires."""
+
+
+def run_of(world: Interpretation, steps: Sequence[Step[ks.KS]]) -> Run[ks.KS]:
+    """Return the run of KS that takes these steps."""
+    return start_run(world, ks.some_state(), ks.initial).extend(steps)
+
+
+def snd(world: Interpretation, j: int, M: str) -> Step[ks.KS]:
+    """Return the step in which j sends M."""
+    return lambda s: ks.snd(s, world.process(j), world.message(M))
+
+
+def rcv(world: Interpretation, j: int, M: str, steps: Steps = ALL_STEPS) -> Step[ks.KS]:
+    """Return the step in which j delivers M."""
+    return lambda s: ks.rcv(s, world.process(j), world.message(M), steps)
+
+
+def nothing_redundant(s: ks.KS) -> z3.BoolRef:
+    """Return the formula: LOG holds only required facts."""
+    return ForAll([p, m, d], Implies(stored(s, p, m, d), s.pasts.required(p, m, d)))
+
+
+def nothing_missing(s: ks.KS) -> z3.BoolRef:
+    """Return the formula: LOG holds all required facts."""
+    return ForAll([p, m, d], Implies(s.pasts.required(p, m, d), stored(s, p, m, d)))
+
+
+def refute_printed_guard() -> Sequence[Condition]:
+    """Refute minimality as printed: 1 sends a, then b, which supersedes it, and relearns a from 3."""
+    w = interpretation_of(a=(1, {2, 3}), b=(1, {2, 3}), c=(3, {1}))
+    run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), rcv(w, 3, "a"), snd(w, 3, "c"), rcv(w, 1, "c", PRINTED)])
+    return [run.condition("KS-2a: LOG has nothing redundant", nothing_redundant(run.state))]
+
+
+def printed_guard_never_holds(steps: Steps) -> Iterable[Condition]:
+    """Yield the condition that the printed guard is false for every entry of LOG."""
+    s = ks.some_state()
+    yield Condition(
+        "KS-2a: the printed guard never holds", (s.entry(p, n),), Not(And(before(m, n), Not(s.entry(p, n))))
+    )
+
+
+def send_shared(s: ks.KS, w: Interpretation, j: int, M: str, lowest: int) -> Action:
+    """Return SND with one O_M reduced for each destination in turn: all but the lowest lose their facts."""
+    action = ks.snd(s, w.process(j), w.message(M))
+    after, this = action.after, w.message(M)
+    first = w.process(lowest)
+
+    def OD(x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+        return And(after.OD(x, e, m, d), Or(x != this, e == first, Not(dest(this, d))))
+
+    return replace(action, after=replace(after, OD=OD))
+
+
+def refute_shared_copy() -> Sequence[Condition]:
+    """Refute KS-6c: 1 sends a to 3, then b to 2 and 3. The copy of b to 3, made from that to 2, omits a."""
+    w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
+    run = run_of(w, [snd(w, 1, "a"), lambda s: send_shared(s, w, 1, "b", 2), rcv(w, 3, "b")])
+    return [run.condition("KS-6c: causal order", run.state.pasts.causal_order())]
+
+
+def refute_own_entry() -> Sequence[Condition]:
+    """Refute KS-32b: if a message's O_M contains its own entry, the message waits for itself."""
+    w = interpretation_of(a=(1, {3}))
+
+    def send(s: ks.KS) -> Action:
+        action, a = ks.snd(s, w.process(1), w.message("a")), w.message("a")
+        O = lambda x, e, m: Or(action.after.O(x, e, m), And(x == a, m == a))  # noqa: E731
+        OD = lambda x, e, m, d: z3.If(And(x == a, m == a), dest(a, d), action.after.OD(x, e, m, d))  # noqa: E731
+        return replace(action, after=replace(action.after, O=O, OD=OD))
+
+    run = run_of(w, [send])
+    return [
+        run.condition("KS-32b: a copy without predecessors is ready", ks.ready(run.state, w.process(3), w.message("a")))
+    ]
+
+
+def refute_literal_section_4_2() -> Sequence[Condition]:
+    """Refute that older entries stay in LOG: 1 sends twice to 3, and the first entry is purged."""
+    w = interpretation_of(a=(1, {3}), b=(1, {3}))
+    run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b")])
+    older = ForAll([p, m, n], Implies(And(run.state.entry(p, n), before(m, n)), run.state.entry(p, m)))
+    return [run.condition("IMPL: an entry has all older ones of its sender with it", older)]
+
+
+LOOKAHEAD_SKIPS = {
+    "a": frozenset({"RCV(3) insert", "RCV(3) delete"}),
+    "b": frozenset({"RCV(3) insert", "RCV(3) delete", "RCV(4) union"}),
+    "c": frozenset[str](),
+    "d": frozenset({"RCV(3) delete"}),
+}
+"""The parts of RCV(3) to RCV(5) that lookahead skips, for each letter of reading KS-3."""
+
+
+def lookahead_step(w: Interpretation, j: int, M: str, letter: str) -> Step[ks.KS]:
+    """Return the step in which M arrives at j and must wait, but RCV(4) and RCV(5) already run."""
+
+    def step(s: ks.KS) -> Action:
+        process, message = w.process(j), w.message(M)
+        action = ks.rcv(s, process, message, Steps(LOOKAHEAD_SKIPS[letter]))
+        waits = And(ks.in_transit(s, process, message), Not(ks.ready(s, process, message)))
+        return Action("arrival", waits, replace(action.after, pasts=s.pasts))
+
+    return step
+
+
+def refute_lookahead() -> Sequence[Condition]:
+    """Refute every form of lookahead: each loses required facts, and KS-3a also violates causal order."""
+    w = interpretation_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
+    steps = [
+        snd(w, 3, "a"),
+        snd(w, 3, "b"),
+        lookahead_step(w, 1, "b", "a"),
+        rcv(w, 1, "a"),
+        snd(w, 1, "c"),
+        rcv(w, 2, "c"),
+    ]
+    run = run_of(w, steps)
+    found = [run.condition("V2: causal order, KS-3a", run.state.pasts.causal_order())]
+    w = interpretation_of(a=(1, {3}), b=(3, {1}), c=(3, {1, 2}))
+    steps = [snd(w, 1, "a"), rcv(w, 3, "a"), snd(w, 3, "b"), snd(w, 3, "c"), lookahead_step(w, 1, "c", "b")]
+    run = run_of(w, steps)
+    found.append(run.condition("V2: LOG has what is required, KS-3b", nothing_missing(run.state)))
+    for letter in "cd":
+        w = interpretation_of(a=(1, {2, 3}), b=(1, {2, 3}))
+        run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), lookahead_step(w, 2, "b", letter), rcv(w, 2, "a")])
+        found.append(run.condition(f"V2: LOG has what is required, KS-3{letter}", nothing_missing(run.state)))
+    return found
+
+
+def check(reading: str, property: str, model: str = "ks") -> tuple[str, ...]:
+    """Return the arguments of `precede check` that find a run in which this reading violates the property."""
+    return (model, "--sends", "3", "--reading", reading, "--property", property)
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "KS-2a",
+        "RCV(4), the printed guard",
+        "RCV(4) as printed keeps LOG free of what is redundant",
+        printed_guard_never_holds,
+        refutation=Refutation(refute_printed_guard, check("KS-2a", "Minimality"), 5),
+        repaired="the guard of the comment (KS-2b): C-KS-T7; the printed one never holds, so that the first test"
+        " deletes nothing",
+    ),
+    make_theorem(
+        "KS-6c",
+        "SND(2)",
+        "one O_M for all destinations, reduced for one after another, keeps causal order",
+        refutation=Refutation(refute_shared_copy, check("KS-6c", "CausalOrder"), 3),
+        repaired="a copy of LOG for each (KS-6a): C-KS-T4",
+    ),
+    make_theorem(
+        "KS-32b",
+        "SND(2), RCV(3)",
+        "the message's own entry may be part of O_M when it is sent",
+        refutation=Refutation(refute_own_entry, check("KS-32b", "NoNeedlessDelay"), 1),
+        repaired="RCV(3) inserts it (KS-32a): C-KS-T5",
+    ),
+    make_theorem(
+        "C-KS-IMPL-literal",
+        "Section 4.2, as printed",
+        "if l(i,a2) is in LOG and a1 < a2 then l(i,a1) is in LOG",
+        refutation=Refutation(refute_literal_section_4_2, ("ks", "--sends", "3", "--property", "C-KS-IMPL-literal"), 2),
+        repaired="explicitly or implicitly: C-KS-IMPL",
+    ),
+    make_theorem(
+        "C-KS-V2",
+        "Section 4.5",
+        "lookahead: redundant facts leave LOG earlier; the steps may be reordered this way",
+        refutation=Refutation(refute_lookahead, check("KS-3a", "CausalOrder", "ks-lookahead"), 6),
+    ),
+)

@@ -1,0 +1,157 @@
+"""Sequence numbers on non-FIFO channels (Kshemkalyani and Singhal 1998, Section 7.1; readings KS-31b and KS-31c).
+
+The proofs show, for any number of processes, that the numbers make channels FIFO, and that the KS algorithm does not
+need them. `pasts` defines the shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import INDEX_AXIOMS, ChannelCounts, Int, Number, a, index, some_channels
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    sender,
+    some_pasts,
+)
+from precede.proofs.framework.safety import M1, RELIABLE, M, i, j, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Theorem
+from . import ks, ks_safety
+from .ks_safety import HYPOTHESES as KS_KNOWN
+from .ks_safety import INDUCTION as KS_INDUCTION
+from .ks_safety import NO_SELF
+from .ks_safety import S as KS
+
+LABELS = ("KS-31b",)
+
+
+@dataclass(frozen=True)
+class Numbered:
+    """The state. last(d, a): the last in-sequence number from a at d. arrived(d, m): m has arrived at d."""
+
+    pasts: Pasts
+    channels: ChannelCounts
+    last: Number
+    arrived: Relation
+
+
+def some_state() -> Numbered:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return Numbered(
+        some_pasts(),
+        some_channels(),
+        Function("last", Process, Process, Int),
+        Function("arrived", Process, Message, Bool),
+    )
+
+
+def initial(s: Numbered) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    nothing = And(ForAll([d, a], s.last(d, a) == 0), ForAll([d, m], Not(s.arrived(d, m))))
+    return And(s.pasts.initially(), s.channels.initially(), nothing)
+
+
+def send(s: Numbered, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which i sends M. The copy to d has the number index(M, d)."""
+    after = replace(s, pasts=s.pasts.after_send(i, M), channels=s.channels.after_send(i, M))
+    return Action("send", And(s.pasts.may_send(i, M), s.channels.takes(i, M)), after)
+
+
+def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which M arrives at j, as the next in sequence."""
+    i = sender(M)
+    next = steps("KS-31b", index(M, j) == s.last(j, i) + 1, BoolVal(True))
+    after = replace(
+        s,
+        last=lambda d, a: If(And(d == j, a == i), index(M, j), s.last(d, a)),
+        arrived=lambda d, m: Or(s.arrived(d, m), And(d == j, m == M)),
+    )
+    return Action("arrival", And(s.pasts.sent(M), dest(M, j), Not(s.arrived(j, M)), next), after)
+
+
+def receive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which j delivers the arrived M, at any time that the algorithm above allows."""
+    guard = And(s.arrived(j, M), dest(M, j), Not(s.pasts.delivered(j, M, j)))
+    return Action("delivery", guard, replace(s, pasts=s.pasts.after_delivery(j, M)))
+
+
+def facts(s: Numbered) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts that exactly a prefix of each channel has arrived."""
+    sent, delivered = s.pasts.sent, s.pasts.delivered
+    return [
+        *s.channels.facts(sent),
+        ("numbers in sequence are those of messages",
+         ForAll([d, a], And(s.last(d, a) >= 0, s.last(d, a) <= s.channels.count(a, d)))),
+        ("what arrives was sent", ForAll([d, m], Implies(s.arrived(d, m), And(sent(m), dest(m, d))))),
+        ("the first messages of a channel have arrived",
+         ForAll([d, m], Implies(And(sent(m), dest(m, d)), s.arrived(d, m) == (index(m, d) <= s.last(d, sender(m)))))),
+        ("what is delivered has arrived", ForAll([d, m], Implies(delivered(d, m, d), s.arrived(d, m)))),
+    ]  # fmt: skip
+
+
+S = some_state()
+INDUCTION = WitnessedInduction(
+    "sequence numbers",
+    S,
+    (*MESSAGE_AXIOMS, *INDEX_AXIOMS),
+    initial,
+    with_pasts(facts),
+    lambda s, steps: (send(s, i, M, steps), arrive(s, j, M, steps), receive(s, j, M, steps)),
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def channels_are_fifo(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that channels are FIFO and that the next copy of a channel can always arrive."""
+    fifo = (*HYPOTHESES, S.arrived(j, n), before(m, n), dest(m, j))
+    yield Condition("KS-31b: copies arrive in the order of their channel", fifo, S.arrived(j, m))
+    earlier = ForAll([m], Implies(And(before(m, M), dest(m, j)), S.arrived(j, m)))
+    last = S.channels.nth(sender(M), j, index(M, j) - 1) == M1
+    next = (*HYPOTHESES, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, last)
+    one = Implies(index(M, j) > 1, And(S.pasts.sent(M1), dest(M1, j), sender(M1) == sender(M),
+                                       index(M1, j) == index(M, j) - 1))  # fmt: skip
+    yield Condition("KS-31b: the number before is that of a message", next, one)
+    yield Condition("KS-31b: the next copy of a channel can arrive", (*next, one), arrive(S, j, M).guard)
+
+
+def numbers_not_needed(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that a copy which passes RCV(1) is already the next of its channel."""
+    passes = ks.rcv(KS, j, M, steps)
+    known = (*KS_KNOWN, passes.guard)
+    for name, formula in ks_safety.delivery_lemmas(KS, passes):
+        yield Condition(f"KS-31c: {name}", known, formula)
+        known = (*known, formula)
+    earlier = (*known, before(m, M), dest(m, j))
+    yield Condition("KS-31c: an earlier message of the channel happened before", earlier, hb(m, M))
+    yield Condition("KS-31c: it is delivered", (*earlier, hb(m, M)), KS.pasts.delivered(j, m, j))
+
+
+SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, non-FIFO channels"
+THEOREMS = (
+    Theorem("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
+          (INDUCTION,), channels_are_fifo, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,
+          formula="copies arrive in the order of their channel, and the next one always can (KS-31b), whatever the "
+          "algorithm that delivers them"),
+    Theorem("C-KS-SC-NONFIFO", SOURCE, "KS guarantees CO where channels are not FIFO, with sequence numbers",
+          (KS_INDUCTION,), numbers_not_needed, assumptions=(RELIABLE, NO_SELF), steps=("RCV(1)",),
+          formula="KS keeps causal order without them, and RCV(1) implies the test of the number: what passes RCV(1) "
+          "is the next of its channel (KS-31c)"),
+)  # fmt: skip

@@ -1,0 +1,243 @@
+"""Proof of serialised multicast (Kshemkalyani and Singhal 1998, Section 7.1), for any number of processes.
+
+Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
+(reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
+in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
+
+from precede.proofs.framework.concrete_runs import interpretation_of, start_run
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    d,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    undelivered,
+    x,
+)
+from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
+from precede.proofs.framework.small_models import WitnessedInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
+
+LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
+
+latest_to_before = Function("latest_to_before", Message, Process, Message)
+"""latest_to_before(x, d): the value of `latest_to(d)` just before the send of x."""
+
+
+@dataclass(frozen=True)
+class Serialised:
+    """The state. last(p, d, m): the token at p records m as the latest message to d. SR(p, a): the number of the latest
+    message of a delivered at p. names(x, d, m): x names m for d. latest_to(d): a ghost, the latest message to d, if
+    any."""
+
+    pasts: Pasts
+    senders: SenderCounts
+    token: Token
+    last: Relation
+    SR: Number
+    names: Relation
+    latest_to: Callable[..., z3.ExprRef]
+
+
+def some_state() -> Serialised:
+    """Return an arbitrary state, made of uninterpreted functions."""
+    return Serialised(
+        some_pasts(),
+        some_senders(),
+        some_token(),
+        Function("last", Process, Process, Message, Bool),
+        Function("SR", Process, Process, Int),
+        Function("names", Message, Process, Message, Bool),
+        Function("latest_to", Process, Message),
+    )
+
+
+def initial(s: Serialised) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    nothing = And(ForAll([p, d, m], Not(s.last(p, d, m))), ForAll([p, a], s.SR(p, a) == 0))
+    return And(s.pasts.initially(), s.senders.initially(), s.token.initially(), nothing)
+
+
+def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which the token holder sends M with the vector and then updates the vector."""
+
+    def last(d: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+        return steps("s4", If(dest(M, d), m == M, s.last(i, d, m)), s.last(i, d, m))
+
+    after = replace(
+        s,
+        pasts=s.pasts.after_send(i, M),
+        senders=s.senders.after_send(i, M),
+        token=s.token.after_send(i, M),
+        last=lambda p, d, m: If(p == i, last(d, m), s.last(p, d, m)),
+        names=lambda x, d, m: If(x == M, steps("s2", s.last(i, d, m), BoolVal(False)), s.names(x, d, m)),
+        latest_to=lambda d: If(dest(M, d), M, s.latest_to(d)),
+    )
+    alone = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
+    remembered = ForAll([d], latest_to_before(M, d) == s.latest_to(d))
+    guard = And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i)), alone, remembered)
+    return Action("send", guard, after)
+
+
+def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the delivery condition d1: j has delivered the message that M names for j."""
+    return ForAll([m], Implies(s.names(M, j, m), number(m) <= s.SR(j, sender(m))))
+
+
+def receive(s: Serialised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action in which j receives and delivers M."""
+    SR = lambda p, a: If(And(p == j, a == sender(M)), larger(s.SR(p, a), number(M)), s.SR(p, a))  # noqa: E731
+    after = replace(s, pasts=s.pasts.after_delivery(j, M), SR=steps("d2", SR, s.SR))
+    return Action("delivery", And(undelivered(s.pasts, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
+
+
+def pass_token(s: Serialised, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    """Return the action m1: the holder sends the token and the vector to j."""
+    last = lambda d, m: steps("m1", s.last(i, d, m), BoolVal(False))  # noqa: E731
+    after = replace(s, token=s.token.after_pass(i, j), last=lambda p, d, m: If(p == j, last(d, m), s.last(p, d, m)))
+    return Action("passing the token", And(s.token.holds(i), i != j), after)
+
+
+def facts(s: Serialised) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant conjuncts that each process delivers its messages in the order of their sends."""
+    sent, delivered = s.pasts.sent, s.pasts.delivered
+    to_d, latest, before_x = And(sent(m), dest(m, d)), s.latest_to(d), latest_to_before(x, d)
+    return [
+        *s.senders.facts(sent),
+        *s.token.facts(sent),
+        ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
+        ("the latest message to a process",
+         ForAll([m, d], Implies(to_d, And(sent(latest), dest(latest, d), time(m) <= time(latest))))),
+        ("with the token goes the latest message to each process",
+         ForAll([p, d, m], Implies(s.token.at(p), s.last(p, d, m) == And(to_d, m == latest)))),
+        ("the latest message to a process before a send",
+         ForAll([x, m, d], Implies(And(sent(x), to_d, time(m) < time(x)),
+                                   And(sent(before_x), dest(before_x, d), time(before_x) < time(x),
+                                       time(m) <= time(before_x))))),
+        ("a copy names the latest message to each process",
+         ForAll([x, d, m], Implies(sent(x), s.names(x, d, m) == And(to_d, time(m) < time(x), m == before_x)))),
+        ("SR has numbers of the past",
+         ForAll([p, a], And(s.SR(p, a) >= 0, s.SR(p, a) <= s.senders.count(a)))),
+        ("SR says what is delivered",
+         ForAll([m, d], Implies(to_d, delivered(d, m, d) == (number(m) <= s.SR(d, sender(m)))))),
+        ("what is delivered is what was sent first",
+         ForAll([d, m, x], Implies(And(delivered(d, x, d), to_d, time(m) < time(x)), delivered(d, m, d)))),
+        ("what happened before was sent before",
+         ForAll([m, x], Implies(And(sent(x), hb(m, x)), time(m) < time(x)))),
+        ("causal order", s.pasts.causal_order()),
+    ]  # fmt: skip
+
+
+S = some_state()
+
+
+def delivery_lemmas(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that a copy passes d1 only after all earlier messages to j are delivered."""
+    if action.name != "delivery":
+        return []
+    earlier, named = And(s.pasts.sent(m), dest(m, j), time(m) < time(M)), latest_to_before(M, j)
+    return [
+        ("the message before it is delivered", ForAll([m], Implies(earlier, s.pasts.delivered(j, named, j)))),
+        ("others were before that", ForAll([m], Implies(earlier, Or(m == named, time(m) < time(named))))),
+        ("all messages before it are delivered", ForAll([m], Implies(earlier, s.pasts.delivered(j, m, j)))),
+    ]
+
+
+INDUCTION = WitnessedInduction(
+    "serialised multicast",
+    S,
+    (*MESSAGE_AXIOMS, *NUMBER_AXIOMS, *TIME_AXIOMS),
+    initial,
+    with_pasts(facts),
+    lambda s, steps: (
+        send(s, i, M, steps),
+        receive(s, j, M, steps),
+        pass_token(s, i, j, steps),
+        take_token(s, j, steps),
+    ),
+    delivery_lemmas,
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, that the next message is ready, and that a copy names at most n."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("serialised multicast: M is delivered before M'", INDUCTION)
+    earlier = ForAll([m], Implies(And(S.pasts.sent(m), dest(m, j), time(m) < time(M)), delivered(j, m, j)))
+    next = (*HYPOTHESES, undelivered(S.pasts, j, M), earlier)
+    yield Condition("serialised multicast: the next message to a process is ready", next, ready(S, j, M))
+    two = (*HYPOTHESES, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
+    yield Condition("serialised multicast: a copy names one message for each process", two, m == n)
+
+
+def refute_own_vectors() -> list[Condition]:
+    """Refute KS-26a, where each process keeps its own vector. Process 1 sends a to 3 and b to 2, and passes the token.
+    Process 2 delivers b, knows of no message to 3, and sends c, which overtakes a."""
+    w = interpretation_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
+    one, two, three = (w.process(number) for number in (1, 2, 3))
+    a, b, c = (w.message(name) for name in w.sends)
+    alone = Steps(frozenset({"m1"}))
+
+    def deliver(s: Serialised) -> Action:
+        action = receive(s, two, b)
+        known = lambda p, d, m: If(And(p == two, dest(b, d)), m == b, s.last(p, d, m))  # noqa: E731
+        return replace(action, after=replace(action.after, last=known))
+
+    run = start_run(w, S, initial, INDUCTION.given).extend([
+        lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_token(s, one, two, alone),
+        lambda s: take_token(s, two), deliver, lambda s: send(s, two, c), lambda s: receive(s, three, c),
+    ])  # fmt: skip
+    return [run.condition("KS-26a: causal order", run.state.pasts.causal_order())]
+
+
+OWN_VECTORS_ARGS = (
+    "serialised-multicast",
+    "--reading",
+    "KS-26a",
+    "--processes",
+    "3",
+    "--sends",
+    "3",
+    "--property",
+    "CausalOrder",
+)
+THEOREMS = (
+    Theorem("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
+          "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),
+          safety_and_liveness,
+          assumptions=(
+              RELIABLE,
+              "sends under mutual exclusion, which hands the vector over (KS-26b)",
+              "no process sends to itself",
+          ),
+          on_paper=("minimal", "fairness"), steps=LABELS,
+          formula="causal order, even the order of the sends; a copy of which all earlier messages to its destination "
+          "are delivered passes d1; it names one message at most for each process"),
+    Theorem("C-KS-SC-KS-26a", "models/README.md",
+          "serialised multicast with the sender's own vector keeps causal order",
+          assumptions=("no copy is lost or duplicated", "sends under mutual exclusion"),
+          refutation=Refutation(refute_own_vectors, OWN_VECTORS_ARGS, 7)),
+)  # fmt: skip

@@ -1,0 +1,106 @@
+"""Size bounds of Kshemkalyani-Singhal (KS), Section 6.2: entries per sender in LOG and O_M, and complement encoding.
+
+The bounds use an injection from a sender's entries to processes: `place` maps an entry to a destination that it still
+lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+
+import z3
+from z3 import And, Const, Exists, ForAll, Function, If, Implies, Ints, Not
+
+from precede.proofs.framework.concrete_runs import interpretation_of
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import Message, Process, d, dest, e, m, n, p, sender, x
+from precede.proofs.framework.safety import RELIABLE
+from precede.proofs.framework.steps import Steps
+from precede.proofs.framework.theorem import Refutation, Theorem
+from .ks_readings import check, run_of, snd
+from .ks_safety import HYPOTHESES, NO_SELF, S, make_theorem
+
+left = Const("left", Process)
+named = Const("named", Message)
+place = Function("place", Process, Message, Process)
+place_m = Function("place_m", Message, Process, Message, Process)
+
+
+def is_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: `place` is in D, or D is empty and `place` is a destination of m."""
+    return If(Exists([left], D(left)), D(place), dest(m, place))
+
+
+def entry_bound(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for at most n - 1 entries per sender: their places differ, and none is the sender."""
+    places = ForAll([named], Implies(S.entry(p, named), is_place(lambda d: S.D(p, named, d), place(p, named), named)))
+    two = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
+    yield Condition("S1: places in LOG", (*HYPOTHESES, places, two), place(p, m) != place(p, n))
+    yield Condition("S1: the sender is no place in LOG", (*HYPOTHESES, places, S.entry(p, m)), place(p, m) != sender(m))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
+    O, OD, at = (lambda m: S.O(x, e, m)), (lambda m, d: S.OD(x, e, m, d)), (lambda m: place_m(x, e, m))
+    places = ForAll([named], Implies(O(named), is_place(lambda d: OD(named, d), at(named), named)))
+    yield Condition("S1: places in O_M", (*sent, places, O(m), O(n), sender(m) == sender(n), m != n), at(m) != at(n))
+    yield Condition("S1: the sender is no place in O_M", (*sent, places, O(m)), at(m) != sender(m))
+
+
+def empty_entry_bound(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that no entry of a sender lists the sender or a destination of its empty entry."""
+    empty = And(S.entry(p, m), Not(Exists([left], S.D(p, m, left))), dest(m, d))
+    other = And(S.entry(p, n), sender(n) == sender(m))
+    yield Condition("S2: LOG", (*HYPOTHESES, empty, other), Not(S.D(p, n, d)))
+    yield Condition("S2: the sender is in no D-field of LOG", (*HYPOTHESES, other), Not(S.D(p, n, sender(n))))
+    sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
+    empty = And(S.O(x, e, m), Not(Exists([left], S.OD(x, e, m, left))), dest(m, d))
+    other = And(S.O(x, e, n), sender(n) == sender(m))
+    yield Condition("S2: O_M", (*sent, empty, other), Not(S.OD(x, e, n, d)))
+
+
+def refute_bound_per_sender() -> Sequence[Condition]:
+    """Refute the bound n/2 per sender. Of three processes, 1 sends to 2, 3 and 2. The last copy lists two destinations,
+    in two entries that are each smaller than their complements."""
+    w = interpretation_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
+    run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
+    s = run.state
+    two, three = w.process(2), w.process(3)
+    c = w.message("c")
+    union = [
+        And(s.O(c, two, w.message(name)), s.OD(c, two, w.message(name), d)) for name, d in (("a", two), ("b", three))
+    ]
+    alone = And(Not(s.OD(c, two, w.message("a"), three)), Not(s.OD(c, two, w.message("b"), two)))
+    return [run.condition("S4 as printed: the union over a sender's entries is at most n/2", Not(And(*union, alone)))]
+
+
+def bound_per_entry(steps: Steps) -> Iterable[Condition]:
+    """Yield the condition that the smaller of an entry's D and its complement has at most n/2 members."""
+    size, count = Ints("size count")
+    sent = If(count - size < size, count - size, size)
+    yield Condition("S4: per entry", (size >= 0, size <= count), And(sent >= 0, 2 * sent <= count))
+
+
+THEOREMS: tuple[Theorem, ...] = (
+    make_theorem(
+        "C-KS-S1",
+        "Section 6.2",
+        "`0 <= nd_i <= n`; at most n entries per sender in O_M and in LOG",
+        entry_bound,
+        formula="at most n - 1 entries of each sender, since no process sends to itself; nd_i counts processes",
+        on_paper=("injection",),
+        assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
+    ),
+    make_theorem(
+        "C-KS-S2",
+        "Section 6.2",
+        "if some entry of i is empty, the union of i's D-fields has fewer than n elements",
+        empty_entry_bound,
+        formula="it lacks the destinations of the message with the empty entry, and i itself",
+    ),
+    make_theorem(
+        "C-KS-S4",
+        "Section 6.2",
+        "complement encoding gives `0 <= nd_i <= n/2`",
+        bound_per_entry,
+        refutation=Refutation(refute_bound_per_sender, check("KS-4a", "C-KS-S4", "ks-complement"), 3),
+        repaired="each entry transmits at most n/2 ids (KS-4c)",
+    ),
+)

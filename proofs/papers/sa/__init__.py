@@ -1,0 +1,1 @@
+"""Proofs for the algorithm of Sanchez and Alvarez."""

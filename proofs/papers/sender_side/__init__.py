@@ -1,0 +1,1 @@
+"""Proofs for algorithms that delay messages at the sender."""

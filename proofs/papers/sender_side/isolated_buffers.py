@@ -1,0 +1,119 @@
+"""Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
+
+The number of processes is arbitrary, and channels are FIFO. A process that is not `honest` may acknowledge any message
+sent to it at any time, and any process may withhold control messages. Forged permits and flags are not modelled. Labels
+such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from functools import partial
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
+
+from precede.proofs.framework.counting import Number, number
+from precede.proofs.framework.pasts import (
+    Bool,
+    Message,
+    Process,
+    Relation,
+    before,
+    delivered_before,
+    k,
+    m,
+    n,
+    p,
+    q,
+    sender,
+    x,
+)
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from . import permission
+from .permission import UNICAST, M, SenderState, honest, obeys_both_rules, receiver
+from .permits import NUMBERING_AXIOMS, with_changes, with_entry, with_member
+
+LABELS = ("i2", "i5", "i8")
+
+
+@dataclass(frozen=True)
+class Isolated(SenderState):
+    """The state. ld(p, s), lp(p, s): the last message of s that p has delivered, and has a permit for. dv(m, s): ld at
+    the send of m. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m): its permit is sent."""
+
+    ld: Number
+    lp: Number
+    dv: Number
+    needs: Relation
+    acked: Relation
+    granted: Relation
+
+
+S = Isolated(
+    permission.S.pasts,
+    permission.S.transmitted,
+    ld=Function("ld", Process, Process, IntSort()),
+    lp=Function("lp", Process, Process, IntSort()),
+    dv=Function("dv", Message, Process, IntSort()),
+    **{name: Function(name, Message, Bool) for name in ("needs", "acked", "granted")},
+)
+
+
+def initial(s: Isolated) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m))))
+    return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ld(p, q) == 0, s.lp(p, q) == 0)))
+
+
+def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
+    """Return all actions on the message M."""
+    i, j, t, true = sender(M), receiver(M), number(M), BoolVal(True)
+    others_acked = ForAll([k], Implies(And(before(k, M), receiver(k) != j), s.acked(k)))
+    is_head = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
+    has_permits = ForAll([q], Implies(q != j, s.dv(M, q) <= s.lp(i, q)))
+    return (
+        with_changes(permission.send(s, M),
+             needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
+             dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
+        permission.transmit(s, M, And(is_head, steps("i5", has_permits, true))),
+        with_changes(permission.deliver(s, M, permission.is_next(s, M)),
+             ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
+        Action("acknowledgement", And(s.pasts.sent(M), Or(s.delivered(M), Not(honest(j)))),
+               replace(s, acked=lambda m: Or(s.acked(m), m == M, And(before(m, M), receiver(m) == j)))),
+        Action("grant", And(s.acked(M), s.needs(M), Not(s.granted(M)), steps("i8", others_acked, true)),
+               replace(s, granted=with_member(s.granted, M))),
+        Action("permit", s.granted(M),
+               replace(s, lp=with_entry(s.lp, j, i, If(And(s.lp(j, i) < t, t <= s.ld(j, i)), t, s.lp(j, i))))),
+    )  # fmt: skip
+
+
+def invariant(s: Isolated) -> NamedFormulas:
+    """Return the inductive invariant about the vectors, acknowledgements and permits."""
+    sent = s.pasts.sent
+    return [
+        *permission.basic_facts(s),
+        ("exactly the messages up to ld are delivered",
+         ForAll([m], s.delivered(m) == (number(m) <= s.ld(receiver(m), sender(m))))),
+        ("dv covers the deliveries before the send",
+         ForAll([x, n], Implies(And(sent(x), delivered_before(x, n, sender(x))), number(n) <= s.dv(x, sender(n))))),
+        ("an honest process has delivered what it acknowledged", ForAll([m], Implies(s.acked(m), Not(s.pending(m))))),
+        ("all to other processes is acknowledged before a message that has a permit or needs none",
+         ForAll([m, n], Implies(And(before(m, n), receiver(m) != receiver(n),
+                                    Or(s.granted(n), And(sent(n), Not(s.needs(n))))), s.acked(m)))),
+        ("all to other processes is acknowledged up to lp",
+         ForAll([p, m], Implies(And(number(m) <= s.lp(p, sender(m)), receiver(m) != p), s.acked(m)))),
+    ]  # fmt: skip
+
+
+INDUCTION = SmallInduction("isolated buffers", S, NUMBERING_AXIOMS, initial, invariant, actions)
+THEOREMS = (
+    Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/README.md",
+          "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "
+          "what it has delivered", (INDUCTION, permission.INDUCTION), partial(obeys_both_rules, INDUCTION),
+          assumptions=(UNICAST, "channels are reliable and FIFO", "no queue is ever full (IB-2a)",
+                       "faulty processes withhold signals or acknowledge too early, and otherwise follow the steps"),
+          steps=LABELS),
+)  # fmt: skip

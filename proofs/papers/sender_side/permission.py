@@ -1,0 +1,163 @@
+"""Proof that permission to send and FIFO delivery imply causal order, for unicasts among any number of processes.
+
+The principle is Almeida's (arXiv 2601.11487), as public summaries state it. This abstract system has no control
+messages or buffers: its guards are the two rules, `has_permission` and `is_next`. `permits` and `isolated_buffers`
+prove that real algorithms obey them. `pasts` defines the shared symbols (`hb`, `dest`).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass, replace
+from typing import TypeVar
+
+import z3
+from z3 import And, BoolVal, Const, Exists, ForAll, Function, Implies, Not, Or
+
+from precede.proofs.framework.conditions import Condition
+from precede.proofs.framework.pasts import (
+    MESSAGE_AXIOMS,
+    Bool,
+    Message,
+    Pasts,
+    Process,
+    Relation,
+    before,
+    d,
+    delivered_before,
+    dest,
+    hb,
+    m,
+    n,
+    p,
+    sender,
+    some_pasts,
+    x,
+)
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas, Theorem
+
+receiver = Function("receiver", Message, Process)
+honest = Function("honest", Process, Bool)
+"""The processes at which order is guaranteed. The set is arbitrary and may contain all processes."""
+UNICAST_AXIOMS = (
+    *MESSAGE_AXIOMS,
+    ("a message has one destination", ForAll([m, d], dest(m, d) == (d == receiver(m)))),
+    ("no process sends to itself", ForAll([m], receiver(m) != sender(m))),
+)
+M = Const("M", Message)
+
+
+@dataclass(frozen=True)
+class SenderState:
+    """The state. pasts: the applications' causal pasts. transmitted(m): m has left its sender."""
+
+    pasts: Pasts
+    transmitted: Relation
+
+    def delivered(self, message: z3.ExprRef) -> z3.BoolRef:
+        """Return the formula: the message is delivered at its receiver."""
+        return self.pasts.delivered(receiver(message), message, receiver(message))
+
+    def pending(self, message: z3.ExprRef) -> z3.BoolRef:
+        """Return the formula: the message goes to an honest process and is not yet delivered."""
+        return And(honest(receiver(message)), Not(self.delivered(message)))
+
+
+State = TypeVar("State", bound=SenderState)
+S = SenderState(some_pasts(), Function("transmitted", Message, Bool))
+
+
+def initial(s: SenderState) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    return And(s.pasts.initially(), ForAll([m], Not(s.transmitted(m))))
+
+
+def has_permission(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the permission rule: for each n that M's sender delivered before M, all earlier messages of n's sender are
+    delivered. Messages from M's receiver and messages to M's sender are exempt."""
+    matters = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
+    return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), matters), Not(s.pending(m))))
+
+
+def is_next(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the FIFO rule: M is the oldest undelivered message from its sender to its receiver."""
+    earlier = ForAll([m], Implies(And(before(m, M), receiver(m) == receiver(M)), s.delivered(m)))
+    return And(Not(s.delivered(M)), earlier)
+
+
+def send(s: SenderState, M: z3.ExprRef) -> Action:
+    """Return the action in which the application sends M."""
+    return Action("send", s.pasts.may_send(sender(M), M), replace(s, pasts=s.pasts.after_send(sender(M), M)))
+
+
+def transmit(s: SenderState, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
+    """Return the action in which M leaves its sender, guarded by `rule`."""
+    guard = And(s.pasts.sent(M), Not(s.transmitted(M)), rule)
+    return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
+
+
+def deliver(s: SenderState, M: z3.ExprRef, rule: z3.BoolRef) -> Action:
+    """Return the action that delivers M, guarded by `rule`."""
+    return Action("delivery", And(s.transmitted(M), rule), replace(s, pasts=s.pasts.after_delivery(receiver(M), M)))
+
+
+def actions(s: SenderState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
+    """Return all actions that the two rules allow."""
+    return (
+        send(s, M),
+        transmit(s, M, steps("permission", has_permission(s, M), BoolVal(True))),
+        deliver(s, M, steps("FIFO", is_next(s, M), BoolVal(True))),
+    )
+
+
+def basic_facts(s: SenderState) -> NamedFormulas:
+    """Return the conjuncts that hold under any rules: those on pasts, without covering and ghost functions."""
+    return [
+        *s.pasts.basic_facts(),
+        ("a transmitted message is sent", ForAll([m], Implies(s.transmitted(m), s.pasts.sent(m)))),
+        ("a delivered message is transmitted", ForAll([m], Implies(s.delivered(m), s.transmitted(m)))),
+    ]
+
+
+def invariant(s: SenderState) -> NamedFormulas:
+    """Return the invariant: knowledge of a pending message travels at most one hop from its sender."""
+    return [
+        *basic_facts(s),
+        ("a process knows of a pending message only from its sender",
+         ForAll([p, m], Implies(And(s.pasts.past(p, m), s.pending(m), sender(m) != p),
+                                And(receiver(m) != p, Exists([n], And(s.pasts.delivered(p, n, p), before(m, n))))))),
+        ("the same was true at each send",
+         ForAll([x, m], Implies(And(s.pasts.sent(x), hb(m, x), s.pending(m), sender(m) != sender(x)),
+                                And(receiver(m) != sender(x),
+                                    Exists([n], And(delivered_before(x, n, sender(x)), before(m, n))))))),
+        ("a transmitted message depends on no pending message of a third process",
+         ForAll([x, m], Implies(And(s.transmitted(x), hb(m, x), s.pending(m)),
+                                Or(before(m, x), sender(m) == receiver(x))))),
+        ("causal order",
+         ForAll([m, n], Implies(And(s.delivered(n), hb(m, n), receiver(m) == receiver(n)), Not(s.pending(m))))),
+    ]  # fmt: skip
+
+
+INDUCTION = SmallInduction("permission", S, UNICAST_AXIOMS, initial, invariant, actions)
+
+
+def obeys_both_rules(algorithm: SmallInduction[State], steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that an algorithm transmits only with permission and delivers in FIFO order.
+
+    Its actions must change `pasts` and `transmitted` only through this module's `send`, `transmit` and `deliver`. Each
+    of its runs is then a run of this system.
+    """
+    s = algorithm.state
+    guards = {action.name: (*algorithm.hypotheses, action.guard) for action in algorithm.actions(s, steps)}
+    yield Condition(f"{algorithm.name}: it transmits with permission", guards["transmission"], has_permission(s, M))
+    yield Condition(f"{algorithm.name}: it delivers in FIFO order, and once", guards["delivery"], is_next(s, M))
+
+
+UNICAST = "every message goes to one other process"
+THEOREMS = (
+    Theorem("C-HB-SPS", "Almeida 2026, as public summaries state it",
+          "permission to send and FIFO delivery together imply causal order", (INDUCTION,),
+          assumptions=(UNICAST,), steps=("permission", "FIFO")),
+)  # fmt: skip

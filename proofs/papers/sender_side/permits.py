@@ -1,0 +1,177 @@
+"""Proof that hybrid buffering and Cykas obey the two rules of `permission`, and so preserve causal order.
+
+The number of processes is arbitrary. Both follow the pseudo-code in models/README.md, and differ here only in the
+permits that a transmission waits for. A packet may be received at any later time, any number of times, or never. This
+covers reordering, loss, duplication, retransmission and forgotten permits.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+import z3
+from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
+
+from precede.proofs.framework.counting import Number, number
+from precede.proofs.framework.pasts import (
+    Bool,
+    Message,
+    Process,
+    Relation,
+    before,
+    delivered_before,
+    k,
+    m,
+    n,
+    p,
+    q,
+    sender,
+)
+from precede.proofs.framework.small_models import SmallInduction
+from precede.proofs.framework.steps import Action, Steps
+from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from . import permission
+from .permission import UNICAST, M, SenderState, obeys_both_rules, receiver
+
+NUMBERING_AXIOMS = (
+    *permission.UNICAST_AXIOMS,
+    ("numbers start at 1", ForAll([m], number(m) >= 1)),
+    ("numbers grow", ForAll([m, n], Implies(before(m, n), number(m) < number(n)))),
+)
+
+
+@dataclass(frozen=True)
+class Permits(SenderState):
+    """The state. ls(p, d), ld(p, s): the last number that p sent to d, and delivered from s. predecessor(m): ls at m's
+    send. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m), permitted(m): its permit is sent, and
+    received."""
+
+    ls: Number
+    ld: Number
+    predecessor: Number
+    needs: Relation
+    acked: Relation
+    granted: Relation
+    permitted: Relation
+
+
+S = Permits(
+    permission.S.pasts,
+    permission.S.transmitted,
+    ls=Function("ls", Process, Process, IntSort()),
+    ld=Function("ld", Process, Process, IntSort()),
+    predecessor=Function("predecessor", Message, IntSort()),
+    **{name: Function(name, Message, Bool) for name in ("needs", "acked", "granted", "permitted")},
+)
+
+
+def with_changes(action: Action, **changes: Any) -> Action:
+    """Return the action with further changes to its next state."""
+    return replace(action, after=replace(action.after, **changes))
+
+
+def with_member(relation: Relation, M: z3.ExprRef) -> Relation:
+    """Return the set `relation` with M added."""
+    return lambda m: Or(m == M, relation(m))
+
+
+def with_entry(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.ExprRef) -> Number:
+    """Return the table with the entry (owner, other) set to `value`."""
+    return lambda p, q: If(And(p == owner, q == other), value, table(p, q))
+
+
+def initial(s: Permits) -> z3.BoolRef:
+    """Return the initial condition: no event has happened, and all variables are zero or empty."""
+    no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m), s.permitted(m))))
+    return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ls(p, q) == 0, s.ld(p, q) == 0)))
+
+
+def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: all earlier messages of M's sender are acknowledged."""
+    return ForAll([k], Implies(before(k, M), s.acked(k)))
+
+
+@dataclass(frozen=True)
+class Algorithm:
+    """An algorithm's step labels, and its rule waits_for(s, M, n): M is held back while n lacks its permit."""
+
+    wait: str
+    flag: str
+    fifo: str
+    permit: str
+    waits_for: Callable[[Permits, z3.ExprRef, z3.ExprRef], z3.BoolRef]
+
+    @property
+    def labels(self) -> tuple[str, ...]:
+        """The labels of the steps that the proof needs."""
+        return self.wait, self.flag, self.fifo, self.permit
+
+    def actions(self, s: Permits, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
+        """Return all actions on the message M."""
+        i, j, true = sender(M), receiver(M), BoolVal(True)
+        is_head = ForAll([m], Implies(before(m, M), s.transmitted(m)))
+        has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
+        needs = steps(self.flag, Not(earlier_are_acked(s, M)), BoolVal(False))
+        return (
+            with_changes(permission.send(s, M), ls=with_entry(s.ls, i, j, number(M)),
+                 predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
+            with_changes(permission.transmit(s, M, And(is_head, steps(self.wait, has_permits, true))),
+                 needs=lambda m: If(m == M, needs, s.needs(m))),
+            with_changes(permission.deliver(s, M, steps(self.fifo, s.predecessor(M) == s.ld(j, i), true)),
+                 ld=with_entry(s.ld, j, i, number(M))),
+            Action("acknowledgement", s.delivered(M), replace(s, acked=with_member(s.acked, M))),
+            Action("grant", And(s.transmitted(M), steps(self.permit, earlier_are_acked(s, M), true)),
+                   replace(s, granted=with_member(s.granted, M))),
+            Action("permit", s.granted(M), replace(s, permitted=with_member(s.permitted, M))),
+        )  # fmt: skip
+
+
+HYBRID = Algorithm("h3", "h4", "r3", "a3", lambda s, M, n: delivered_before(M, n, sender(M)))
+"""Hybrid buffering: a message waits for the permits of the messages delivered before its send."""
+CYKAS = Algorithm("e1", "e2", "e5", "e4", lambda s, M, n: s.pasts.delivered(sender(M), n, sender(M)))
+"""Cykas: a message waits for the permits of all messages delivered so far."""
+
+
+def invariant(s: Permits) -> NamedFormulas:
+    """Return the inductive invariant about message numbers, acknowledgements and permits."""
+    sent = s.pasts.sent
+    return [
+        *permission.basic_facts(s),
+        ("ls is below the numbers to come", ForAll([m, q], Or(sent(m), s.ls(sender(m), q) < number(m)))),
+        ("ls is the last number sent", ForAll([m], Implies(sent(m), number(m) <= s.ls(sender(m), receiver(m))))),
+        ("a predecessor is older", ForAll([m], Implies(sent(m), s.predecessor(m) < number(m)))),
+        ("no message lies between a message and its predecessor",
+         ForAll([m, n], Implies(And(sent(n), before(m, n), receiver(m) == receiver(n)),
+                                number(m) <= s.predecessor(n)))),
+        ("exactly the messages up to ld are delivered",
+         ForAll([m], s.delivered(m) == (number(m) <= s.ld(receiver(m), sender(m))))),
+        ("an acknowledged message is delivered", ForAll([m], Implies(s.acked(m), s.delivered(m)))),
+        ("a permit that has arrived was sent", ForAll([m], Implies(s.permitted(m), s.granted(m)))),
+        ("all is acknowledged before a message that has a permit or needs none",
+         ForAll([m, n], Implies(And(before(m, n), Or(s.granted(n), And(s.transmitted(n), Not(s.needs(n))))),
+                                s.acked(m)))),
+    ]  # fmt: skip
+
+
+def _make_theorem(id: str, source: str, name: str, algorithm: Algorithm, readings: str) -> Theorem:
+    induction = SmallInduction(name, S, NUMBERING_AXIOMS, initial, invariant, algorithm.actions)
+    return Theorem(
+        id,
+        f"{source}, in the form of models/README.md",
+        f"{name} enforces permission to send and FIFO delivery, and so causal order; no message is delivered twice",
+        (induction, permission.INDUCTION),
+        partial(obeys_both_rules, induction),
+        assumptions=(UNICAST, "channels may reorder, lose and duplicate packets", readings),
+        steps=algorithm.labels,
+    )
+
+
+THEOREMS = (
+    _make_theorem("C-HB-ORDER", "Almeida 2026", "hybrid buffering", HYBRID, "numbers start at 1 (HB-3a)"),
+    _make_theorem("C-CY-ORDER", "Tong, Liittschwager, Kuper 2026", "Cykas", CYKAS,
+           "messages are numbered (CY-1b); a permit waits for all earlier messages (CY-2b, c) and names its message "
+           "(CY-3a, b)"),
+)  # fmt: skip

@@ -1,0 +1,334 @@
+"""Z3 model for the soundness proof of the histories engine: its closure covers every run of any model with local steps.
+
+The engine (checker/search/histories/README.md) computes a closure, a set of process states and copies annotated with their
+causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
+arbitrary.
+
+Here a `Message` stands for an event, that is, any step that transmits packets. The model is an arbitrary relation in
+which a step depends on one process state and at most one copy. The closure is any relation closed under
+`closure_rules`. The data recorded about an event is fixed when it occurs; light pasts record less, which only enlarges
+the closure.
+
+The network is arbitrary too: `blocks` says which copies hold back later ones in their channel, and `lost` and
+`repeated` say which copies suffer faults. A crash or restart is an internal step.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+
+import z3
+from z3 import And, Const, Consts, ForAll, Function, If, Implies, Not, Or
+
+from ..framework.pasts import MESSAGE_AXIOMS, Bool, Message, Process, Relation, before, hb, m, n, p, sender, x
+from ..framework.small_models import WitnessedInduction
+from ..framework.steps import ALL_STEPS, Action, Steps
+from ..framework.theorem import NamedFormulas
+
+LABELS = ("start", "move", "send", "copies", "meet", "answer", "answered copies", "duplicates", "losses")
+
+Messages = z3.DeclareSort("Messages")
+"""Sets of events."""
+Copy = z3.DeclareSort("Copy")
+"""Packets from one event to one process. An event may transmit several to the same process."""
+Copies = z3.DeclareSort("Copies")
+"""Sets of copies."""
+Local = z3.DeclareSort("Local")
+"""Local states of a process in the model."""
+Content = z3.DeclareSort("Content")
+"""The control information that a copy carries."""
+StepResult = z3.DeclareSort("Answer")
+"""The result of a model's step: the next state and the content of each copy."""
+
+S, T, K, Q = Consts("S T K Q", Messages)
+R = Const("R", Copies)
+L, a, A = Const("L", Local), Const("a", Content), Const("A", StepResult)
+c, e, C = Consts("c e C", Copy)
+i, M = Const("i", Process), Const("M", Message)
+
+of = Function("of", Copy, Message)
+to = Function("to", Copy, Process)
+nothing, no_copies = Const("nothing", Messages), Const("no_copies", Copies)
+has = Function("has", Messages, Message, Bool)
+with_one = Function("with_one", Messages, Message, Messages)
+joined = Function("joined", Messages, Messages, Messages)
+holds = Function("holds", Copies, Copy, Bool)
+with_copy = Function("with_copy", Copies, Copy, Copies)
+within = Function("within", Messages, Bool)
+"""within(S): the sends among the events S do not exceed the bound."""
+
+starts = Function("starts", Process, Local, Bool)
+moves = Function("moves", Local, StepResult, Bool)
+sends = Function("sends", Local, Message, StepResult, Bool)
+receives = Function("receives", Local, Content, Copy, StepResult, Bool)
+answers = Function("answers", Local, Content, Copy, Message, StepResult, Bool)
+"""The model's steps: `moves` and `sends` receive nothing, `receives` and `answers` a copy. `sends` and `answers`
+transmit."""
+state_of = Function("state_of", StepResult, Local)
+carried = Function("carried", StepResult, Copy, Content)
+
+ahead = Function("ahead", Copy, Copy, Bool)
+"""ahead(e, c): the copy e entered the channel of c before c."""
+blocks = Function("blocks", Local, Copy, Bool)
+"""blocks(L, e): no copy may overtake e when the receiver is in state L. This holds never on unordered channels, always
+under fifo-delivery, and under fifo if L accepts e."""
+lost = Function("lost", Copy, Bool)
+repeated = Function("repeated", Copy, Bool)
+
+CHANNEL_AXIOMS = (
+    ("a copy ahead has the same receiver, and its event is the same or lies in the past",
+     ForAll([e, c], Implies(ahead(e, c), And(to(e) == to(c), Or(of(e) == of(c), hb(of(e), of(c))))))),
+)  # fmt: skip
+
+in_states = Function("in_states", Process, Messages, Copies, Local, Bool)
+"""in_states(p, K, R, L): the closure contains state L of p, with known events K and received copies R."""
+in_copies = Function("in_copies", Copy, Messages, Content, Bool)
+"""in_copies(c, Q, a): the closure contains copy c with content a, whose event has the past Q."""
+
+SET_AXIOMS = (
+    ("no events", ForAll([m], Not(has(nothing, m)))),
+    ("one event more", ForAll([S, n, m], has(with_one(S, n), m) == Or(has(S, m), m == n))),
+    ("a union", ForAll([S, T, m], has(joined(S, T), m) == Or(has(S, m), has(T, m)))),
+    ("no copies", ForAll([c], Not(holds(no_copies, c)))),
+    ("one copy more", ForAll([R, c, e], holds(with_copy(R, e), c) == Or(holds(R, c), c == e))),
+    ("a part of what is within the bound is", ForAll([S, T], Implies(
+        And(within(T), ForAll([m], Implies(has(S, m), has(T, m)))), within(S)))),
+)  # fmt: skip
+
+
+def brought(K: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef) -> z3.ExprRef:
+    """Return the events that a process knows after receiving c, if it knew K and c's event has the past Q."""
+    return joined(K, with_one(Q, of(c)))
+
+
+def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps: Steps = ALL_STEPS) -> NamedFormulas:
+    """Return the conditions under which a state (known events K, received copies R) can coexist with a copy c to it
+    whose event has the past Q. They are numbered as in the engine's README."""
+    theirs = with_one(Q, of(c))
+    agree = Or(has(K, n), has(theirs, m))
+    first = And(Implies(has(K, n), has(K, m)), Implies(has(theirs, n), has(theirs, m)))
+    return (
+        ("1: of each process one knows what the other knows",
+         ForAll([m, n], Implies(And(has(K, m), has(theirs, n), sender(m) == sender(n)), agree))),
+        ("1: of each process the first events are known", ForAll([m, n], Implies(before(m, n), first))),
+        ("2: of the receiver nothing is known that it has not made",
+         ForAll([m], Implies(And(has(theirs, m), sender(m) == to(c)), has(K, m)))),
+        ("3: whoever knows of an event knows its past",
+         Implies(has(K, of(c)), ForAll([m], Implies(has(Q, m), has(K, m))))),
+        ("4: the copy is not received, or it is duplicated",
+         Or(Not(holds(R, c)), steps("duplicates", repeated(c), z3.BoolVal(False)))),
+        ("5: together they are within the bound", within(brought(K, c, Q))),
+    )  # fmt: skip
+
+
+def at_front(R: z3.ExprRef, L: z3.ExprRef, c: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
+    """Return the formula: the channel lets state L, which has received R, take c. It uses local data only."""
+    gone = Or(holds(R, e), steps("losses", lost(e), z3.BoolVal(False)))
+    return ForAll([e], Implies(And(ahead(e, c), blocks(L, e)), gone))
+
+
+def formulas_of(named: NamedFormulas) -> tuple[z3.BoolRef, ...]:
+    """Return the formulas without their names."""
+    return tuple(formula for _, formula in named)
+
+
+def is_next(K: z3.ExprRef, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: M is the next event of i, has the past K, and stays within the bound."""
+    own = Implies(sender(m) == i, has(K, m) == before(m, M))
+    return And(sender(M) == i, ForAll([m], And(has(K, m) == hb(m, M), own)), within(with_one(K, M)))
+
+
+def closure_rules(steps: Steps) -> NamedFormulas:
+    """Return the rules that generate the closure, without those that `steps` disables."""
+    there = in_states(p, K, R, L)
+    sent = And(there, is_next(K, p, M), sends(L, M, A))
+    after = brought(K, C, Q)
+    meet = And(
+        there, in_copies(C, Q, a), to(C) == p, *formulas_of(compatible(K, R, C, Q, steps)), at_front(R, L, C, steps)
+    )
+    answered = And(meet, is_next(after, p, M), answers(L, a, C, M, A))
+    next_state, next_received = state_of(A), with_copy(R, C)
+
+    def always(condition: z3.BoolRef, conclusion: z3.BoolRef) -> z3.BoolRef:
+        return ForAll([p, K, R, L, C, Q, a, M, A, c], Implies(condition, conclusion))
+
+    everything: Sequence[tuple[str, str, z3.BoolRef]] = (
+        ("start", "initial states", ForAll([p, L], Implies(starts(p, L), in_states(p, nothing, no_copies, L)))),
+        ("move", "a step of a process by itself", always(And(there, moves(L, A)), in_states(p, K, R, next_state))),
+        ("send", "an event: the state after it", always(sent, in_states(p, with_one(K, M), R, next_state))),
+        ("copies", "an event: its copies", always(And(sent, of(c) == M), in_copies(c, K, carried(A, c)))),
+        ("meet", "a state and a copy that are compatible meet",
+         always(And(meet, receives(L, a, C, A)), in_states(p, after, next_received, next_state))),
+        ("answer", "a receipt that is an event: the state after it",
+         always(answered, in_states(p, with_one(after, M), next_received, next_state))),
+        ("answered copies", "a receipt that is an event: its copies",
+         always(And(answered, of(c) == M), in_copies(c, after, carried(A, c)))),
+    )  # fmt: skip
+    return tuple((name, formula) for label, name, formula in everything if steps(label, True, False))
+
+
+@dataclass(frozen=True)
+class GlobalState:
+    """A global state. made(m): event m has occurred. past(p, m): p knows of m. local(p), known(p), received(p): the
+    state, known events and received copies of p. known_before(m): the past of event m. content(c): the content of copy
+    c. happened: the set of events so far."""
+
+    made: Relation
+    past: Relation
+    local: Relation
+    known: Relation
+    received: Relation
+    known_before: Relation
+    content: Relation
+    happened: z3.ExprRef
+
+
+def some_global_state() -> GlobalState:
+    """Return an arbitrary global state, made of uninterpreted functions."""
+    return GlobalState(
+        Function("made", Message, Bool),
+        Function("past", Process, Message, Bool),
+        Function("local", Process, Local),
+        Function("known", Process, Messages),
+        Function("received", Process, Copies),
+        Function("known_before", Message, Messages),
+        Function("content", Copy, Content),
+        Const("happened", Messages),
+    )
+
+
+def initial(s: GlobalState) -> z3.BoolRef:
+    """Return the initial condition: every process is in a start state, and no event has occurred."""
+    start = And(starts(p, s.local(p)), s.known(p) == nothing, s.received(p) == no_copies)
+    return And(
+        ForAll([m], Not(s.made(m))),
+        ForAll([p, m], Not(s.past(p, m))),
+        ForAll([p], start),
+        s.happened == nothing,
+        within(nothing),
+    )
+
+
+def after_step(s: GlobalState, i: z3.ExprRef) -> GlobalState:
+    """Return the global state in which i has the next state from the step result A."""
+    return replace(s, local=lambda p: If(p == i, state_of(A), s.local(p)))
+
+
+def after_event(s: GlobalState, i: z3.ExprRef, M: z3.ExprRef) -> GlobalState:
+    """Return the global state after i performs the event M."""
+    return replace(
+        s,
+        made=lambda m: Or(m == M, s.made(m)),
+        past=lambda p, m: Or(And(p == i, m == M), s.past(p, m)),
+        known=lambda p: If(p == i, with_one(s.known(i), M), s.known(p)),
+        known_before=lambda m: If(m == M, s.known(i), s.known_before(m)),
+        content=lambda c: If(of(c) == M, carried(A, c), s.content(c)),
+        happened=with_one(s.happened, M),
+    )
+
+
+def after_receipt(s: GlobalState, C: z3.ExprRef) -> GlobalState:
+    """Return the global state after the copy C is received."""
+    news = lambda p, m: And(p == to(C), Or(m == of(C), hb(m, of(C))))  # noqa: E731
+    return replace(
+        s,
+        past=lambda p, m: Or(news(p, m), s.past(p, m)),
+        known=lambda p: If(p == to(C), brought(s.known(p), C, s.known_before(of(C))), s.known(p)),
+        received=lambda p: If(p == to(C), with_copy(s.received(p), C), s.received(p)),
+    )
+
+
+def may_occur(s: GlobalState, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: M is the next event of i, has i's current past, and stays within the bound."""
+    own = Implies(sender(m) == i, s.made(m) == before(m, M))
+    return And(
+        sender(M) == i,
+        Not(s.made(M)),
+        ForAll([m], And(hb(m, M) == s.past(i, m), own)),
+        within(with_one(s.happened, M)),
+    )
+
+
+def in_transit(s: GlobalState, c: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the copy c, or a duplicate of it, may be in transit."""
+    return And(s.made(of(c)), Or(Not(holds(s.received(to(c)), c)), repeated(c)))
+
+
+def may_arrive(s: GlobalState, c: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: c is in transit, and no copy ahead of it in its channel blocks it."""
+    in_channel = And(s.made(of(e)), Not(holds(s.received(to(e)), e)), Not(lost(e)))
+    return And(in_transit(s, c), ForAll([e], Not(And(ahead(e, c), in_channel, blocks(s.local(to(c)), e)))))
+
+
+def actions(s: GlobalState) -> tuple[Action, ...]:
+    """Return the four kinds of step: with or without a receipt, and with or without an event."""
+    there, arrived = s.local(to(C)), may_arrive(s, C)
+    after = after_receipt(s, C)
+    return (
+        Action("a step by itself", moves(s.local(i), A), after_step(s, i)),
+        Action("an event", And(may_occur(s, i, M), sends(s.local(i), M, A)), after_step(after_event(s, i, M), i)),
+        Action("a receipt", And(arrived, receives(there, s.content(C), C, A)), after_step(after, to(C))),
+        Action("a receipt that is an event",
+               And(arrived, may_occur(after, to(C), M), answers(there, s.content(C), C, M, A)),
+               after_step(after_event(after, to(C), M), to(C))),
+    )  # fmt: skip
+
+
+def facts(s: GlobalState) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant: known events form a closed past, and the closure has every state and copy."""
+    return [
+        ("what is known is made", ForAll([p, m], Implies(s.past(p, m), s.made(m)))),
+        ("a process knows its events", ForAll([m], Implies(s.made(m), s.past(sender(m), m)))),
+        ("what happened before an event is made", ForAll([m, n], Implies(And(s.made(n), hb(m, n)), s.made(m)))),
+        ("pasts are closed", ForAll([p, m, n], Implies(And(s.past(p, n), hb(m, n)), s.past(p, m)))),
+        ("the pasts of events are closed",
+         ForAll([m, n, x], Implies(And(s.made(x), hb(n, x), hb(m, n)), hb(m, x)))),
+        ("the events of a process happen in their order",
+         ForAll([m, n], Implies(And(s.made(n), before(m, n)), hb(m, n)))),
+        ("known is what lies in the past", ForAll([p, m], has(s.known(p), m) == s.past(p, m))),
+        ("what was known before an event lay in its past",
+         ForAll([m, n], Implies(s.made(m), has(s.known_before(m), n) == hb(n, m)))),
+        ("received copies are those to the process", ForAll([p, c], Implies(holds(s.received(p), c), to(c) == p))),
+        ("what has happened is made", ForAll([m], has(s.happened, m) == s.made(m))),
+        ("it is within the bound", within(s.happened)),
+        ("the closure has each state", ForAll([p], in_states(p, s.known(p), s.received(p), s.local(p)))),
+        ("the closure has each copy",
+         ForAll([c], Implies(s.made(of(c)), in_copies(c, s.known_before(of(c)), s.content(c))))),
+    ]  # fmt: skip
+
+
+def receipt_lemmas(s: GlobalState, action: Action) -> NamedFormulas:
+    """Return the lemmas that, before a receipt, the receiver's state and the copy are compatible."""
+    if not action.name.startswith("a receipt"):
+        return ()
+    front = ("the copy is at the front of its channel", at_front(s.received(to(C)), s.local(to(C)), C))
+    return (*compatible(s.known(to(C)), s.received(to(C)), C, s.known_before(of(C))), front)
+
+
+X = some_global_state()
+ONE, OTHER = with_one(nothing, M), with_one(nothing, of(C))
+SMALL_MODEL = And(
+    ForAll([m], Or(m == M, m == of(C))),
+    ForAll([p], Or(p == i, p == to(C))),
+    ForAll([c], c == C),
+    ForAll([S], Or(*(some == S for some in (nothing, ONE, OTHER, with_one(ONE, of(C)))))),
+    ForAll([R], Or(no_copies == R, with_copy(no_copies, C) == R)),
+    ForAll([L], Const("L1", Local) == L),
+    ForAll([a], a == Const("a1", Content)),
+)
+"""Size limits for non-vacuity checks: two events, two processes and one local state."""
+
+
+def coverage_induction(steps: Steps) -> WitnessedInduction[GlobalState]:
+    """Return the induction that a closure under the enabled rules covers every run."""
+    return WitnessedInduction(
+        "histories",
+        X,
+        (*MESSAGE_AXIOMS, *SET_AXIOMS, *CHANNEL_AXIOMS, *closure_rules(steps)),
+        initial,
+        facts,
+        lambda s, _: actions(s),
+        receipt_lemmas,
+        small=lambda s: SMALL_MODEL,
+    )

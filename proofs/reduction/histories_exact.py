@@ -1,0 +1,242 @@
+"""Z3 model for proving the histories engine exact with full pasts: compatible states and copies occur together.
+
+See "When it is exact" in checker/search/histories/README.md; `histories` defines the symbols. Unlike there, two events may be
+the same send in different runs, so the events of a process are ordered only within one past.
+
+The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
+and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver
+has the past of `HERE`, and `C` is in transit. The numbers of processes and events are arbitrary.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+import z3
+from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
+
+from ..framework.conditions import Condition
+from ..framework.pasts import Bool, Message, Process, Relation, hb, m, n, p, sender, x
+from ..framework.small_models import WitnessedInduction
+from ..framework.steps import Action, Steps
+from ..framework.theorem import NamedFormulas
+from .histories import CHANNEL_AXIOMS, Copy, ahead, c, e, of, to
+
+LABELS = ("1", "2", "4", "front")
+
+STRICT = z3.Bool("strict")
+"""Whether only the oldest copy of a channel can be received (fifo-delivery). The proof holds for both values."""
+
+own_before = Function("own_before", Message, Copy, Bool)
+"""own_before(x, c): the process of event x had received c before x."""
+via = Function("via", Message, Message, Copy)
+"""via(x, m): the copy through which the process of x learned of m."""
+
+
+@dataclass(frozen=True)
+class Knowledge:
+    """The knowledge of process `owner`. past(m): it knows event m. own(c): it has received copy c. brought(m): the copy
+    through which it learned of m."""
+
+    owner: z3.ExprRef
+    past: Relation
+    own: Relation
+    brought: Callable[[z3.ExprRef], z3.ExprRef]
+
+
+def is_closed(past: Relation) -> z3.BoolRef:
+    """Return the formula: the set of events is closed under happened-before."""
+    return ForAll([m, n], Implies(And(past(n), hb(m, n)), past(m)))
+
+
+def comes_with(c: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the receiver of copy c learns of event m."""
+    return Or(m == of(c), hb(m, of(c)))
+
+
+def well_formed(known: Knowledge) -> NamedFormulas:
+    """Return the conjuncts that all knowledge in the closure satisfies."""
+    both = And(known.past(m), known.past(n), sender(m) == sender(n))
+    came = And(known.own(known.brought(m)), comes_with(known.brought(m), m))
+    return (
+        ("the past is closed", is_closed(known.past)),
+        ("of two events of one process one happened before the other",
+         ForAll([m, n], Implies(both, Or(m == n, hb(m, n), hb(n, m))))),
+        ("the events of what is received are known",
+         ForAll([c], Implies(known.own(c), And(known.past(of(c)), to(c) == known.owner)))),
+        ("what was received before an own event is received",
+         ForAll([x, c], Implies(And(known.past(x), sender(x) == known.owner, own_before(x, c)), known.own(c)))),
+        ("strict channels were received in order",
+         ForAll([e, c], Implies(And(STRICT, known.own(c), ahead(e, c)), known.own(e)))),
+        ("what is known was made here or came with a copy",
+         ForAll([m], Implies(known.past(m), Or(sender(m) == known.owner, came)))),
+    )  # fmt: skip
+
+
+def before_event(x: z3.ExprRef) -> Knowledge:
+    """Return the knowledge just before event x, including a copy received in the same step."""
+    return Knowledge(sender(x), lambda m: hb(m, x), lambda c: own_before(x, c), lambda m: via(x, m))
+
+
+ANY = Const("any event", Message)
+EVENT_AXIOMS = (
+    *((f"before an event {name}", ForAll([ANY], formula)) for name, formula in well_formed(before_event(ANY))),
+    ("no event is before itself", ForAll([m], Not(hb(m, m)))),
+)
+"""Axioms about every event. They hold because the knowledge before it is in the closure (see `rule_conditions`)."""
+
+M, C = Const("M", Message), Const("C", Copy)
+HERE = Knowledge(
+    to(C), Function("here", Message, Bool), Function("own", Copy, Bool), Function("brought", Message, Copy)
+)
+"""An arbitrary process state in the closure, at the destination of the copy C."""
+
+
+def union(m: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the state or the copy knows event m."""
+    return Or(HERE.past(m), comes_with(C, m))
+
+
+def compatible(steps: Steps) -> NamedFormulas:
+    """Return the compatibility conditions, numbered as in the README. The third follows since the state's past is
+    closed. The fifth bounds the number of events, and the replay performs only those of the union."""
+    agree = Or(HERE.past(n), comes_with(C, m))
+    everything = (
+        ("1", ForAll([m, n], Implies(And(HERE.past(m), comes_with(C, n), sender(m) == sender(n)), agree))),
+        ("2", ForAll([m], Implies(And(comes_with(C, m), sender(m) == to(C)), HERE.past(m)))),
+        ("4", Not(HERE.own(C))),
+    )
+    return tuple((label, formula) for label, formula in everything if steps(label, True, False))
+
+
+def axioms(steps: Steps) -> NamedFormulas:
+    """Return the assumptions: the state and the copy are in the closure and are compatible."""
+    return (*EVENT_AXIOMS, *CHANNEL_AXIOMS, *well_formed(HERE), *compatible(steps))
+
+
+def rule_conditions(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that the closure rules preserve `well_formed`."""
+    nothing = Knowledge(to(C), lambda m: BoolVal(False), lambda c: BoolVal(False), lambda m: C)
+    for name, formula in well_formed(nothing):
+        yield Condition(f"at first {name}", (), formula)
+    state = tuple(formula for _, formula in well_formed(HERE))
+    made = (sender(M) == to(C), ForAll([m], hb(m, M) == HERE.past(m)), ForAll([c], own_before(M, c) == HERE.own(c)))
+    this = before_event(M)
+    for name, formula in well_formed(Knowledge(this.owner, this.past, this.own, HERE.brought)):
+        yield Condition(f"before the event {name}", (*state, *made), formula)
+    new = Not(HERE.past(M))  # an event is told apart by its past, so that it cannot lie in it
+    yield Condition("no event is before itself", (*made, new), Not(hb(M, M)))
+    events = tuple(formula for _, formula in EVENT_AXIOMS)
+    after = Knowledge(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.own, HERE.brought)
+    for name, formula in well_formed(after):
+        yield Condition(f"after an event {name}", (*events, *state, *made, new), formula)
+    received = Knowledge(
+        to(C), union, lambda c: Or(c == C, HERE.own(c)), lambda m: If(HERE.past(m), HERE.brought(m), C)
+    )
+    front = steps("front", ForAll([e], Implies(And(STRICT, ahead(e, C)), HERE.own(e))), BoolVal(True))
+    for name, formula in well_formed(received):
+        yield Condition(f"after a receipt {name}", (*(formula for _, formula in axioms(steps)), front), formula)
+
+
+@dataclass(frozen=True)
+class Replay:
+    """The state of a run that replays the union. made(x): event x has occurred. got(c): copy c is received. past(p, m):
+    p knows of m. brought(p, m): the copy through which p learned of m."""
+
+    made: Relation
+    got: Relation
+    past: Relation
+    brought: Relation
+
+
+def some_replay() -> Replay:
+    """Return an arbitrary replay state, made of uninterpreted functions."""
+    return Replay(
+        Function("made", Message, Bool),
+        Function("got", Copy, Bool),
+        Function("past", Process, Message, Bool),
+        Function("brought by", Process, Message, Copy),
+    )
+
+
+def initial(s: Replay) -> z3.BoolRef:
+    """Return the initial condition: no event has occurred."""
+    return And(ForAll([m], Not(s.made(m))), ForAll([c], Not(s.got(c))), ForAll([p, m], Not(s.past(p, m))))
+
+
+def receive(s: Replay, name: str, guard: z3.BoolRef) -> Action:
+    """Return the action that receives the copy N under `guard`."""
+    news = lambda p, m: And(p == to(N), comes_with(N, m), Not(s.past(p, m)))  # noqa: E731
+    after = Replay(
+        made=s.made,
+        got=lambda c: Or(s.got(c), c == N),
+        past=lambda p, m: Or(s.past(p, m), news(p, m)),
+        brought=lambda p, m: If(news(p, m), N, s.brought(p, m)),
+    )
+    return Action(name, And(Not(s.got(N)), guard), after)
+
+
+def is_next(s: Replay, X: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: X is an event of the union that has not occurred, although its whole past has."""
+    return And(union(X), Not(s.made(X)), ForAll([m], Implies(hb(m, X), s.made(m))))
+
+
+def all_made(s: Replay) -> z3.BoolRef:
+    """Return the formula: all events of the union have occurred."""
+    return ForAll([m], Implies(union(m), s.made(m)))
+
+
+def actions(s: Replay) -> tuple[Action, ...]:
+    """Return the replay's actions. The process of the next event X receives the copies that preceded X, and then
+    performs X. At the end, the receiver of C receives the remaining copies of its state."""
+    ready = And(is_next(s, X), ForAll([c], Implies(own_before(X, c), s.got(c))))
+    made = Replay(
+        made=lambda m: Or(s.made(m), m == X),
+        got=s.got,
+        past=lambda p, m: Or(s.past(p, m), And(p == sender(X), m == X)),
+        brought=s.brought,
+    )
+    return (
+        receive(s, "receipt", And(is_next(s, X), own_before(X, N))),
+        Action("event", ready, made),
+        receive(s, "last receipt", And(all_made(s), HERE.own(N))),
+    )
+
+
+def facts(s: Replay) -> list[tuple[str, z3.BoolRef]]:
+    """Return the invariant of the replay."""
+    brought = s.brought(p, m)
+    came = And(s.got(brought), to(brought) == p, comes_with(brought, m))
+    return [
+        ("only events of the union are made", ForAll([x], Implies(s.made(x), union(x)))),
+        ("what happened before an event is made first", is_closed(s.made)),
+        ("what is received was transmitted", ForAll([c], Implies(s.got(c), s.made(of(c))))),
+        ("what was received before an event that is made is received",
+         ForAll([x, c], Implies(And(s.made(x), own_before(x, c)), s.got(c)))),
+        ("nothing is received that was not before an event to come",
+         ForAll([x, c], Implies(And(union(x), Not(s.made(x)), s.got(c), to(c) == sender(x)), own_before(x, c)))),
+        ("the receiver receives what its state has received",
+         ForAll([c], Implies(And(s.got(c), to(c) == to(C)), HERE.own(c)))),
+        ("own events are known", ForAll([m], Implies(s.made(m), s.past(sender(m), m)))),
+        ("what comes with a copy is known",
+         ForAll([c, m], Implies(And(s.got(c), comes_with(c, m)), s.past(to(c), m)))),
+        ("nothing else is known", ForAll([p, m], Implies(s.past(p, m), Or(And(sender(m) == p, s.made(m)), came)))),
+    ]  # fmt: skip
+
+
+X, N = Const("X", Message), Const("N", Copy)
+S = some_replay()
+SMALL_MODEL = And(
+    ForAll([m], Or(m == of(C), m == X, m == of(N))),
+    ForAll([c], Or(c == C, c == N)),
+    ForAll([p], Or(p == to(C), p == to(N), p == sender(X), p == sender(of(N)))),
+)
+"""Size limits for non-vacuity checks: a few events and processes, and two copies."""
+
+
+def replay_induction(steps: Steps) -> WitnessedInduction[Replay]:
+    """Return the induction over the replay of the union's events."""
+    return WitnessedInduction(
+        "the union", S, axioms(steps), initial, facts, lambda s, _: actions(s), small=lambda s: SMALL_MODEL
+    )

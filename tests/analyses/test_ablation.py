@@ -1,0 +1,351 @@
+"""Tests of `precede ablate`, which removes one labelled step of a model at a time and checks what then fails.
+
+The first tests cover the rewriting of source code; the others, the results for built-in and user models.
+"""
+
+from __future__ import annotations
+
+import json
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from precede.checker.analyses.ablation import (
+    Ablation,
+    AblationResult,
+    add_joint_purposes,
+    as_json,
+    default_properties,
+    exit_code,
+)
+from precede.checker.analyses.ablation_report import describe_purpose
+from precede.checker.analyses.step_removal import find_labelled_steps
+from precede.checker.analyses.step_removal import remove_step as without
+from precede.checker.cli import run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.trace import read_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.search.explicit import Limits
+from precede.checker.support import formats
+
+
+def remove_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, ...]]:
+    """Return the function `f` of `source` without the step `label`, and notes on statements that had to stay."""
+    step = next(s for s in find_labelled_steps(source, "module.py", set()) if s.label == label)
+    found = without(source, "module.py", step)
+    names: dict[str, Any] = {}
+    exec(found.code, names)
+    return names["f"], found.obstacles
+
+
+@pytest.mark.parametrize(
+    ("body", "answer"),
+    [
+        ("x = x + 1  # s1\n    return x", 5),
+        ("x += 1  # s1\n    return x", 5),
+        ("y = 7\n    x, y = y, x  # s1\n    return x, y", (5, 7)),
+        ("x, y = x + 1, x  # s1\n    return x, y", (5, 5)),
+        ("y = [1]\n    y[0] = x  # s1\n    return y", [1]),
+        ("y = [1]\n    y.append(x)  # s1\n    return y", [1]),
+        ("if x > 3:  # s1\n        return None\n    return x", 5),
+        ("if x > 3: return ()  # s1\n    return x", 5),
+        ("if (y := x) > 3:\n        return None  # s1\n    return y", 5),
+        ("if x > 3:\n        x = 0\n        return None  # s1\n    return x", 0),
+        ("if x < 3:  # s1\n        x = 0\n    return x", 0),
+        ("if x < 3:  # s1\n        return True\n    return x", 5),
+        ("for y in range(x):  # s1\n        x = x + y\n    return x", 5),
+        ("if x:\n        x = x + 1  # s1\n    else:\n        x = x + 2  # s1\n    return x", 5),
+    ],
+)
+def test_a_removed_statement_has_no_effect(body: str, answer: Any) -> None:
+    f, left = remove_step(f"def f(x):\n    {body}\n")
+    assert (f(5), left) == (answer, ())
+
+
+WAIT_VARIANTS = {
+    "early return": "if late: return None  # s1\n    return step",
+    "no alternatives": "if late:  # s1\n        return ()\n    return step",
+    "else": "if late:  # s1\n        return None\n    else:\n        x = 0\n    return step",
+    "else, positively": "if not late:  # s1\n        x = 0\n        return step\n    else:\n        return None",
+    "positively": "if not late:  # s1\n        return step\n    return None",
+    "positively, without a word on waiting": "if not late:  # s1\n        return step",
+    "an elif": "if x < 0:\n        return step\n    elif late:  # s1\n        return None\n    return step",
+    "nested": "if x:\n        if late:  # s1\n            return None\n    return step",
+    "nested, the outer test": "if late:  # s1\n        if x:\n            return None\n    return step",
+    "a reason first": "if late:  # s1\n        x = 'late'\n        return None\n    return step",
+    "in a loop": "for late in (False, late):\n        if late:  # s1\n            return None\n    return step",
+    "a conditional expression": "return None if late else step  # s1",
+    "a conditional expression, positively": "return step if not late else None  # s1",
+    "two conditions in one expression": "return None if late else None if x > 3 else step  # s1",
+    "an answer with a name": "answer = None if late else step  # s1\n    return answer",
+    "an answer that is set": "if late:  # s1\n        x = None\n    else:\n        x = step\n    return x",
+    "a match": "match x:\n        case 5:\n            if late:  # s1\n                return None\n    return step",
+    "a test that binds a name": "if (x := late):  # s1\n        return None\n    return step if x else None",
+}
+
+
+@pytest.mark.parametrize("way", WAIT_VARIANTS)
+def test_a_removed_wait_never_blocks_however_it_is_written(way: str) -> None:
+    f, left = remove_step(f"def f(x, late=True, step='step'):\n    {WAIT_VARIANTS[way]}\n")
+    assert (f(5), left) == ("step", ())
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "if late:  # s1\n        return Step((x,))\n    return Step(x, delivered=(x,))",
+        "if not late:  # s1\n        x = x\n        return Step(x, (), (x,))\n    return Step((x,))",
+    ],
+)
+def test_removing_a_buffering_condition_delivers_at_once(body: str) -> None:
+    f, _ = remove_step(f"from precede.models import Step\ndef f(x, late=True):\n    {body}\n")
+    assert f(5).delivered == (5,)
+
+
+def test_a_function_whose_only_yield_is_taken_out_still_gives_an_iterable() -> None:
+    f, _ = remove_step("def f(x):\n    yield x  # s1\n")
+    assert list(f(5)) == []
+
+
+@pytest.mark.parametrize(
+    ("body", "reason"),
+    [
+        ("y = x  # s1\n    return y", "y = x: y has no value before it"),
+        ("return x  # s1", "return x: the function would have nothing to return"),
+        ("while x > 5:  # s1\n        x -= 1\n    return x", "while x > 5:: a while statement is more than one step"),
+    ],
+)
+def test_a_statement_that_cannot_be_taken_out_stays(body: str, reason: str) -> None:
+    f, left = remove_step(f"def f(x):\n    {body}\n")
+    assert (f(5), left) == (5, (reason,))
+
+
+def test_names_of_comprehensions_and_inner_functions_are_no_earlier_values() -> None:
+    source = (
+        "def f(x):\n    z = [y for y in range(x)]\n    def g():\n        y = 1\n    y = len(z)  # s1\n    return y\n"
+    )
+    assert remove_step(source)[1] == ("y = len(z): y has no value before it",)
+
+
+def test_the_other_statements_and_the_line_numbers_stay() -> None:
+    f, _ = remove_step("def f(x):\n    x = x + 1  # s1\n    x = x * 2  # s2\n    return 1 / x\n")
+    assert f(5) == 0.1
+    with pytest.raises(ZeroDivisionError) as caught:
+        f(0)
+    assert caught.traceback[-1].lineno + 1 == 4
+
+
+@cache
+def run_ablation(
+    name: str, sends: int = 3, readings: tuple[str, ...] = (), limits: Limits | None = None
+) -> dict[str, AblationResult]:
+    """Ablate a model with 3 processes and return the result for each step label."""
+    bounds = Bounds(processes=3, sends=sends, dests=load_model(name).model.load, channel=load_model(name).model.channel)
+    calls = ModelCalls(load_model(name, readings), bounds)
+    ablation = Ablation(calls, bounds, default_properties(calls), limits or Limits())
+    return {one.step.label: one for one in ablation.ablate_each(ablation.run_baseline())}
+
+
+def counterexample_lengths(one: AblationResult) -> dict[str, int | None]:
+    return {p.name: p.trace_length for p in one.properties if p.verdict == "violated"}
+
+
+def test_what_the_steps_of_rst_are_needed_for() -> None:
+    found = run_ablation("rst")
+    assert {label: one.needed_for for label, one in found.items()} == {
+        "s1": ("running",),
+        "s2": ("safety",),
+        "d1": ("safety",),
+        "d2": None,
+        "d3": ("liveness",),
+        "d4": ("safety",),
+        "d5": ("safety",),
+    }
+    assert counterexample_lengths(found["d1"]) == {"CausalOrder": 3}
+    assert counterexample_lengths(found["d3"]) == {"Delivery": 3, "NoNeedlessDelay": 3}
+    assert counterexample_lengths(found["d5"]) == {"CausalOrder": 4}
+    assert found["s1"].note == (
+        "RST.send transmits no packet to destination 2: give one packet per destination; a model that transmits later, "
+        "or through others, must set direct = False"
+    )
+    assert "delivered has no value before it" in found["d2"].note
+
+
+def test_ks_without_its_guard_and_its_pruning() -> None:
+    """PURGE_NULL_ENTRIES takes out what asserts nothing, so no property needs it."""
+    found = run_ablation("ks", sends=2)
+    assert counterexample_lengths(found["RCV(1)"]) == {"CausalOrder": 3}
+    assert counterexample_lengths(found["SND(2) modify"]) == {"Minimality": 2}
+    assert counterexample_lengths(found["RCV(2)"]) == {"Delivery": 3, "NoNeedlessDelay": 3}
+    assert {"SND(2) purge", "SND(5)", "RCV(5)"} <= {label for label, one in found.items() if one.needed_for == ()}
+
+
+def test_ks_purges_for_the_size_of_its_packets() -> None:
+    """Each of the three purges does the work of the others; without all of them packets are half larger."""
+    bounds = Bounds(processes=3, sends=3, dests="unicast")
+    ablation = Ablation(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",), Limits(), measures_sizes=True)
+    purges = ("SND(5)", "SND(2) purge", "RCV(5)")
+    ablation.steps = tuple(step for step in ablation.steps if step.label in purges)
+    alone = list(ablation.ablate_each(ablation.run_baseline()))
+    assert [one.needed_for for one in alone] == [()] * 3
+    assert ablation.size is not None and ablation.size.text == "0.7 units, 20.3 bytes"
+    for one in add_joint_purposes(ablation, alone):
+        assert one.needed_for == ("size",)
+        assert {one.step.label, *one.together_with} == set(purges)
+        assert one.note.endswith("packets then have 0.7 units, 30.0 bytes")
+
+
+def test_of_two_guards_that_do_the_same_each_is_needed_once_the_other_is_gone(tmp_path: Path) -> None:
+    (tmp_path / "twice.py").write_text(USER_MODEL.replace("x > 2: return None  # s2", "x > 1: return None  # s2").replace(
+        "        return Step((me, x), tuple", "        if x > 1: return None  # s3\n        return Step((me, x), tuple"
+    ))  # fmt: skip
+    bounds = Bounds(processes=3, sends=3, dests="unicast")
+    ablation = Ablation(
+        ModelCalls(load_model(f"{tmp_path / 'twice.py'}:Mine"), bounds), bounds, ("CausalOrder",), Limits()
+    )
+    alone = list(ablation.ablate_each(ablation.run_baseline()))
+    assert [one.needed_for for one in alone] == [("safety",), (), ()]
+    together = add_joint_purposes(ablation, alone)
+    assert [(one.needed_for, one.together_with) for one in together[1:]] == [
+        (("safety",), ("s3",)),
+        (("safety",), ("s2",)),
+    ]
+
+
+def test_a_step_that_every_delivery_needs_gets_a_complete_result(tmp_path: Path) -> None:
+    ready = "        ready = False\n        ready = True  # r1\n        if not ready: return None\n"
+    source = USER_MODEL.replace("        return Step(state, (), (", f"{ready}        return Step(state, (), (").replace(
+        "  # s", "  # "
+    )
+    (tmp_path / "ready.py").write_text(source)
+    bounds = Bounds(processes=2, sends=1, dests="unicast")
+    calls = ModelCalls(load_model(f"{tmp_path / 'ready.py'}:Mine"), bounds)
+    for properties, needed in ((("CausalOrder", "Delivery"), "liveness"), (("CausalOrder",), "running")):
+        ablation = Ablation(calls, bounds, properties, Limits())
+        (found,) = ablation.ablate_each(ablation.run_baseline())
+        assert (found.needed_for, found.complete) == ((needed,), True)
+    assert "no message was ever delivered" in found.note
+
+
+def test_removing_several_steps_can_be_incomplete_under_a_limit() -> None:
+    bounds = Bounds(processes=3, sends=1)
+    ablation = Ablation(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",), Limits())
+    alone = list(ablation.ablate_each(ablation.run_baseline()))
+    ablation.limits = Limits(states=5)
+    together = add_joint_purposes(ablation, alone)
+    open_ones = [one for one in together if not one.complete]
+    assert open_ones and all(one.needed_for == () and describe_purpose(one) == "nothing alone" for one in open_ones)
+    assert exit_code(ablation.run_baseline(), together) == 3
+
+
+@pytest.mark.sweep
+def test_jang_needs_r8_for_nothing_and_the_rest_of_r4_to_r7() -> None:
+    found = run_ablation("jang")
+    assert found["R8"].needed_for == () and found["R8"].complete
+    assert found["R7"].needed_for == ("safety", "minimality")
+    assert counterexample_lengths(found["R6 CI"]) == {"Minimality": 4}
+    assert counterexample_lengths(found["R5 first test"]) == {"Minimality": 5}
+
+
+def test_a_step_that_a_reading_switches_off_is_never_executed() -> None:
+    found = run_ablation("jang", 1, ("J-4b",))["R8"]
+    assert found.needed_for == () and found.note.startswith("never executed")
+
+
+def test_a_stopped_search_leaves_the_purpose_of_a_step_unknown() -> None:
+    found = run_ablation("rst", 3, (), Limits(states=50))
+    assert found["d5"].needed_for is None and not found["d5"].complete
+    assert found["d5"].note == "incomplete: the limit of 50 states was reached"
+
+
+def test_only_the_labels_of_the_own_file_are_taken_out(capsys: pytest.CaptureFixture[str]) -> None:
+    assert list(run_ablation("ks-hardware", 1)) == ["RCV(1)", "SND(2)"]
+    assert run(["ablate", "ks-hardware", "--sends", "1"]) == 0
+    assert (
+        "only the labels in ks_hardware.py are taken out; those that the model inherits from KS"
+        in capsys.readouterr().out
+    )
+
+
+def test_a_model_without_labels_of_its_own_is_refused(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["ablate", "oracle"]) == 2
+    assert "oracle labels no statement of its own" in capsys.readouterr().err
+
+
+USER_MODEL = """
+from dataclasses import dataclass
+from precede.models import Model, Packet, Step
+
+@dataclass(frozen=True)
+class Mine(Model):
+    claims = ("Delivery",)
+    def start(self, me, processes):
+        return (me, 0)
+    def send(self, state, message):
+        me, x = state
+        x = x + 1  # s1
+        if x > 2: return None  # s2
+        return Step((me, x), tuple(Packet(me, d, message, None) for d in sorted(message.dests)))
+    def receive(self, state, packet):
+        return Step(state, (), (packet.message,))
+"""
+
+
+def test_a_property_that_the_intact_model_violates_is_left_out(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "mine.py").write_text(USER_MODEL)
+    code = run(["ablate", f"{tmp_path / 'mine.py'}:Mine", "--sends", "3", "--dests", "unicast", "--json", "-"])
+    document = json.loads(capsys.readouterr().out)
+    assert code == 0 and [one["label"] for one in document["labels"]] == ["s1", "s2"]
+    assert all(set(one["properties"]) == {"Integrity", "Delivery"} for one in document["labels"])
+    assert document["whole"]["CausalOrder"] == "violated"
+    assert document["notes"] == ["CausalOrder is violated with all steps already, so it is left out"]
+    assert document["labels"][1]["statements"] == ["if x > 2: return None"]
+    assert document["labels"][1]["distinct_states"] > document["distinct_states"]
+
+
+def test_the_document_and_the_traces(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["ablate", "rst", "--sends", "2", "--trace-dir", str(tmp_path), "--json", "-"]) == 0
+    document = json.loads(capsys.readouterr().out)
+    assert (document["format"], document["version"]) == (formats.ABLATION.name, formats.ABLATION.version)
+    labels = {one["label"]: one for one in document["labels"]}
+    written = {f for one in labels.values() for p in one["properties"].values() if (f := p["trace"])}
+    assert written == {str(file) for file in tmp_path.iterdir()} and len(written) == 6
+    assert labels["d1"]["needed_for"] == ["safety"] and labels["d2"]["needed_for"] is None
+    trace = read_trace(labels["d1"]["properties"]["CausalOrder"]["trace"])
+    assert trace.source == "precede ablate, without d1" and trace.title.endswith(", without d1")
+    assert len(trace.steps) == labels["d1"]["properties"]["CausalOrder"]["trace_length"] == 3
+    assert not replay(trace).same, "the whole model waits where the one without d1 does not"
+
+
+def test_the_exit_code_says_whether_everything_was_decided(capsys: pytest.CaptureFixture[str]) -> None:
+    assert run(["ablate", "rst", "--sends", "2", "--max-states", "20"]) == 3
+    assert "not known" in capsys.readouterr().out
+
+
+def test_the_json_has_the_declared_fields() -> None:
+    bounds = Bounds(processes=3, sends=1)
+    calls = ModelCalls(load_model("rst"), bounds)
+    ablation = Ablation(calls, bounds, ("Delivery",), Limits())
+    whole = ablation.run_baseline()
+    found = list(ablation.ablate_each(whole))
+    document = as_json(whole, found, {}, [])
+    below = {name.split(".")[1] for name in formats.ABLATION.fields if name.startswith("labels[].")}
+    assert set(document) - {"format", "version"} == {n for n in formats.ABLATION.fields if n.isidentifier()}
+    assert set(document["labels"][0]) == below
+    assert exit_code(whole, found) == 0
+
+
+def test_steps_that_only_together_keep_a_property(tmp_path: Path) -> None:
+    """Who sends once cannot be overtaken: without the count, and without the test of it, CausalOrder is violated."""
+    (tmp_path / "once.py").write_text(USER_MODEL.replace("x > 2", "x > 1"))
+    bounds = Bounds(processes=3, sends=3, dests="unicast")
+    calls = ModelCalls(load_model(f"{tmp_path / 'once.py'}:Mine"), bounds)
+    ablation = Ablation(calls, bounds, ("CausalOrder",), Limits())
+    found = list(ablation.ablate_each(ablation.run_baseline()))
+    assert [(one.needed_for, counterexample_lengths(one)) for one in found] == [(("safety",), {"CausalOrder": 3})] * 2

@@ -1,0 +1,312 @@
+"""Tests of `precede assumptions` and its stored table of each model's verdict under each channel type and fault.
+
+The tests check the table's contents, and that recomputing a row gives the stored cells.
+"""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from precede.checker.analyses import assumptions
+from precede.checker.analyses.assumptions import (
+    PROPERTIES,
+    STORED_TABLE,
+    SWITCHES,
+    Cell,
+    Table,
+    build_cell_bounds,
+    compute_cells,
+    format_assumptions,
+    read_table,
+    result_to_cell,
+)
+from precede.checker.cli import run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.result import Counterexample, PropertyResult, Result, SendEvent
+from precede.checker.support.errors import EnvironmentProblem, ModelError
+from precede.checker.support.formats import ASSUMPTIONS
+from precede.checker.support.stop_reason import INTERRUPTED
+from precede.models.catalog import CATALOG
+
+RECOMPUTED = (
+    "rst", "ks", "gk", "null", "bss", "psync-requests", "synchronous", "differential-clocks", "mattern-fuenfrocken",
+)  # fmt: skip
+BOUND = Bounds(processes=3, sends=2)
+CHANNELS = ("unordered", "fifo", "fifo-delivery")
+
+
+@pytest.fixture(scope="module")
+def kept():
+    return read_table(STORED_TABLE)
+
+
+def verdicts(table, model):
+    return {switch: cell.format() for switch, cell in table.get_row(model).items()}
+
+
+@pytest.mark.sweep("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
+@pytest.mark.parametrize("model", RECOMPUTED)
+def test_recomputing_a_row_gives_the_stored_cells(kept, model):
+    assert list(compute_cells(model)) == list(kept.get_row(model).values())
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("model", [name for name in CATALOG if name not in RECOMPUTED])
+def test_recomputing_the_remaining_rows_gives_the_stored_cells(kept, model):
+    assert list(compute_cells(model)) == list(kept.get_row(model).values())
+
+
+def test_the_stored_table_covers_every_model_and_switch_at_the_default_bound(kept):
+    assert [(c.model, c.switch) for c in kept.list_cells()] == [(m, s) for m in CATALOG for s in SWITCHES]
+    assert [c for c in kept.list_cells() if c.bound != build_cell_bounds(CATALOG[c.model], c.switch)] == []
+
+
+def test_the_stored_table_is_formatted_as_the_command_writes_it(kept):
+    assert STORED_TABLE.read_text() == kept.as_text()
+
+
+def test_models_made_for_fifo_channels_need_them_and_no_more(kept):
+    made_for_fifo = [name for name, model in CATALOG.items() if model.channel == "fifo"]
+    assert made_for_fifo
+    for name in made_for_fifo:
+        row = verdicts(kept, name)
+        assert row["unordered"].split()[0] in ("CO", "stuck")
+        assert row["fifo"] == row["fifo-delivery"] == "holds"
+
+
+def test_models_made_for_unordered_channels_hold_on_every_channel(kept):
+    channels = {
+        name: {kept.cells[name, channel].verdict for channel in CHANNELS}
+        for name, model in CATALOG.items()
+        if model.channel == "unordered"
+    }
+    assert channels.pop("null") == channels.pop("abcast") == {"violated"}
+    assert channels.pop("birman-joseph-stable") == {"incomplete"}
+    assert set(map(frozenset, channels.values())) == {frozenset({"holds"})}
+
+
+def test_null_violates_causal_order_in_three_steps_or_four_with_fifo(kept):
+    assert verdicts(kept, "null") == dict.fromkeys(SWITCHES, "CO 3") | {"fifo": "CO 4", "fifo-delivery": "CO 4"}
+
+
+def test_only_hybrid_buffering_survives_a_loss(kept):
+    losses = {name: kept.cells[name, "loss"].verdict for name in CATALOG}
+    assert losses["synchronous"] == "not applicable"
+    assert [name for name, verdict in losses.items() if verdict == "holds"] == ["hybrid-buffering"]
+
+
+def test_some_algorithms_survive_a_duplicate(kept):
+    surviving = {name for name in CATALOG if kept.cells[name, "duplicate"].verdict == "holds"}
+    assert {"bss", "kimkim", "psync-requests", "ks-sequence"} <= surviving
+    assert not surviving & {"rst", "ks", "jang", "ses", "prs", "oracle"}
+
+
+def test_a_crash_leaves_the_others_waiting_only_where_someone_passes_messages_on(kept):
+    stuck = {name for name in CATALOG if kept.cells[name, "crash"].verdict == "stuck"}
+    assert stuck == {"centralised", "hierarchical", "separators", "mattern-fuenfrocken", "mostefaoui-raynal", "lamport"}
+
+
+def test_a_model_that_forbids_messages_to_oneself_says_which_reading_allows_them(kept):
+    cell = kept.cells["rst", "self-network"]
+    assert (cell.verdict, cell.format()) == ("not applicable", "n/a")
+    assert "RST-3b" in cell.note
+
+
+def test_the_bound_is_three_sends_for_channels_and_two_with_faults():
+    assert build_cell_bounds(CATALOG["gk"], "unordered") == Bounds(3, 3, channel="unordered")
+    assert build_cell_bounds(CATALOG["gk"], "crash+restart") == Bounds(3, 2, channel="fifo", crashes=1, restarts=1)
+    assert build_cell_bounds(CATALOG["ks"], "self-at-send") == Bounds(3, 2, self_addressed="at-send")
+    assert build_cell_bounds(CATALOG["mattern-fuenfrocken"], "self-network").sends == 3
+    assert build_cell_bounds(CATALOG["mattern-fuenfrocken"], "loss").sends == 2
+    assert build_cell_bounds(CATALOG["bss"], "loss", 4) == Bounds(3, 4, dests="broadcast", losses=1)
+
+
+def make_result(stopped=None, transitions=1, **lengths):
+    """Return a result with counterexamples of these lengths; None marks an undecided property."""
+    schedule = SendEvent(1, frozenset({2}))
+    properties = [
+        PropertyResult(
+            name, "incomplete" if length is None else "violated", length and Counterexample((schedule,) * length, "")
+        )
+        for name, length in lengths.items()
+    ]
+    properties += [
+        PropertyResult(name, "incomplete" if stopped else "holds") for name in PROPERTIES if name not in lengths
+    ]
+    counts = {"distinct_states": 1, "transitions": transitions, "depth": 1, "local_states": 1, "packets": 1}
+    return Result(engine="states", search="bfs", model="m", readings={}, bounds=BOUND, complete=stopped is None,
+                  stopped=stopped, properties=tuple(properties), seconds=0, peak_memory_bytes=0, **counts)  # fmt: skip
+
+
+def test_a_safety_violation_takes_priority_over_a_shorter_delivery_violation():
+    cell = result_to_cell("m", "loss", make_result(CausalOrder=5, Delivery=2, Integrity=4))
+    assert (cell.verdict, cell.property, cell.trace_length) == ("violated", "Integrity", 4)
+    assert cell.note == "also CausalOrder, by 5 steps; also Delivery, by 2 steps"
+    assert cell.format() == "int 4"
+
+
+def test_a_lasso_is_marked_with_an_asterisk():
+    result = make_result(Delivery=7)
+    delivery, *others = result.properties
+    delivery = replace(delivery, witness=replace(delivery.witness, loop=3))
+    cell = result_to_cell("m", "loss", replace(result, properties=(delivery, *others)))
+    assert (cell.verdict, cell.loop, cell.format()) == ("stuck", True, "stuck 7*")
+    assert result_to_cell("m", "loss", result).format() == "stuck 7"
+
+
+def test_a_stopped_search_never_reports_holds():
+    assert result_to_cell("m", "loss", make_result("the limit")) == Cell(
+        "m", "loss", "incomplete", BOUND, note="the limit"
+    )
+    cell = result_to_cell("m", "loss", make_result("the limit", CausalOrder=3, Delivery=None))
+    assert (cell.verdict, cell.note) == ("violated", "undecided: Delivery, Integrity; the limit")
+
+
+def test_a_system_in_which_nothing_is_sent_is_no_evidence():
+    assert result_to_cell("m", "fifo", make_result(transitions=0)).verdict == "not applicable"
+    assert result_to_cell("m", "fifo", make_result()) == Cell("m", "fifo", "holds", BOUND)
+
+
+def test_a_limit_on_states_makes_cells_incomplete(monkeypatch):
+    monkeypatch.setattr(assumptions, "MAX_STATES", 50)
+    cell = next(compute_cells("rst"))
+    assert (cell.verdict, cell.note) == ("incomplete", "the limit of 50 states was reached")
+
+
+FAILING = """
+from dataclasses import dataclass
+from precede.models import Model, Step
+@dataclass(frozen=True)
+class Failing(Model):
+    def start(self, me, processes):
+        return 0
+    def send(self, state, message):
+        return 1 / 0
+    def receive(self, state, packet):
+        return Step(state, (), (packet.message,))
+"""
+
+
+def test_a_model_that_fails_without_faults_is_an_error(tmp_path):
+    (tmp_path / "failing.py").write_text(FAILING)
+    with pytest.raises(ModelError, match="division by zero"):
+        list(compute_cells(f"{tmp_path / 'failing.py'}:Failing"))
+
+
+def test_ctrl_c_in_an_exploration_ends_the_computation(monkeypatch):
+    monkeypatch.setattr(assumptions, "model_check", lambda *_, **__: make_result(INTERRUPTED))
+    with pytest.raises(KeyboardInterrupt):
+        next(compute_cells("rst"))
+
+
+def test_a_table_round_trips_and_a_malformed_file_is_refused(tmp_path):
+    table = Table()
+    table.update([Cell("null", "loss", "stuck", BOUND, "Delivery", 2, True, "x"), Cell("ks", "fifo", "holds", BOUND)])
+    file = tmp_path / "table.json"
+    file.write_text(table.as_text())
+    assert read_table(file).cells == table.cells
+    assert [cell.model for cell in read_table(file).list_cells()] == ["ks", "null"]
+    whole = json.loads(file.read_text())
+    assert whole == table.as_json()
+    damaged = ([], {}, whole | {"version": 9}, whole | {"cells": [{}]}, whole | {"cells": 1},
+               whole | {"cells": [whole["cells"][0] | {"switch": "x"}]})  # fmt: skip
+    for document in damaged:
+        file.write_text(json.dumps(document))
+        with pytest.raises(EnvironmentProblem):
+            read_table(file)
+
+
+def test_the_json_has_the_declared_fields(kept):
+    document = kept.as_json()
+    top = {name for name in ASSUMPTIONS.fields if "." not in name}
+    in_cell = {name.removeprefix("cells[].") for name in ASSUMPTIONS.fields if name.startswith("cells[].")}
+    assert set(document) == top | {"format", "version"}
+    for cell in document["cells"]:
+        assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell
+
+
+def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(kept):
+    lines = [line.plain for line in format_assumptions(kept)]
+    assert lines[0].split()[:3] == ["made", "for", "sends"]
+    assert [line.split()[0] for line in lines[1 : 1 + len(CATALOG)]] == list(CATALOG)
+    row = next(line for line in lines if line.split()[:1] == ["ks-differences"])
+    assert row.split()[1:6] == ["fifo", "3/2", "multicast", "stuck", "4"]
+
+
+def test_the_command_shows_the_stored_table_without_computing(monkeypatch, capsys):
+    monkeypatch.setattr(assumptions, "compute_cells", None)
+    assert run(["assumptions", "gk", "bss", "--json", "-"]) == 0
+    cells = json.loads(capsys.readouterr().out)["cells"]
+    assert [cell["model"] for cell in cells] == ["gk"] * len(SWITCHES) + ["bss"] * len(SWITCHES)
+
+
+def test_check_finds_a_cell_that_was_changed_by_hand(monkeypatch, capsys, tmp_path):
+    assert run(["assumptions", "bss", "--check"]) == 0
+    assert "0 of 9 computed cells differ" in capsys.readouterr().out
+    table = read_table(STORED_TABLE)
+    table.update([replace(table.cells["bss", "loss"], trace_length=2)])
+    (tmp_path / "changed.json").write_text(table.as_text())
+    monkeypatch.setattr(assumptions, "STORED_TABLE", tmp_path / "changed.json")
+    assert run(["assumptions", "bss", "--check"]) == 12
+    assert "1 of 9 computed cells differ from the stored table: bss loss" in capsys.readouterr().out
+
+
+def test_a_user_model_is_not_compared_with_the_stored_table(monkeypatch, capsys, tmp_path):
+    (tmp_path / "mine.py").write_text("from precede.models.bss import BSS\nclass Mine(BSS):\n    pass\n")
+    mine = f"{tmp_path / 'mine.py'}:Mine"
+    monkeypatch.setattr(assumptions, "compute_cells", lambda model, *_: iter([Cell(model, "loss", "holds", BOUND)]))
+    assert run(["assumptions", mine, "--check"]) == 0
+    out = capsys.readouterr().out
+    assert "differ" not in out and "is not compared: the stored table has only built-in models" in " ".join(out.split())
+    assert run(["assumptions", mine, "bss", "--check", "--json", "-"]) == 12
+    assert json.loads(capsys.readouterr().out)["differences"] == ["bss loss"]
+
+
+def test_write_keeps_the_cells_of_other_models(tmp_path, capsys):
+    target = tmp_path / "table.json"
+    assert run(["assumptions", "null", "--write", str(target), "--sends", "1"]) == 0
+    assert run(["assumptions", "bss", "--write", str(target)]) == 0
+    table = read_table(target)
+    assert table.models == ["bss", "null"]
+    assert table.cells["null", "fifo"] == Cell("null", "fifo", "holds", Bounds(3, 1, channel="fifo"))
+    assert table.get_row("bss") == read_table(STORED_TABLE).get_row("bss")
+
+
+def test_an_interrupted_command_shows_what_it_has_and_says_incomplete(monkeypatch, capsys):
+    def interrupted(model, *_):
+        yield Cell(model, "unordered", "holds", BOUND)
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(assumptions, "compute_cells", interrupted)
+    assert run(["assumptions", "ks", "rst", "--sends", "2"]) == 3
+    out = capsys.readouterr().out
+    assert "incomplete: interrupted" in out
+    assert out.splitlines()[1].split() == ["ks", "2", "multicast", "holds"]
+
+
+@pytest.mark.parametrize(
+    ("arguments", "code"),
+    [
+        (["nosuch"], 2),
+        (["--check", "--sends", "2"], 2),
+        (["bss", "--sends", "0"], 151),
+        (["bss", "--write", "x.json", "--json", "x.json"], 2),
+        (["bss", "--write", "pyproject.toml"], 153),
+    ],
+)
+def test_wrong_uses_end_before_anything_is_computed(monkeypatch, tmp_path, capsys, arguments, code):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "pyproject.toml").write_text("[project]\n")
+    assert run(["assumptions", *arguments]) == code
+    assert capsys.readouterr().err.count("\n") == 1
+    assert [path.name for path in tmp_path.iterdir()] == ["pyproject.toml"]
+
+
+def test_a_cell_that_holds_warns_of_a_blocked_sender(monkeypatch):
+    monkeypatch.setattr(assumptions, "SWITCHES", {"crash": SWITCHES["crash"]})
+    (cell,) = compute_cells("synchronous")
+    monkeypatch.undo()
+    assert cell.verdict == "holds" and cell == read_table(STORED_TABLE).get_row("synchronous")["crash"]
+    lines = map(str, format_assumptions(Table({("synchronous", "crash"): cell})))
+    assert "warning: synchronous (crash): a sender can be blocked for ever (SendProgress)" in lines

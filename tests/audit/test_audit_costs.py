@@ -1,0 +1,36 @@
+"""Tests of the control information and delays that each algorithm would have caused on the traffic of a log. The
+compiled algorithms must agree with the Python models."""
+
+import pytest
+
+from audit_reference import Reference, random_run, to_event_table
+from precede.checker.audit import costs
+from precede.checker.audit.costs import compute_costs_compiled
+from precede.checker.audit.execution_analysis import analyse_execution
+
+
+@pytest.mark.parametrize("lost", [pytest.param(0, marks=pytest.mark.sweep), 0.2])
+def test_the_compiled_algorithms_carry_what_the_models_carry(lost):
+    for seed in range(12):
+        judged = analyse_execution(
+            "x",
+            to_event_table(random_run(seed, processes=3 + seed % 5, messages=60, self_addressed=seed % 2, lost=lost)),
+        )
+        found = compute_costs_compiled(judged.execution, judged.paired, judged.order, costs.ALGORITHMS)
+        assert found == costs.compute_costs(judged) == costs.compute_costs(judged, compiled=True), seed
+
+
+def test_without_losses_every_algorithm_delays_the_early_deliveries():
+    for seed in range(60):
+        events = random_run(seed, lost=0)
+        early = len(Reference(events).early())
+        found = costs.compute_costs(analyse_execution("x", to_event_table(events)))
+        assert all(cost["held"] >= (early > 0) for cost in found.values())
+        if early <= 1:
+            assert {cost["held"] for cost in found.values()} == {early}, seed
+
+
+def test_rst_carries_its_matrix_on_every_copy():
+    judged = analyse_execution("x", to_event_table(random_run(1, processes=5, messages=40, lost=0)))
+    cost = costs.compute_costs(judged)["rst"]
+    assert cost["bytes_mean"] == cost["bytes_most"] == 4 * len(judged.execution.processes) ** 2

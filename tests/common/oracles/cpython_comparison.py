@@ -1,0 +1,245 @@
+"""Runs a program in CPython and in the symbolic executor, and compares both on arbitrary inputs.
+
+The executor may refuse a program. Otherwise, wherever its obligations hold, CPython must raise no error and must return
+the value of the formulas, with the same types and in each order that the formulas assert.
+"""
+
+import ast
+import linecache
+import warnings
+from collections import Counter
+from contextlib import suppress
+from dataclasses import replace
+from functools import cmp_to_key
+from itertools import product
+from types import SimpleNamespace
+
+from precede.checker.prover.invariants.base.sampling import Samples
+from precede.checker.prover.invariants.network.sampling import bind_queue_heads, evaluate_steps
+from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt.evaluation import Interpretation
+from precede.checker.prover.symexec import shapes
+from precede.checker.prover.symexec import values as v
+from precede.checker.prover.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
+from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.concrete import field_values, tabulate
+from precede.checker.prover.symexec.operators import Slice
+from precede.checker.prover.symexec.queue_scans import ScanInterpreter
+from precede.checker.prover.symexec.scopes import OneShotIterator
+from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
+from precede.checker.prover.symexec.strings import SymString, Words
+from precede.models import Message, Packet
+
+INT, PROCESS = Scalar(f.INT), Scalar(f.PROCESS)
+VECTOR, PAIR = Vector(tuple, INT), Fields(tuple, (PROCESS, INT))
+ARGUMENTS = Fields(tuple, (
+    Fixed(f.PROCESS_COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
+    Entries(frozenset, PROCESS), Entries(frozenset, PAIR), Entries(tuple, PAIR),
+))  # fmt: skip
+NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 1)
+MAX_READS = 150_000
+"""Evaluating quantifiers is exponential. An input that needs more table reads is counted as skipped."""
+
+
+class TooCostly(Exception):
+    pass
+
+
+class MeteredTables(dict):
+    reads = 0
+
+    def get(self, *args):
+        self.reads += 1
+        if self.reads > MAX_READS:
+            raise TooCostly
+        return super().get(*args)
+
+
+def load(source, tree=None, **names):
+    """Execute a module whose source only `linecache` has, as in a notebook."""
+    linecache.cache["generated.py"] = len(source), None, source.splitlines(keepends=True), "generated.py"
+    names["__name__"] = __name__
+    with warnings.catch_warnings(action="ignore"):
+        exec(compile(tree or source, "generated.py", "exec"), names)
+    return SimpleNamespace(**names)
+
+
+class IntegerRecorder(ast.NodeTransformer):
+    """Collects the integers that a program computes: the quantifiers of its formulas range over these."""
+
+    def __init__(self, source):
+        self.seen, tree = set(), ast.parse(source)
+        self.visit(tree.body[-1])
+        self.code = load(source, ast.fix_missing_locations(tree), record=self.record).code
+
+    def visit(self, node):
+        if isinstance(node, ast.pattern):
+            return node
+        is_read = isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
+        self.generic_visit(node)
+        computes = is_read or isinstance(node, ast.BinOp | ast.UnaryOp | ast.Call | ast.Constant)
+        return ast.Call(ast.Name("record", ast.Load()), [node], []) if computes else node
+
+    def record(self, value, depth=4):
+        if isinstance(value, int):
+            self.seen.add(int(value))
+        elif depth and isinstance(value, tuple | list | set | frozenset | range | dict):
+            for item in value.items() if isinstance(value, dict) else value:
+                self.record(item, depth - 1)
+        return value
+
+    def integers(self, arguments):
+        self.seen = set(range(arguments[0] + 1))
+        with suppress(Exception):
+            self.record(list(self.code(*self.record(arguments))))
+        return sorted(self.seen)
+
+
+def random_arguments(random):
+    n, numbers = random.choice([1, 2, 2, 3, 3, 4, 8]), random.sample(NUMBERS, random.choice([2, 3, 5]))
+    everyone = range(1, n + 1)
+    V, W, *M = (tuple(random.choices(numbers, k=n)) for _ in range(n + 2))
+    pairs = list(product(everyone, numbers))
+    D, S, Q = (random.sample(of, random.randint(0, len(of))) for of in (everyone, pairs, pairs))
+    return n, *random.choices(everyone, k=3), numbers[0], V, W, tuple(M), frozenset(D), frozenset(S), tuple(Q)
+
+
+def obligations_hold(handler, world):
+    bind_queue_heads(handler, world)
+    formulas = (one.formula for one in handler.obligations)
+    return all(world.evaluate(f.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
+
+
+def instances(branch, world, at):
+    """Return the item of a branch with each assignment that passes its test, in the order of the branch."""
+    keys = product(*(world.domains[x.sort] for x in branch.bound))
+    found = {
+        key: full for key in keys if world.evaluate(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
+    }
+    order = branch.ahead and cmp_to_key(lambda a, b: -1 if world.tables.get(branch.ahead, {}).get(a + b) else 1)
+    return [(branch.item, found[key]) for key in sorted(found, key=order)]
+
+
+def matches(value, real, world, at, typed=True):
+    """Return whether a symbolic value denotes the Python value."""
+    if isinstance(value, f.Term):
+        return world.evaluate(value, at) == real and (
+            not typed or type(real) is (bool if value.sort == f.BOOL else int)
+        )
+    if isinstance(value, v.Maybe):
+        return matches(value.value, real, world, at, typed) if world.evaluate(value.test, at) else real is None
+    if isinstance(value, v.TruthOnly):
+        return bool(world.evaluate(value.test, at)) == bool(real)
+    if isinstance(value, SymString):
+        return Words(value.words).select([world.evaluate(test, at) for test in value.tests]) == real
+    if isinstance(value, Slice):
+        return matches(value.items(), real, world, at, typed)
+    if not isinstance(value, v.SymTuple | v.SymCollection):
+        return value == real
+    if typed and value.kind not in (type(real), object, v.Keys, v.Mixed):
+        return False
+    if isinstance(value, v.SymTuple):
+        parts = real if isinstance(real, list) else field_values(real)
+        return len(parts) == len(value.items) and all(
+            matches(item, part, world, at, typed) for item, part in zip(value.items, parts, strict=True)
+        )
+    return hasattr(real, "__iter__") and collection_matches(value, real, world, at, typed)
+
+
+def collection_matches(value, real, world, at, typed):
+    ours = [one for branch in value.branches for one in instances(branch, world, at)]
+    theirs = list(real.items() if isinstance(real, dict) else real)
+
+    def same(one, item, typed=typed):
+        return matches(one[0], item, world, one[1], typed)
+
+    if isinstance(real, set | frozenset) and not value.distinct:  # the formulas may name an item twice
+        complete = all(any(same(one, item) for one in ours) for item in theirs)
+        return complete and all(any(same(one, item, False) for item in theirs) for one in ours)
+    if len(ours) != len(theirs) or (value.ascending and theirs != sorted(theirs)):
+        return False
+    if value.vector or value.ordered or value.by_variables or [bool(b.ahead) for b in value.branches] == [True]:
+        return all(map(same, ours, theirs))
+    for one in ours:
+        if (index := next((i for i, item in enumerate(theirs) if same(one, item)), None)) is None:
+            return False
+        del theirs[index]
+    return True
+
+
+def compare_function(source, random, inputs=12):
+    """Count the outcomes of the function `code` on random inputs. Raises Outside, or AssertionError at a difference."""
+    code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
+    value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
+    if is_lazy := isinstance(value.value if isinstance(value, v.Maybe) else value, OneShotIterator):
+        value = run.iterate(value)
+    handler = SimpleNamespace(obligations=run.obligations, choices=run.choices.made.values())
+    recorder, outcomes = IntegerRecorder(source), Counter()
+    for _ in range(inputs):
+        tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
+        world = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
+        world.tables = MeteredTables(world.tables)
+        try:
+            real = tuple(code(*arguments)) if is_lazy else code(*arguments)
+        except Exception as error:
+            real = error
+        try:
+            if holds := obligations_hold(handler, world):
+                assert not isinstance(real, Exception) and matches(value, real, world, {}), (arguments, real)
+            outcomes[outcome(holds, real)] += 1
+        except TooCostly:
+            outcomes["skipped"] += 1
+    return outcomes
+
+
+def outcome(obligations_held, real):
+    return "equal" if obligations_held else "error predicted" if isinstance(real, Exception) else "obligation fails"
+
+
+def random_backlog(random, n):
+    """Return up to 20 packets for process n. Each names the number that must be delivered before it."""
+    packets = []
+    for sender in random.sample(range(1, n), min(2, n - 1)):
+        numbers = sorted(random.sample([x for x in NUMBERS if x > 0], random.choice([1, 3, 10])))
+        for before, number in zip([0, *numbers], numbers, strict=False):
+            packets.append(Packet(sender, n, Message(sender, number, frozenset({n})), before))
+    return random.sample(packets, len(packets))
+
+
+def compare_model(source, random, inputs=3):
+    """As `compare_function`, for `M.receive`: its step must be one move followed by iterations of the loop."""
+    model, outcomes = load(source).M(), Counter()
+    protocol = translate_with_loops(model, "multicast")
+    for _ in range(inputs):
+        packet, *backlog = random_backlog(random, n := random.choice([2, 3, 7]))
+        state = model.start(n, n)._replace(clock=tuple(random.choices([0, 0, 2], k=n)), buffer=frozenset(backlog))
+        try:
+            real = model.receive(state, packet)
+        except Exception as error:
+            real = error
+        outcomes[outcome(replay(protocol, state, packet, real), real)] += 1
+    return outcomes
+
+
+def replay(protocol, start, packet, real):
+    """Return True if the formulas allow the real step, False if an obligation fails. Else raise AssertionError."""
+    n, raised = len(start.clock), isinstance(real, Exception)
+    dests = {(*p.message[:2], n): True for p in (packet, *start.buffer)}
+    numbers = sorted({*range(n + 1), *(number for _, number, _ in dests)})
+    todo, seen = [(protocol.handler("receive"), start, ())], set()
+    while todo:
+        handler, state, delivered = todo.pop()
+        tabulate(protocol.state, state, STATE, tables := {DEST: dests})
+        tabulate(protocol.control, packet.control, CONTROL, tables)
+        world = Interpretation(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
+        if not obligations_hold(handler, world):
+            return False
+        for move in handler.moves:
+            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), world, Samples()):
+                so_far = () if raised else delivered + more
+                if not move.then and not raised and (after, so_far) == (real.state, real.delivered):
+                    return True
+                if move.then and (raised or so_far == real.delivered[: len(so_far)]) and (after, so_far) not in seen:
+                    seen.add((after, so_far))
+                    todo.append((move.then, after, so_far))
+    raise AssertionError((start, packet, real))

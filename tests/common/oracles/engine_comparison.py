@@ -1,0 +1,231 @@
+"""Cross-checks every engine against the reference explorer on a random problem."""
+
+from __future__ import annotations
+
+import tempfile
+import traceback
+from collections import Counter
+from collections.abc import Iterator
+from functools import cache, partial
+from operator import ge
+from pathlib import Path
+from random import Random
+from typing import Any
+from unittest.mock import patch
+
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem, SearchOptions
+from precede.checker.core.properties import BUILT_IN_PROPERTIES, is_global, property_name, select_properties
+from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.scenario import parse_scenario, scripted_bounds
+from precede.checker.core.trace import read_trace, record_trace, write_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.search.directed import walks
+from precede.checker.search.directed.search import GuidedSearch
+from precede.checker.search.dispatch import check_problem, model_check
+from precede.checker.search.explicit import random_walks
+from precede.checker.search.explicit.abstraction_levels import FULL
+from precede.checker.search.histories import explore_histories
+from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
+from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
+from precede.checker.spark.explore.exploration import explore_on_spark
+from precede.checker.support.errors import ConfigurationError, UsageError
+from precede.models import Packet
+from random_problems import draw_problem, explore_problem, format_script
+from reference_explorer import DOWN, ReferenceState, TooManyStates, all_sent, live_processes
+from reference_verdicts import Expected, Verdicts
+
+SEARCHES = {
+    "bfs": SearchOptions("states"),
+    "dfs": SearchOptions("states", "dfs"),
+    "fingerprints": SearchOptions("states", keep="fingerprints"),
+    "random": SearchOptions("states", "random", walks=6),
+    "histories": SearchOptions("histories"),
+    "auto": SearchOptions(),
+    "states with symmetry": SearchOptions("states", symmetry=True),
+    "auto with symmetry": SearchOptions(symmetry=True),
+}
+LIVENESS = ("Delivery", "Agreement", "SendProgress")
+MAX_WALK = 25
+"""Steps of a random run. The usual limits would spend most of the time in idle cycles."""
+EXPLORE_EVERY = 4
+"""`precede explore` writes files for each level, so it takes only every fourth seed."""
+
+
+def state_is_usual(model: Any, state: Any) -> bool:
+    return model.draw("usual", state.phase, len(state.known), len(state.done)) > 3
+
+
+def packet_is_usual(model: Any, packet: Any) -> bool:
+    return not isinstance(packet, Packet) or model.draw("usual", packet.control.phase, len(packet.control.known)) > 6
+
+
+def states_are_usual(model: Any, states: Any) -> bool:
+    return model.draw("usual", [state and (state.phase, len(state.done)) for state in states]) > 1
+
+
+@patch.object(random_walks, "MAX_WALK_LENGTH", MAX_WALK)
+@patch.object(walks, "MAX_STEPS", MAX_WALK)
+def compare_engines(seed: int, tally: Counter[str]) -> list[str]:
+    """Return the disagreements on the problem of a seed, and count in `tally` what was compared and what was not."""
+    with tempfile.TemporaryDirectory() as folder:
+        try:
+            comparison = Comparison(seed, Path(folder), tally)
+        except (TooManyStates, ConfigurationError) as error:
+            tally["skipped: too large" if isinstance(error, TooManyStates) else "skipped: impossible scenario"] += 1
+            return []
+        tally.update({"models": 1, "states": len(comparison.found.states)})
+        return list(comparison.find_disagreements())
+
+
+class Comparison:
+    """One random problem with the reference's results. The `check_` methods raise AssertionError."""
+
+    def __init__(self, seed: int, folder: Path, tally: Counter[str]) -> None:
+        self.seed, self.folder, self.tally = seed, folder, tally
+        problem = draw_problem(seed)
+        self.explorer, self.found = explore_problem(problem)
+        self.bounds, self.scenario = self.explorer.bounds, None
+        if self.explorer.script:
+            self.scenario = parse_scenario(format_script(self.explorer.script, self.bounds.processes), "random")
+            self.bounds = scripted_bounds(self.scenario, self.bounds)
+        self.verdicts, self.expect = Verdicts(self.explorer, self.found), cache(self._expect)
+        self.loaded = load_model(problem.model)
+        random = Random(seed)  # engines keep less detail for fewer properties, so the selection varies
+        chosen = [name for name in BUILT_IN_PROPERTIES if name != "TotalOrder" and random.random() < 0.7] + [
+            "Integrity"
+        ]
+        chosen += [own for own in (state_is_usual, packet_is_usual, states_are_usual) if random.random() < 0.25]
+        self.properties = select_properties(chosen + ["TotalOrder"] * problem.keep_orders, problem.model)
+        self.local = tuple(item for item in self.properties if not is_global(item) and item != "SendProgress")
+        self.replayed: set[Any] = set()
+
+    def find_disagreements(self) -> Iterator[str]:
+        checks = {name: partial(self.check_search, name) for name in SEARCHES}
+        if self.scenario is None:
+            checks["directed"] = self.check_directed
+            checks["histories with full pasts"] = self.check_closure
+        if self.seed % EXPLORE_EVERY == 0:
+            checks["explore"] = self.check_explore
+        for name, check in checks.items():
+            try:
+                check()
+                self.tally[name] += 1
+            except Exception as error:
+                if isinstance(error, UsageError) and ("symmetry" in name or "histories" in name):
+                    self.tally[f"{name}: refused"] += 1
+                else:
+                    frame = traceback.extract_tb(error.__traceback__)[-1]
+                    yield f"{name}: {error!r} ({Path(frame.filename).name}:{frame.lineno})"
+
+    def _expect(self, name: str) -> Expected:
+        if name in BUILT_IN_PROPERTIES:
+            return self.verdicts.expect(name)
+        length = self.verdicts.distance(lambda state: not self.satisfies(name, state))
+        if name == "packet_is_usual" and (before := self.verdicts.distance(self.sends_unusual)) is not None:
+            length = min(before + 1, length or before + 1)
+        return Expected("violated" if length is not None else "not violated", length, None)
+
+    def sends_unusual(self, state: ReferenceState) -> bool:
+        """Return whether an enabled send has an unusual packet; those of a rendezvous are in no state."""
+        sends = (action[1:] for action, _ in self.found.edges[state] if action[0] == "send")
+        effects = (self.explorer.send(p, state.locals[p - 1], dests)[number] for p, dests, number in sends)
+        return not all(packet_is_usual(self.explorer.model, t.packet) for effect in effects for t in effect.transits)
+
+    def satisfies(self, name: str, state: ReferenceState) -> bool:
+        model = self.explorer.model
+        if name == "state_is_usual":
+            return all(state_is_usual(model, local.state) for _, local in live_processes(state))
+        if name == "packet_is_usual":
+            return all(packet_is_usual(model, t.packet) for t in self.explorer.in_transit(state.network))
+        return states_are_usual(model, [None if local.state is DOWN else local.state for local in state.locals])
+
+    def calls(self) -> ModelCalls:
+        return ModelCalls(self.loaded, self.bounds)
+
+    def check_search(self, name: str) -> None:
+        search = SEARCHES[name]
+        properties = self.properties if search.engine == "states" else self.local
+        if search.symmetry:
+            properties = tuple(item for item in self.local if isinstance(item, str))
+        question = Problem(self.calls(), self.bounds, properties, self.scenario, search)
+        result = check_problem(question).result if name in ("bfs", "auto", "histories") else model_check(question)
+        undecided = LIVENESS if name == "fingerprints" else ()
+        self.check_result(
+            result, tuple(map(property_name, properties)) if name in ("random", "histories") else undecided
+        )
+        if name == "bfs":
+            self.tally.update(f"{item.name} {item.verdict}" for item in result.properties)
+            has_lasso = any(item.witness and item.witness.loop is not None for item in result.properties)
+            assert result.shortest or has_lasso or self.verdicts.cycles or result.verdict != "violated", "not shortest"
+        sending = result.as_json().get("sending") or {}
+        is_blocked = self.expect("SendProgress").verdict == "violated"
+        assert sending.get("blocked") in (None, is_blocked), sending
+        assert sending.get("reached") in (None, max(len(all_sent(state)) for state in self.found.states)), sending
+
+    def check_closure(self) -> None:
+        """With full pasts, histories find all process states and packets, and no others unless a note says so."""
+        result = explore_histories(self.calls(), self.bounds, self.local, weight=FULL)
+        if result.stopped is not None:
+            return
+        self.check_result(result, tuple(map(property_name, self.local)))
+        counts, right = (result.local_states, result.packets), self.count_parts()
+        is_exact = not {INEXACT_NOTE, DUPLICATES_NOTE} & set(result.notes)
+        assert counts == right if is_exact else all(map(ge, counts, right)), f"locals, packets: {counts}, not {right}"
+
+    def count_parts(self) -> tuple[int, int]:
+        """Return the numbers of distinct process states and of distinct packets in transit."""
+        locals_ = {pair for state in self.found.states for pair in enumerate(state.locals)}
+        return len(locals_), len({t for state in self.found.states for t in self.explorer.in_transit(state.network)})
+
+    def check_explore(self) -> None:
+        out = self.folder / "explored"
+        question = Problem(self.calls(), self.bounds, self.local, self.scenario)
+        result = explore_on_spark(question.calls, self.bounds, self.local, out, scenario=self.scenario)
+        self.check_result(downgrade_unfinished_scenario(question, result, None), ())
+
+    def check_directed(self) -> None:
+        for name, sighting in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
+            shortest = self.expect(name).length
+            assert shortest is not None and len(sighting.schedule) >= shortest, (name, sighting, shortest)
+
+    def check_result(self, result: Result, may_be_undecided: tuple[str, ...]) -> None:
+        # with the order of deliveries the engine splits states further: each message remembers its sender's order
+        if result.complete and result.engine != "histories" and not self.explorer.initial.orders:
+            counts = result.distinct_states, result.transitions, result.local_states, result.packets
+            right = len(self.found.states), self.found.transitions, *self.count_parts()
+            compared = 3 if self.bounds.channel == "rendezvous" else 4  # the engine also counts packets within a step
+            assert counts[:compared] == right[:compared], f"states, transitions, locals, packets: {counts}, not {right}"
+            assert result.search == "dfs" or result.depth == self.found.depth, (result.depth, self.found.depth)
+            self.tally["counts"] += 1
+        for item in result.properties:
+            expected = self.expect(item.name)
+            allowed = ("holds", "incomplete") if expected.verdict == "not violated" else (expected.verdict,)
+            allowed += ("incomplete",) * (item.name in may_be_undecided)
+            assert item.verdict in allowed, (item.name, item.verdict, item.note, expected)
+            if item.verdict == "violated":
+                self.check_length(item, expected, result.shortest)
+                self.check_replay(item)
+
+    def check_length(self, item: PropertyResult, expected: Expected, is_shortest: bool) -> None:
+        steps, loop = item.trace_length, item.witness.loop
+        found, least = (steps, expected.length) if loop is None else (loop, expected.stem)
+        assert least is not None and found >= least, (item.name, steps, loop, expected)
+        if is_shortest and expected.length is not None:
+            assert steps <= expected.length, (item.name, "not shortest", steps, expected)
+
+    def check_replay(self, item: PropertyResult) -> None:
+        """Record a counterexample, write and read its trace, and replay it."""
+        witness = item.witness
+        if (item.name, witness.schedule) in self.replayed:
+            return
+        self.replayed.add((item.name, witness.schedule))
+        options = {"property": item.name, "witness": witness, "scenario": self.scenario}
+        write_trace(record_trace(self.calls(), self.bounds, witness.schedule, **options), self.folder / "trace.json")
+        again = replay(read_trace(self.folder / "trace.json"), self.loaded.model)
+        assert again.same and again.violation == ("there" if item.name in BUILT_IN_PROPERTIES else "not judged"), (
+            item.name,
+            again,
+        )
+        self.tally["replays"] += 1

@@ -1,0 +1,476 @@
+"""A naive explorer, written from checker/README.md and models/README.md: the oracle for all engines.
+
+It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cache
+from itertools import pairwise
+from typing import Any, NamedTuple
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
+from precede.models import Message, Model, Packet, Signal, State, Step
+
+DOWN = "down"
+"""The model state of a crashed process."""
+DUPLICATES, LOSSES, CRASHES, RESTARTS = range(4)
+
+
+class TooManyStates(AssertionError):
+    """The exploration has passed its limit."""
+
+
+class Original(Message):
+    """The object that `send` receives when processes can restart. `tag` counts the sends before the restart."""
+
+
+def typed_key(value: Any) -> Any:
+    """Return a key that is equal only for values of the same types and structure."""
+    kind = type(value)
+    if kind is int or kind is str or value is None:
+        return value
+    if isinstance(value, Message):
+        return Message, getattr(value, "tag", None), *value
+    if isinstance(value, tuple):
+        return kind, *map(typed_key, value)
+    if isinstance(value, frozenset):
+        return kind, frozenset(map(typed_key, value))
+    return kind, typed_key(tuple(sorted(vars(value).items()))) if hasattr(value, "__dict__") else repr(value)
+
+
+def exact_first_field(kind: Any) -> Any:
+    """Make a named tuple compare its first field, a value of the model, by `typed_key`."""
+    kind.__eq__ = lambda a, b: tuple.__eq__(a, b) is True and (a[0] is b[0] or typed_key(a[0]) == typed_key(b[0]))
+    kind.__ne__ = object.__ne__
+    return kind
+
+
+@exact_first_field
+class Local(NamedTuple):
+    """A process: its model state, its past, the messages received and not delivered, the sends before its restart."""
+
+    state: State
+    past: Past
+    held: frozenset[Sent] = frozenset()
+    before: int = 0
+
+
+@exact_first_field
+class Transit(NamedTuple):
+    """A packet in transit with its message as the checker knows it, or a signal."""
+
+    packet: Packet | Signal
+    sent: Sent | None
+
+    @property
+    def channel(self) -> tuple[int, int]:
+        return self.packet.sender, self.packet.to
+
+
+Network = frozenset[tuple[Any, Any]]
+"""Pairs (transit, count) for unordered channels, and otherwise (channel, its transits from the oldest on)."""
+
+
+class ReferenceState(NamedTuple):
+    """A global state. `orders` has each process's deliveries, if a property reads their order."""
+
+    locals: tuple[Local, ...]
+    network: Network = frozenset()
+    faults: tuple[int, ...] = (0, 0, 0, 0)
+    orders: tuple[tuple[MessageId, ...], ...] = ()
+
+
+class Effect(NamedTuple):
+    """A step of one process: the process after it, its transmissions and deliveries, and the violated properties."""
+
+    process: int
+    local: Local
+    transits: tuple[Transit, ...]
+    delivered: tuple[MessageId, ...]
+    wrong: frozenset[str]
+
+
+class Script(NamedTuple):
+    """A scenario: each message with those that its sender must have delivered, and orders of arrival by process."""
+
+    messages: Mapping[Message, tuple[MessageId, ...]]
+    arrivals: Mapping[int, tuple[MessageId, ...]]
+
+
+Transition = tuple[tuple[Any, ...], ReferenceState, frozenset[str]]
+"""An action, the state that it leads to, and the properties that it violates."""
+
+
+@dataclass
+class StateGraph:
+    """Every reachable state, the transitions, the depth, and per violated property the steps of a shortest run."""
+
+    states: set[ReferenceState] = field(default_factory=set)
+    transitions: int = 0
+    depth: int = 0
+    violated: dict[str, int] = field(default_factory=dict)
+    edges: dict[ReferenceState, list[tuple[Any, ReferenceState]]] = field(default_factory=dict)
+    levels: list[set[ReferenceState]] = field(default_factory=list)
+
+
+class ReferenceExplorer:
+    """The transition system of a model within bounds."""
+
+    def __init__(self, model: Model, bounds: Bounds, script: Script | None = None, keep_orders: bool = False) -> None:
+        self.model, self.bounds, self.script = model.for_losses(bounds.losses), bounds, script
+        self.queued = bounds.channel.startswith("fifo") and not (bounds.channel == "fifo-arrival" and model.direct)
+        self.send, self.receive, self.internal = cache(self._send), cache(self._receive), cache(self._internal)
+        self.wrong_facts = cache(self._wrong_facts)
+        self.values: dict[Any, Any] = {}
+        processes = range(1, bounds.processes + 1)
+        locals_ = tuple(Local(self.model.start(p, bounds.processes), Past()) for p in processes)
+        self.initial = ReferenceState(locals_, orders=((),) * bounds.processes if keep_orders else ())
+
+    def explore(self, max_states: int | None = None) -> StateGraph:
+        """Search breadth first. Raises TooManyStates."""
+        level, found = {self.initial}, StateGraph({self.initial})
+        while level:
+            found.levels.append(level)
+            following = set()
+            for state in level:
+                for name in self.violated_in(state):
+                    found.violated[name] = min(found.depth, found.violated.get(name, found.depth))
+                edges = found.edges[state] = []
+                for action, successor, wrong in self.steps(state):
+                    found.transitions += 1
+                    edges.append((action, successor))
+                    following.add(successor)
+                    for name in wrong:
+                        found.violated.setdefault(name, found.depth + 1)
+            level = following - found.states
+            found.states |= level
+            found.depth += bool(level)
+            if max_states is not None and len(found.states) > max_states:
+                raise TooManyStates(f"more than {max_states} states")
+        return found
+
+    # Steps of the system
+
+    def steps(self, state: ReferenceState) -> Iterator[Transition]:
+        """Yield every transition."""
+        for p, dests in self.allowed_sends(state):
+            yield from self.send_steps(state, p, dests)
+        receivable = self.receivable(state)
+        for transit in receivable:
+            if self.may_arrive(state, transit, receivable):
+                rest = state._replace(network=self.without(state.network, transit))
+                for number, effect in enumerate(self.offered(state, transit)):
+                    yield ("receive", transit, number), self.apply(rest, effect), effect.wrong
+        for p, local in live_processes(state):
+            for number, effect in enumerate(self.internal(p, local)):
+                yield ("internal", p, number), self.apply(state, effect), effect.wrong
+        for number, joint in enumerate(self.joint(state)):
+            locals_ = tuple(o._replace(state=s) for o, s in zip(state.locals, joint.states, strict=True))
+            yield ("joint", number), state._replace(locals=locals_), frozenset()
+        for action, fault, after in self.fault_steps(state) if any(self.bounds.faults) else ():
+            yield action, after._replace(faults=replaced(state.faults, fault + 1, state.faults[fault] + 1)), frozenset()
+
+    def fault_steps(self, state: ReferenceState) -> Iterator[tuple[tuple[Any, ...], int, ReferenceState]]:
+        left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
+        for transit in self.in_transit(state.network):
+            if left[DUPLICATES]:
+                twice = self.with_all(state.network, [transit])
+                yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
+            if left[LOSSES]:
+                copies = dict(state.network)[transit.channel].count(transit) if self.queued else 1
+                for rest in {self.without(state.network, transit, copy) for copy in range(copies)}:
+                    yield ("lose", transit), LOSSES, state._replace(network=rest)
+        for p, local in enumerate(state.locals, 1):
+            if local.state is not DOWN and left[CRASHES]:
+                down = Local(DOWN, local.past, before=local.before)
+                yield ("crash", p), CRASHES, state._replace(locals=replaced(state.locals, p, down))
+            if local.state is DOWN and left[RESTARTS]:
+                new = Local(self.initial.locals[p - 1].state, local.past, before=number_sent(local, p))
+                yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
+
+    def allowed_sends(self, state: ReferenceState) -> Iterator[tuple[int, frozenset[int]]]:
+        """Yield the senders and destination sets that the bound or the scenario allows now."""
+        total = len(all_sent(state))
+        for p, local in live_processes(state):
+            number = number_sent(local, p)
+            if self.script:
+                for message, after in self.script.messages.items():
+                    if message[:2] == (p, number + 1) and local.past.delivered_at(p) >= set(after):
+                        yield p, message.dests
+            elif total < self.bounds.sends and number < self.bounds.per_process:
+                yield from ((p, dests) for dests in self.bounds.destination_sets(p))
+
+    def send_steps(self, state: ReferenceState, p: int, dests: frozenset[int]) -> Iterator[Transition]:
+        for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
+            met = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
+            met.sort(key=lambda transit: transit.packet.to)
+            for after, wrong in self.receive_all(self.apply(state, effect), met, effect.wrong):
+                yield ("send", p, dests, number), after, wrong
+
+    def receive_all(
+        self, state: ReferenceState, transits: list[Transit], wrong: frozenset[str]
+    ) -> Iterator[tuple[ReferenceState, frozenset[str]]]:
+        """Yield every outcome of receiving these packets one after the other."""
+        if not transits:
+            yield state, wrong
+            return
+        rest = state._replace(network=self.without(state.network, transits[0]))
+        for effect in self.offered(state, transits[0]):
+            yield from self.receive_all(self.apply(rest, effect), transits[1:], wrong | effect.wrong)
+
+    def may_arrive(self, state: ReferenceState, transit: Transit, receivable: list[Transit]) -> bool:
+        """Return whether the `arrive` lines of the scenario let this packet be received."""
+        p = transit.packet.to
+        order = self.script.arrivals.get(p, ()) if self.script else ()
+        if not transit.sent or not order:
+            return True
+        pairs = set(pairwise(order))
+        if self.bounds.channel == "fifo":
+            incoming = sorted(message[:2] for message in self.script.messages if p in message.dests)
+            pairs |= {(a, b) for a, b in pairwise(incoming) if a[0] == b[0]}
+        earlier: set[MessageId] = set()
+        for _ in pairs:
+            earlier |= {a for a, b in pairs if b in earlier or b == transit.sent.id}
+        earlier -= state.locals[p - 1].past.delivered_at(p)
+        ready = {t.sent.id for t in receivable if t.sent and t.packet.to == p}
+        waiting = {t.sent.id for t in self.in_transit(state.network) if t.sent and t.packet.to == p} - ready
+        return earlier <= waiting | {sent.id for sent in state.locals[p - 1].held}
+
+    def apply(self, state: ReferenceState, effect: Effect) -> ReferenceState:
+        p = effect.process
+        orders = state.orders and replaced(state.orders, p, state.orders[p - 1] + effect.delivered)
+        network = self.with_all(state.network, effect.transits)
+        return ReferenceState(replaced(state.locals, p, effect.local), network, state.faults, orders)
+
+    def joint(self, state: ReferenceState) -> list[Any]:
+        states = tuple(local.state for _, local in live_processes(state))
+        return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
+
+    def offered(self, state: ReferenceState, transit: Transit) -> list[Effect]:
+        return self.receive(state.locals[transit.packet.to - 1], transit)
+
+    # Steps of one process
+
+    def _send(self, p: int, local: Local, dests: frozenset[int]) -> list[Effect]:
+        message, found = Message(p, number_sent(local, p) + 1, dests), []
+        steps = alternatives(self.model.send(local.state, self.shown(Sent(message, local.past, None, local.before))))
+        if p in dests and self.bounds.self_addressed == "at-send":
+            steps = distinct(both for first in steps for both in self.with_own_copy(p, first))
+        for step in steps:
+            sent = Sent(message, local.past, step.depends_on, local.before)
+            started = local._replace(past=local.past.after_send(message, step.depends_on, local.before))
+            found.append(self.effect(p, started, step._replace(depends_on=None), sent, is_send=True))
+        return found
+
+    def with_own_copy(self, p: int, step: Step) -> list[Step]:
+        """Combine a send with each receipt of the sender's own copy, for --self at-send."""
+        own = [i for i, packet in enumerate(step.packets) if isinstance(packet, Packet) and packet.to == p]
+        found = []
+        if own:
+            rest = step.packets[: own[0]] + step.packets[own[0] + 1 :]
+            for then in alternatives(self.model.receive(step.state, step.packets[own[0]])):
+                both = Step(then.state, rest + then.packets, step.delivered + then.delivered, step.depends_on)
+                found.append(both)
+        return found or [step]
+
+    def _receive(self, local: Local, transit: Transit) -> list[Effect]:
+        call: Callable[..., Any] = self.model.receive if transit.sent else self.model.signal
+        steps = [] if local.state is DOWN else alternatives(call(local.state, transit.packet))
+        return [self.effect(transit.packet.to, local, step, transit.sent) for step in steps]
+
+    def _internal(self, p: int, local: Local) -> list[Effect]:
+        return [
+            self.effect(p, local._replace(past=local.past.after_internal(step.depends_on)), step, None)
+            for step in alternatives(self.model.internal(local.state))
+        ]
+
+    def effect(self, p: int, local: Local, step: Step, current: Sent | None, is_send: bool = False) -> Effect:
+        """Apply a step in which process `p` sends or receives the message `current`."""
+        past, wrong, delivered, transits = local.past, set(), [], []
+        for message in step.delivered:
+            sent = identify(message, local._replace(past=past), current, None if is_send else p)
+            if (sent.id, p) in past.delivered or p not in sent.message.dests:
+                wrong.add("Integrity")
+            elif not due(sent, past, p):
+                wrong.add("CausalOrder")
+            past = past.after_delivery(sent, p, step.depends_on)
+            delivered.append(sent.id)
+        for packet in step.packets:
+            carried = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
+            transits.append(Transit(self.intern(packet), carried))
+        is_under_way = any(t.sent == current and t.packet.to == p for t in transits)
+        arrives = not is_send or (self.bounds.self_addressed == "at-send" and not is_under_way)
+        arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held
+        held = frozenset(s for s in arrived if (s.id, p) not in past.delivered)
+        after = Local(self.intern(step.state), past, held, local.before)
+        return Effect(p, after, tuple(transits), tuple(delivered), frozenset(wrong))
+
+    def shown(self, sent: Sent) -> Message:
+        """Return the object that stands for a message in the model."""
+        if not self.bounds.restarts:
+            return sent.message
+        message = Original(*fields_of(sent))
+        message.tag = sent.earlier
+        return message
+
+    def intern(self, value: Any) -> Any:
+        return self.values.setdefault(typed_key(value), value)
+
+    # Channels
+
+    def receivable(self, state: ReferenceState) -> list[Transit]:
+        """Return the packets that the model takes now and the channel lets through."""
+        if not self.queued:
+            return [t for t, _ in state.network if self.offered(state, t)]
+        reach = None if self.bounds.channel == "fifo" else 1
+        return [t for _, queue in state.network for t in [t for t in queue[:reach] if self.offered(state, t)][:1]]
+
+    def in_transit(self, network: Network) -> list[Transit]:
+        """Return everything in transit, equal packets once."""
+        return list({t for _, queue in network for t in queue}) if self.queued else [t for t, _ in network]
+
+    def without(self, network: Network, transit: Transit, copy: int = 0) -> Network:
+        content = dict(network)
+        if self.queued:
+            queue = content[transit.channel]
+            index = [i for i, other in enumerate(queue) if other == transit][copy]
+            content[transit.channel] = queue[:index] + queue[index + 1 :]
+        else:
+            content[transit] -= 1
+        return frozenset(item for item in content.items() if item[1])
+
+    def with_all(self, network: Network, new: Iterable[Transit]) -> Network:
+        if not new:
+            return network
+        content = dict(network)
+        for transit in new:
+            if self.queued:
+                content[transit.channel] = (*content.get(transit.channel, ()), transit)
+            else:
+                content[transit] = content.get(transit, 0) + 1
+        return frozenset(content.items())
+
+    # Properties of single states
+
+    def violated_in(self, state: ReferenceState) -> Iterator[str]:
+        """Yield the names of the properties that the state violates."""
+        if not self.moves(state) and self.undelivered(state):
+            yield "Delivery"
+        for p, local in live_processes(state):
+            ready = {m for effect in self.internal(p, local) for m in effect.delivered}
+            if any(due(sent, local.past, p) and sent.id not in ready for sent in local.held):
+                yield "NoNeedlessDelay"
+            yield from self.wrong_facts(local)
+        for transit in self.in_transit(state.network):
+            sent, p = transit.sent, transit.packet.to
+            here = state.locals[p - 1]
+            if sent and here.state is not DOWN:
+                waits = p in sent.message.dests and (sent.id, p) not in here.past.delivered
+                if waits and not self.receive(here, transit) and due(sent, here.past, p):
+                    yield "NoNeedlessDelay"
+            if sent:
+                yield from self.wrong_facts(transit)
+
+    def _wrong_facts(self, item: Local | Transit) -> list[str]:
+        try:
+            if isinstance(item, Local):
+                where, facts, required = "InState", self.model.state_facts(item.state), item.past.required()
+            else:
+                where, facts = "InPacket", self.model.packet_facts(item.packet)
+                required = required_on_copy(item.sent, item.packet.to)
+        except NotImplementedError:
+            return []
+        wrong = ["Missing" + where] * bool(required - facts) + ["Redundant" + where] * bool(facts - required)
+        return wrong and ["Minimality", *wrong]
+
+    def undelivered(self, state: ReferenceState) -> set[MessageId]:
+        """Return the messages that are not delivered at some destination that is up."""
+        sent = all_sent(state)
+        return {
+            s.id
+            for p, o in live_processes(state)
+            for s in sent
+            if p in s.message.dests and (s.id, p) not in o.past.delivered
+        }
+
+    def moves(self, state: ReferenceState) -> set[tuple[Any, ...]]:
+        """Return the enabled progress steps, as weak fairness tells them apart; none in a quiescent state."""
+        enabled: set[tuple[Any, ...]] = {("receive", transit) for transit in self.receivable(state)}
+        enabled |= {("internal", p) for p, local in live_processes(state) if self.internal(p, local)}
+        if self.joint(state):
+            enabled.add(("joint",))
+        if self.script:
+            enabled |= {("send", p) for p, dests in self.allowed_sends(state) if any(self.send_steps(state, p, dests))}
+        return enabled
+
+
+def alternatives(answer: Any) -> list[Step]:
+    """Return a model's answer as a list of steps."""
+    return [answer] if isinstance(answer, Step) else distinct(answer or ())
+
+
+def distinct(values: Iterable[Any]) -> list[Any]:
+    return list({typed_key(value): value for value in values}.values())
+
+
+def fields_of(sent: Sent) -> Message:
+    """Return a message with the number that its sender gave it, counted from its last restart."""
+    sender, number, dests = sent.message
+    return Message(sender, number - sent.earlier, dests)
+
+
+def identify(message: Message, local: Local, current: Sent | None, delivered_at: int | None) -> Sent:
+    """Return the send that a model's message means; `delivered_at` is None in packets and in sends."""
+    known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
+    tag = getattr(message, "tag", None)
+    oldest_first = sorted(
+        (s for s in known if fields_of(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
+    )
+    newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
+    if delivered_at is None:
+        return (now + [s for s in newest_first if s in local.held] + newest_first)[0]
+    pending = [s for s in oldest_first if (s.id, delivered_at) not in local.past.delivered]
+    return ([s for s in pending if s == current or s in local.held] + now + pending + newest_first)[0]
+
+
+def due(sent: Sent, here: Past, p: int) -> bool:
+    """Whether all messages to `p` that must precede a message are delivered at `p`, whose own past is `here`."""
+    return sent.must_precede() & (sent.past.to(p)) <= here.delivered_at(p)
+
+
+def live_processes(state: ReferenceState) -> list[tuple[int, Local]]:
+    return [(p, local) for p, local in enumerate(state.locals, 1) if local.state is not DOWN]
+
+
+def all_sent(state: ReferenceState) -> frozenset[Sent]:
+    return frozenset().union(*(local.past.sent for local in state.locals))
+
+
+def number_sent(local: Local, p: int) -> int:
+    return max((s.message.number for s in local.past.sent if s.message.sender == p), default=0)
+
+
+def replaced(items: tuple[Any, ...], position: int, item: Any) -> tuple[Any, ...]:
+    """Return the tuple with another item at a position, counted from 1."""
+    return (*items[: position - 1], item, *items[position:])
+
+
+def to_direct_state(state: ReferenceState) -> tuple[tuple[tuple[State, Past], ...], frozenset[tuple[Packet, Past]]]:
+    """Convert a state of a direct model without faults to the form that `all_states` yields."""
+    transits = set()
+    for key, content in state.network:
+        transits |= {key} if isinstance(key, Transit) else set(content)
+    return (
+        tuple((local.state, local.past) for local in state.locals),
+        frozenset((t.packet, t.sent.past) for t in transits),
+    )
+
+
+def explored(model: Model, most_states: int = 200_000, **bounds: Any) -> StateGraph:
+    """Explore `model` within `bounds`, by default with its own channel and destination sets."""
+    within = Bounds(**({"dests": model.load, "channel": model.channel} | bounds))
+    return ReferenceExplorer(model, within).explore(most_states)

@@ -1,0 +1,293 @@
+"""Conformance testing of a manual proof's transition system against its Python model, one step at a time.
+
+For each step of a real run, the Z3 action is evaluated on the concrete state before it. Its guard, fields, causal pasts
+and ghost variables (proof-only state) must match the run.
+"""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from copy import copy
+from dataclasses import dataclass, field, replace
+from functools import cache
+from itertools import product
+from typing import Any, NamedTuple
+
+import z3
+
+from formulas_in_python import (
+    State,
+    Value,
+    argument_constants,
+    compile_formula,
+    drop_conjuncts,
+    functions_of,
+    get_field,
+)
+from past_relations import CHOICE_VALIDATORS, History, Id, elements, history_of, pasts
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.proofs.framework.pasts import Message, Process
+from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+
+
+class Move(NamedTuple):
+    """A step between two states of a run. If `taken` is None, only the guards are compared."""
+
+    before: Run
+    taken: StepTaken | None
+    after: Run
+
+
+def initial_run(model: str, bounds: Bounds, settings: tuple[str, ...] = (), kind: type[Run] = Run) -> Run:
+    """Return an empty run. The model's calls are cached, because states recur."""
+    calls = ModelCalls(load_model(model, settings=settings), bounds)
+    calls.send, calls.receive, calls.signal = cache(calls.send), cache(calls.receive), cache(calls.signal)
+    return kind(calls, bounds)
+
+
+def random_moves(start: Run, runs: int) -> Iterator[Move]:
+    """Yield the steps of `runs` random runs."""
+    chance = random.Random(0)
+    for _ in range(runs):
+        run = start
+        while events := run.enabled():
+            move = take_step(run, chance.choice(events))
+            yield move
+            run = move.after
+
+
+def all_moves(start: Run) -> Iterator[Move]:
+    """Yield the steps of all reachable states, once for each combination of event, process state, causal past and
+    incoming packets."""
+    todo, reached, seen = [start], set(), set()
+    while todo:
+        run = todo.pop()
+        if (state := run.global_state()) in reached:
+            continue
+        reached.add(state)
+        moves = [take_step(run, event) for event in run.enabled()]
+        todo += [move.after for move in moves]
+        around = {p: _local_view(run, p) for p in run.processes}
+        new = [m for m in moves if (around[m.taken.event.process], m.taken.event) not in seen]
+        yield from new or [Move(run, None, run)] * (not seen.issuperset(around.values()))
+        seen |= {(around[m.taken.event.process], m.taken.event) for m in new} | set(around.values())
+
+
+SMALL_BOUNDS = {Bounds(processes=3, sends=2): (108, 216), Bounds(processes=3, sends=3, dests="unicast"): (270, 486)}
+"""Bounds for `all_moves`, with the numbers of distinct sends and receives. The numbers are the same for all models that
+keep causal order without needless delay, since these have the same causal pasts."""
+
+
+def _local_view(run: Run, p: int) -> tuple[object, ...]:
+    """Return a process's state, causal past and incoming packets."""
+    return run.locals[p], tuple(tuple(t[:2] for t in run.on_channel(q, p)) for q in run.processes)
+
+
+def take_step(run: Run, event: Any) -> Move:
+    """Apply `event` to a copy of the run."""
+    after = copy(run)
+    after.locals, after.in_transit, after.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
+    return Move(run, after.apply(event), after)
+
+
+@dataclass(frozen=True)
+class StepMapping:
+    """The correspondence between a proof's transition system and a Python model.
+
+    - send, receive: (state, process, message, steps) -> action.
+    - stored, carried: symbolic fields, as functions of a process state or of a packet's control value, and of the
+      arguments after the first. Fields in `per_copy` have the destination as their second argument.
+    - where[field]: the field that says where `field` is defined.
+    - given: the values in a history of the ghosts (all other fields) and of the fixed relations.
+    - chosen: validity tests for ghosts with several valid values.
+    - unknown, untaken: names whose guard conjuncts are dropped, always or for receives that are not taken.
+    - sorts: elements of further sorts. sort, named: the sort and ids of messages in a system of events.
+    """
+
+    model: str
+    state: Any
+    send: Callable[..., Action]
+    receive: Callable[..., Action]
+    stored: Mapping[str, Value]
+    carried: Mapping[str, Value]
+    per_copy: tuple[str, ...] = ()
+    where: Mapping[str, str] = field(default_factory=dict)
+    given: Callable[[History], Mapping[str, Value]] = lambda history: {}
+    chosen: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
+    sorts: Callable[[History], Mapping[str, list[Any]]] = lambda history: {}
+    unknown: tuple[str, ...] = ()
+    untaken: tuple[str, ...] = ()
+    sort: z3.SortRef = Message
+    named: Callable[[History], Callable[[Id], Id]] = lambda history: lambda m: m
+
+    @property
+    def functions(self) -> dict[str, z3.FuncDeclRef]:
+        """All fields of the symbolic state."""
+        return functions_of(self.state)
+
+    @property
+    def ghosts(self) -> list[str]:
+        """The fields that the model does not have."""
+        return [name for name in self.functions if name not in self.stored and name not in self.carried]
+
+    def relations(self, history: History) -> dict[str, Value]:
+        """Return all relations that a history defines."""
+        return pasts(history) | self.given(history)
+
+    def fields(self, run: Run, named: Callable[[Id], Id]) -> dict[str, Value]:
+        """Return the values in a run of the stored and carried fields, by Z3 function name."""
+        states = run.states
+        copies = {(named(t.message), t.packet.to): t.packet.control for t in run.in_transit.values() if t.message}
+        any_copy = {x: control for (x, _), control in copies.items()}
+        found = {of: lambda p, *args, value=value: value(states[p], *args) for of, value in self.stored.items()}
+        for of, value in self.carried.items():
+            if of in self.per_copy:
+                found[of] = lambda x, e, *args, value=value: value(copies[x, e], *args)
+            else:
+                found[of] = lambda x, *args, value=value: value(any_copy[x], *args)
+        return {self.functions[of].name(): value for of, value in found.items()}
+
+
+class CompiledSystem:
+    """A system's guards and updates as Python functions of a state, without the omitted pseudo-code steps."""
+
+    def __init__(self, tie: StepMapping, steps: Steps) -> None:
+        self.tie = tie
+        self.functions = {of: function.name() for of, function in tie.functions.items()}
+        self.domains = {
+            of: [function.domain(k).name() for k in range(function.arity())] for of, function in tie.functions.items()
+        }
+        actions = actions_of(tie, steps)
+        self.guards = {
+            name: compile_formula(drop_conjuncts(action.guard, tie.unknown)) for name, action in actions.items()
+        }
+        self.guards["receive?"] = compile_formula(
+            drop_conjuncts(actions["receive"].guard, (*tie.unknown, *tie.untaken))
+        )
+        self.after = {
+            (name, of): compile_formula(get_field(action.after, of)(*argument_constants(function)))
+            for name, action in actions.items()
+            for of, function in tie.functions.items()
+        }
+
+    def is_possible(self, name: str, state: State, j: int, M: Id) -> bool:
+        """Whether j may send or receive M. The guard "receive?" is for receives that the run does not take."""
+        state.constants = {"j": j, "M": M}
+        return self.guards[name](state)
+
+    def values(
+        self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...] = ()
+    ) -> Iterator[tuple[tuple[Any, ...], Callable[[], Any]]]:
+        """Each list of arguments that starts with `first`, and the value of the field for it after the step."""
+        after, names = self.after[name, of], [f"x{k}" for k in range(len(self.domains[of]))]
+        domains = [state.elements[sort] for sort in self.domains[of][len(first) :]]
+        state.constants = {"j": j, "M": M}
+        for args in product(*((arg,) for arg in first), *domains):
+            state.constants.update(zip(names, args, strict=True))
+            yield args, lambda: after(state)
+
+    def differs(self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...], found: Any) -> bool:
+        """Whether the field after the step differs from the model's value `found`, for arguments starting `first`."""
+        fields, there = self.tie.stored | self.tie.carried, self.tie.where.get(of)
+        for args, value in self.values(of, name, state, j, M, first):
+            rest = args[len(first) :]
+            if there and not fields[there](found, *rest[: len(self.domains[there]) - len(first)]):
+                continue
+            if value() != fields[of](found, *rest):
+                return True
+        return False
+
+    def is_ghost_valid(self, of: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]) -> bool:
+        """Whether the ghost has a valid value after the step."""
+        function = self.functions[of]
+        chosen = (CHOICE_VALIDATORS | self.tie.chosen).get(function)
+        if chosen:
+            return all(chosen(after, value(), *args) for args, value in self.values(of, name, state, j, M))
+        return all(value() == after[function](*args) for args, value in self.values(of, name, state, j, M))
+
+
+def first_difference(
+    tie: StepMapping, moves: Iterable[Move], steps: Steps = ALL_STEPS
+) -> tuple[str | None, Counter[str]]:
+    """The first guard or field in which a step differs from that of the symbolic system, and how many sends, receives
+    and waits were compared."""
+    symbolic = CompiledSystem(tie, steps)
+    seen: Counter[str] = Counter()
+    for move in moves:
+        if difference := difference_in(symbolic, move, seen):
+            return difference, seen
+    return None, seen
+
+
+def difference_in(symbolic: CompiledSystem, move: Move, seen: Counter[str]) -> str | None:
+    """Return the name of the first guard or field that differs in one step, or None."""
+    tie, (run, taken, after) = symbolic.tie, move
+    history = history_of(run, after)
+    named = tie.named(history)
+    known = elements(run, history.sends) | tie.sorts(history)
+    state = State(known, tie.relations(history) | tie.fields(run, named), {})
+    copies = product(run.processes, map(named, history.sent))
+    possible = {(named(t.message), t.packet.to) for t in run.in_transit.values() if run.receivable(t)}
+    seen["waits"] += len(run.waiting())
+    if any(symbolic.is_possible("receive?", state, p, x) != ((x, p) in possible) for p, x in copies):
+        return "guard of receive"
+    if taken is None:
+        return None
+    assert isinstance(taken.event, SendEvent | ReceiveEvent) and taken.message
+    p, message, is_send = taken.event.process, taken.message[:2], isinstance(taken.event, SendEvent)
+    to, delivered = (taken.message.dests, []) if is_send else (set(), [message])
+    if {t.packet.to for t in taken.transmitted} != to or [m[:2] for m in taken.delivered] != delivered:
+        return "copies or deliveries"
+    here = name, *_ = "send" if is_send else "receive", state, p, named(message)
+    seen[name] += 1
+    if not symbolic.is_possible(*here):
+        return f"guard of {name}"
+    for q, local in after.states.items():
+        for of in tie.stored:
+            if symbolic.differs(of, *here, (q,), local):
+                return of
+    for transit in taken.transmitted:
+        for of in tie.carried:
+            first = (named(message), transit.packet.to) if of in tie.per_copy else (named(message),)
+            if symbolic.differs(of, *here, first, transit.packet.control):
+                return of
+    then = tie.relations(history_of(after, after))
+    return next((of for of in tie.ghosts if not symbolic.is_ghost_valid(of, *here, then)), None)
+
+
+def actions_of(tie: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:
+    """The send and the receive of M at j."""
+    j, M = z3.Const("j", Process), z3.Const("M", tie.sort)
+    return {"send": tie.send(tie.state, j, M, steps), "receive": tie.receive(tie.state, j, M, steps)}
+
+
+def ghost_updates(tie: StepMapping) -> list[tuple[str, str]]:
+    """Return the pairs (action, ghost) in which the action updates the ghost."""
+    return [
+        (name, of)
+        for name, action in actions_of(tie).items()
+        for of in tie.ghosts
+        if get_field(action.after, of) is not get_field(tie.state, of)
+    ]
+
+
+def without_ghost_update(tie: StepMapping, action: str, ghost: str) -> StepMapping:
+    """Return the mapping with a mutated system, in which `action` does not update `ghost`."""
+    step = getattr(tie, action)
+
+    def forgets(s: Any, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+        taken = step(s, j, M, steps)
+        return replace(taken, after=_replace_path(taken.after, ghost.split("."), get_field(s, ghost)))
+
+    return replace(tie, **{action: forgets})
+
+
+def _replace_path(state: Any, path: list[str], value: Any) -> Any:
+    name, *rest = path
+    return replace(state, **{name: _replace_path(getattr(state, name), rest, value) if rest else value})

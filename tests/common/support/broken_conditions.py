@@ -1,0 +1,110 @@
+"""Finds the part of a manual proof that a mutant of its transition system breaks.
+
+Z3 checks only the verification conditions whose formulas differ from those of the original module.
+"""
+
+from __future__ import annotations
+
+import importlib
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+from functools import cache
+
+import z3
+
+from mutated_modules import PACKAGE, Mutant, install_mutant
+from precede.proofs.framework.conditions import Condition, decide, find_model
+from precede.proofs.framework.pasts import some_pasts
+from precede.proofs.framework.steps import ALL_STEPS
+from precede.proofs.framework.theorem import Induction, Theorem
+
+
+@dataclass(frozen=True)
+class MutantOutcome:
+    """The kind and the name of the first broken part. Kinds: condition, refutation, witness (non-vacuity check),
+    "invalid" (ill-formed mutant), "unchanged" (same formulas), "survives" (all is proved)."""
+
+    kind: str
+    name: str = ""
+
+
+THEOREM_MODULES = {
+    "ks": ("ks_safety",),
+    "ks_hardware": ("ks_hardware",),
+    "gk": ("gk_theorems", "gk_liveness"),
+    "sa": ("sa_theorems", "sa_size"),
+}
+"""The modules with the theorems about a system X, if they are not just X_theorems."""
+
+
+@dataclass(frozen=True)
+class Obligations:
+    """The verification conditions, refutations and non-vacuity checks of a module's theorems."""
+
+    conditions: dict[str, Condition]
+    printed: Callable[[], dict[str, list[Condition]]]
+    witnesses: Callable[[], dict[str, tuple[z3.BoolRef, ...]]]
+
+
+def collect_obligations(module: str) -> Obligations:
+    """Collect the obligations of the theorems about a module, as it is currently loaded."""
+    files = [
+        importlib.import_module(f"{PACKAGE}.{name}") for name in THEOREM_MODULES.get(module, (f"{module}_theorems",))
+    ]
+    claims = [claim for file in files for claim in file.THEOREMS]
+    inductions = {one.name: one for claim in claims for one in claim.rests_on}
+    conditions = {c.name: c for one in inductions.values() for c in one.conditions()}
+    conditions |= {c.name: c for claim in claims for c in claim.conditions(ALL_STEPS)}
+    return Obligations(
+        conditions,
+        cache(lambda: {c.id: list(c.refutation.conditions()) for c in claims if c.refutation}),
+        cache(lambda: dict(w for some in (*inductions.values(), *claims) for w in _vacuity_checks(some))),
+    )
+
+
+def _vacuity_checks(some: Theorem | Induction) -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    return some.witness() if isinstance(some, Theorem) else some.witnesses()
+
+
+ORIGINAL_OBLIGATIONS = cache(collect_obligations)
+
+
+def check_mutant(mutant: Mutant, seconds: float = 5.0) -> MutantOutcome:
+    """Return the first broken part: try conditions, then refutations, then non-vacuity checks."""
+    before = ORIGINAL_OBLIGATIONS(mutant.module)
+    try:
+        with install_mutant(mutant):
+            after = collect_obligations(mutant.module)
+            changed = [
+                one for name, one in after.conditions.items() if not _same_condition(before.conditions.get(name), one)
+            ]
+            changed.sort(key=lambda one: _is_about_pasts(one.name))
+            for one in changed:
+                if decide(one, seconds=seconds).verdict != "proved":
+                    return MutantOutcome("condition", one.name)
+            for id, ones in after.printed().items():
+                same = all(_same_condition(x, y) for x, y in zip(before.printed()[id], ones, strict=True))
+                if not same and not any(decide(one, seconds=seconds).verdict == "refuted" for one in ones):
+                    return MutantOutcome("refutation", id)
+            for name, some in after.witnesses().items():
+                if not _same_formulas(before.witnesses()[name], some) and find_model(some, seconds=seconds) is None:
+                    return MutantOutcome("witness", name)
+    except (z3.Z3Exception, TypeError, AttributeError, AssertionError, NameError, IndexError, ValueError):
+        return MutantOutcome("invalid")
+    return MutantOutcome("survives" if changed else "unchanged")
+
+
+PAST_AXIOM_NAMES = frozenset(name for name, _ in some_pasts().facts())
+
+
+def _is_about_pasts(name: str) -> bool:
+    """Whether the condition is about causal pasts rather than the algorithm. These are checked last."""
+    return name.rpartition(", ")[2] in PAST_AXIOM_NAMES
+
+
+def _same_condition(before: Condition | None, after: Condition) -> bool:
+    return before is not None and _same_formulas((*before.hypotheses, before.goal), (*after.hypotheses, after.goal))
+
+
+def _same_formulas(before: tuple[z3.BoolRef, ...], after: tuple[z3.BoolRef, ...]) -> bool:
+    return len(before) == len(after) and all(one.eq(other) for one, other in zip(before, after, strict=True))

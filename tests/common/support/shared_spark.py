@@ -1,0 +1,59 @@
+"""One Spark session shared by all tests that explore on Spark, since starting one takes longer than most of them.
+
+As on a cluster, its default file system is not the local one: it maps each test folder to a different folder. So code
+that uses a path without naming the file system fails to find its files.
+"""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from xdist.scheduler import LoadScopeScheduling
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+FILES = (
+    "test_api_spark.py",
+    "test_audit_splits.py",
+    "test_explore.py",
+    "test_explore_lost.py",
+    "test_query.py",
+    "test_study_job.py",
+)
+"""The test files that share the session. They run one after the other in one worker."""
+
+_running = ExitStack()
+_sessions: list[SparkSession] = []
+
+
+def session(top: Path, temporary: Path) -> SparkSession:
+    """Return the session, starting it on first use. `top` is the folder of its default file system."""
+    from precede.checker.spark.explore.jobs import SPARK_SETTINGS
+    from precede.checker.spark.session import spark_session
+
+    if not _sessions:
+        root = temporary.parts[1]
+        settings = {
+            "spark.sql.shuffle.partitions": "2",
+            "spark.hadoop.fs.defaultFS": "viewfs://elsewhere/",
+            f"spark.hadoop.fs.viewfs.mounttable.elsewhere.link./{root}": f"file://{top}/{root}",
+        }
+        _sessions.append(_running.enter_context(spark_session("tests", "local[2]", 2**30, SPARK_SETTINGS | settings)))
+    return _sessions[0]
+
+
+def end() -> None:
+    """End the session: other tests start their own, and a process has one at most."""
+    _sessions.clear()
+    _running.close()
+
+
+class Scheduling(LoadScopeScheduling):
+    """An xdist scheduler that assigns whole files to workers, and all of `FILES` to the same worker."""
+
+    def _split_scope(self, nodeid: str) -> str:
+        scope: str = super()._split_scope(nodeid)
+        return "explorations on Spark" if Path(scope).name in FILES else scope

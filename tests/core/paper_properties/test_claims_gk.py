@@ -1,0 +1,244 @@
+"""Tests of the claims of Gambhire and Kshemkalyani (GK), for their algorithm (Figure 3) and for its repair.
+
+Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
+ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import Any
+
+import pytest
+
+from claim_evaluation import claims_in, evaluate_claims, false_claims, holds
+from precede.checker.core.causal_past import Past, Sent
+from precede.checker.core.paper_properties import gk, gk_events
+from precede.checker.core.paper_properties.gk_events import (
+    Clocks,
+    Event,
+    FalseCausality,
+    event_clocks,
+    known_events,
+    known_pasts,
+    measure_false_causality,
+    past_after_send,
+    semantic_past,
+)
+from precede.models import Message
+from precede.models.gk import GK
+from reference_explorer import StateGraph, explored
+from scripted_run import receive, run_script, send
+
+IDS = claims_in(gk)
+FALSE_IN_FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
+"""The claims that are false for Figure 3, each with the length of a shortest counterexample."""
+REPAIRED = GK(own_message="d", vectors="c", internal_step="b")
+ALWAYS_FALSE = {"L1": 2, "L4-msg-own": 1}
+"""Claims false under every reading: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
+UNICAST: dict[str, Any] = {"sends": 3, "dests": "unicast"}
+
+
+@cache
+def explore_cached(model: GK, *bounds: tuple[str, Any]) -> StateGraph:
+    return explored(model, **dict(bounds))
+
+
+def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
+    results = false_claims(model, explore_cached(model, *bounds.items()), *IDS)
+    return {id.removeprefix("C-GK-"): depth for id, depth in results.items()}
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("dests", ["unicast", "broadcast"])
+def test_figure_3(dests: str) -> None:
+    results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
+    assert {id[5:]: result.false_after for id, result in results.items() if result.false_after} == FALSE_IN_FIGURE_3
+    assert all(result.asked > 160 for result in results.values() if result.false_after is None)
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("dests", ["unicast", "broadcast"])
+def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vectors(dests: str) -> None:
+    assert refuted_claims(REPAIRED, sends=3, dests=dests) == ALWAYS_FALSE | {"SZ": 1}
+
+
+@pytest.mark.parametrize(
+    ("readings", "others"),
+    [
+        pytest.param({"vectors": "b"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        pytest.param({"own_message": "c"}, {"L3": 3, "L3-msg": 4, "L4": 3, "L4-msg": 4}, marks=pytest.mark.sweep),
+        pytest.param({"tested": "c"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        pytest.param({"deliveries": "c"}, {}, marks=pytest.mark.sweep),
+        pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 2}, marks=pytest.mark.sweep),
+        pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4, "FC": 5}, marks=pytest.mark.sweep),
+        (
+            {"order": "c"},
+            {"L2": 2, "L2-msg": 1, "L4-msg": 1, "L4-msg-own": 2, "RST": 2, "RST-msg": 2, "FC": 5},
+        ),
+        pytest.param({"order": "d"}, {"L2": 6, "RST": 6}, marks=pytest.mark.sweep),
+        pytest.param({"matrix": "a"}, {}, marks=pytest.mark.sweep),
+    ],
+    ids=str,
+)
+def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> None:
+    assert refuted_claims(GK(**readings), **UNICAST) == FALSE_IN_FIGURE_3 | others
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(
+    ("readings", "others"),
+    [
+        ({"own_message": "a"}, {"L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3}),
+        ({"own_message": "b"}, {"PR1": 2}),
+    ],
+)
+def test_both_vectors_without_the_message_in_prev(readings: dict[str, str], others: dict[str, int]) -> None:
+    expected = ALWAYS_FALSE | {"SZ": 1, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3} | others
+    assert refuted_claims(GK(vectors="c", **readings), **UNICAST) == expected
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(
+    ("letter", "others"),
+    [
+        ("a", {"PR1": 2, "L3": 2, "L4": 2}),
+        ("b", {}),
+        ("c", {"PR1": 2, "L3": 2, "L4": 2}),
+        ("d", {"L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3}),
+    ],
+)
+def test_lemmas_3_and_4_need_a_step_at_internal_events(letter: str, others: dict[str, int]) -> None:
+    model = GK(own_message="d", vectors="c", internal_step=letter, internal_events=1, chained=1)
+    assert refuted_claims(model, sends=2, dests="unicast") == ALWAYS_FALSE | {"SZ": 1} | others
+
+
+def test_without_vectors_on_copies_more_than_MC_is_enforced() -> None:
+    """GK-5a: 1 does not learn that 1.1 is in MCV. Its last send depends on 1.1 alone, and waits for 2.2 at 3."""
+    script = (
+        send(1, 2), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1), send(2, 3), send(2, 1),
+        receive(1, 2, 3),
+    )  # fmt: skip
+    for letter, asked in (("a", 1), ("b", 1), ("c", 0)):
+        model = GK(vectors=letter)
+        before = run_script(model, *script).state.locals[0]
+        after = run_script(model, *script, send(1, 3, depends_on=1)).state.locals[0]
+        event = Message(1, 2, frozenset({3}))
+        (control,) = gk.attached_controls(model, before.state, event, after.past)
+        assert control.SP[1][2] == asked
+        values = {"model": model, "process": 1, "before": before.state, "event": event, "past": after.past}
+        assert holds("C-GK-FC", **values) == (letter == "c")
+
+
+def test_an_older_message_of_the_same_fifo_channel_is_no_extra_wait() -> None:
+    """The last send of 1 takes 1.2 along, which is outside MC and goes to the same process before it."""
+    script = (send(1, 2), send(1, 3), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1))
+    model = GK()
+    before = run_script(model, *script).state.locals[0]
+    after = run_script(model, *script, send(1, 3, depends_on=1)).state.locals[0]
+    event = Message(1, 3, frozenset({3}))
+    (control,) = gk.attached_controls(model, before.state, event, after.past)
+    assert control.SP[0] == (0, 1, 1)
+    assert holds("C-GK-FC", model=model, process=1, before=before.state, event=event, past=after.past)
+
+
+@pytest.mark.parametrize(
+    ("ECV", "MCV", "broken"),
+    [
+        ({1: 2}, {}, "P1 L1 L1-sends D45"),
+        ({1: 2}, {1: 3}, "L1 L1-sends D45 DS"),
+        ({1: 2}, {1: 1}, "D45"),
+        ({1: 2}, {1: 2}, ""),
+    ],
+    ids=str,
+)
+def test_claims_about_the_definition_fail_for_another_MCV(
+    monkeypatch: pytest.MonkeyPatch, ECV: dict[int, int], MCV: dict[int, int], broken: str
+) -> None:
+    """1 sends twice; the second send depends on the first."""
+    past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 1)
+
+    def other(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
+        return event_clocks(process, past) if definition == 4 else (*event_clocks(process, past)[:-1], Clocks(ECV, MCV))
+
+    monkeypatch.setattr(gk, "event_clocks", other)
+    ids = ("P1", "L1", "L1-sends", "D45", "DS")
+    assert {id for id in ids if not holds(f"C-GK-{id}", process=1, past=past)} == set(broken.split())
+
+
+def test_definition_4_asks_about_events_of_all_processes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """They would differ if event 2 of 2 depended on one of 1 without depending on its own delivery."""
+    past = triangle(1, 0)
+    assert event_clocks(2, past, 4) == event_clocks(2, past, 5)
+    monkeypatch.setattr(gk_events, "semantic_past", lambda process, past, number: {(1, 2)} if process == 2 else set())
+    event_clocks.cache_clear()
+    assert [event_clocks(2, past, definition)[-1].MCV for definition in (4, 5)] == [{1: 2, 2: 2}, {}]
+    event_clocks.cache_clear()
+
+
+def test_MCV_must_not_decrease() -> None:
+    model = GK()
+    past = Past().after_send(Message(1, 1, frozenset({2})), 0)
+    before = model.start(1, 2)
+    after = before._replace(ECV=(1, 0))
+    values = {"process": 1, "past": past}
+    assert holds("C-GK-PR2", before=before, after=after, **values)
+    assert not holds("C-GK-PR2", before=before._replace(MCV=(0, 1)), after=after, **values)
+    assert not holds("C-GK-PR2", before=before._replace(PREV=((0, 1), (0, 0))), after=after, **values)
+
+
+def triangle(b: int, c: int) -> Past:
+    """The past of 2 after event 2: 1 sends to 3, then, as event 2, to 2, which delivers that and sends to 3. The sends
+    depend on event `b` of 1 and on event `c` of 2."""
+    at_1 = Past().after_send(Message(1, 1, frozenset({3})), 0)
+    to_2 = Sent(Message(1, 2, frozenset({2})), at_1, b)
+    return Past().after_delivery(to_2, 2, 0).after_send(Message(2, 1, frozenset({3})), c)
+
+
+@pytest.mark.parametrize(
+    ("b", "c", "depends_on", "MCV", "pairs"),
+    [
+        (0, 0, set(), {}, FalseCausality(0, 5)),
+        (0, 1, {(1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(3, 3)),
+        (1, 0, set(), {1: 2}, FalseCausality(0, 3)),
+        (1, 1, {(1, 1), (1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(0, 0)),
+    ],
+)
+def test_the_triangle(b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality) -> None:
+    past = triangle(b, c)
+    assert semantic_past(2, past, 2) == depends_on
+    assert event_clocks(2, past)[-1] == Clocks({1: 2, 2: 2}, MCV)
+    assert measure_false_causality(2, past) == pairs
+
+
+def test_vectors_and_pairs_match_the_transitive_closures() -> None:
+    states = explore_cached(GK(deliveries="b"), ("sends", 2)).states
+    for process, past in {(p, local.past) for state in states for p, local in enumerate(state.locals, 1)}:
+        events = known_events(process, past)
+        happened, depends = closures(process, past)
+        for event, known in events.items():
+            assert known.depends_on == {a for a, b in depends if b == event}
+            before = [q for q, _ in {a for a, b in happened if b == event} | {event}]
+            assert {q: before.count(q) for q in before} == known.clocks.ECV
+        MCV = event_clocks(process, past)[-1].MCV
+        inside = {(a, b) for a, b in happened - depends if all(p <= MCV.get(q, 0) for q, p in (a, b))}
+        assert measure_false_causality(process, past) == FalseCausality(len(inside), len(happened - depends))
+
+
+def closures(process: int, past: Past) -> tuple[set[tuple[Event, Event]], set[tuple[Event, Event]]]:
+    """Happens-before and the semantic relation on the events of a past, closed step by step."""
+    happened, depends = set(), set()
+    for q, of_q in known_pasts(process, past).items():
+        for number, event in enumerate(of_q.events, 1):
+            happened |= {((q, number - 1), (q, number))} if number > 1 else set()
+            depends |= {((q, event.depends_on), (q, number))} if event.depends_on else set()
+            if event.kind == "delivery" and event.sent:
+                message = (event.sent.message.sender, len(past_after_send(event.sent).events))
+                happened, depends = happened | {(message, (q, number))}, depends | {(message, (q, number))}
+    return transitive_closure(happened), transitive_closure(depends)
+
+
+def transitive_closure(relation: set[tuple[Event, Event]]) -> set[tuple[Event, Event]]:
+    while more := {(a, d) for a, b in relation for c, d in relation if b == c} - relation:
+        relation = relation | more
+    return relation

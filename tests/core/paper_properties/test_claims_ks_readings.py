@@ -1,0 +1,127 @@
+"""Tests of ambiguous statements of Kshemkalyani and Singhal: sufficient condition 1 (KS-11), step SND(3) (KS-12), log
+entries (KS-17b), and invariants between substeps (KS-21).
+
+Claims are evaluated on all states that the reference explorer reaches. The constants map each false claim to the length
+of a shortest counterexample.
+"""
+
+from __future__ import annotations
+
+from functools import cache
+
+import pytest
+
+from claim_evaluation import claims_in, evaluate_claims, false_claims, holds
+from precede.checker.core.causal_past import Past, Sent
+from precede.checker.core.paper_properties import ks_conditions, ks_entries, ks_steps
+from precede.checker.core.paper_properties.ks_conditions import (
+    demanded_facts,
+    demanded_facts_as_printed,
+    forbidden_facts,
+)
+from precede.models import Message
+from precede.models.ks import KS, FrozenEntries, Id, KSState
+from reference_explorer import StateGraph, explored
+
+IDS = claims_in(ks_conditions, ks_entries, ks_steps)
+FALSE_AS_PRINTED = {"SUF-printed": 2, "SUF-msg-printed": 3, "SUF-order-printed": 2, "SUF-complement-printed": 1}
+"""KS-11a: 1 sends to 2. The fact is neither required nor forbidden; delivered, it is both."""
+FALSE_IF_NEWER_LOSES = {"SND3-newer": 2, "SND3-newer-T3": 2}
+"""KS-12a: 1 sends to 2 twice."""
+FALSE_FOR_HEADERS = {"T7-headers": 2, "T7-headers-msg": 2}
+"""KS-17b, without the newest entry of each sender: the delivery of 1.1 at 2 leaves an empty one."""
+FALSE_BETWEEN_SUBSTEPS = {"L7-between": 1, "L7-RCV3": 2, "L7-RCV4": 3}
+"""KS-21: between SND(4) and SND(5) and between RCV(3) and RCV(5) there are empty entries that are not the newest."""
+
+
+@cache
+def explore_cached(model: KS, **bounds: object) -> StateGraph:
+    return explored(model, **bounds)
+
+
+def refuted_claims(model: KS, **bounds: object) -> dict[str, int]:
+    results = false_claims(model, explore_cached(model, **bounds), *IDS)
+    return {id.removeprefix("C-KS-"): steps for id, steps in results.items()}
+
+
+@pytest.mark.sweep
+def test_three_multicasts() -> None:
+    results = evaluate_claims(KS(), explore_cached(KS()), *IDS)
+    wrong = {id.removeprefix("C-KS-"): r.false_after for id, r in results.items() if r.false_after is not None}
+    assert wrong == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS
+    assert all(result.asked > 200 for result in results.values() if result.false_after is None)
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(
+    ("readings", "others"),
+    [
+        ({"guard": "a"}, {"T7-entries": 5, "L1-between": 5, "L4-between": 5}),
+        (
+            {"null_entries": "b"},
+            {"T7-entries": 2, "T7-entries-msg": 2, "T7-headers": 4, "T7-headers-msg": 5, "L2-between": 1}
+            | {"L4-between": 4, "L7-RCV3": 4, "L7-RCV4": 4},
+        ),
+        ({"null_entries": "c"}, {"T7-entries": 1, "T7-entries-msg": 2}),
+        ({"null_entries": "d"}, {"L7-between": 2, "L7-RCV3": 3}),
+        ({"copies": "c"}, {"SUF-msg": 2, "T7-entries-msg": 3}),
+    ],
+    ids=str,
+)
+def test_other_readings_refute_further_claims(readings: dict[str, str], others: dict[str, int]) -> None:
+    """KS-2a, KS-10b, c and d, KS-6c, with 3 multicasts."""
+    assert (
+        refuted_claims(KS(**readings))
+        == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS | others
+    )
+
+
+class NewerLoses(KS):
+    """KS-12a as an algorithm: of two entries of the sender that name d the newer loses d."""
+
+    def sent(self, state, message):  # type: ignore[no-untyped-def]
+        after, packets = super().sent(state, message)
+        j, Dests = message.sender, message.dests
+        named: dict[Id, frozenset[int]] = {st: D & Dests for st, D in state.LOG if st[0] == j and D & Dests}
+        LOG = {**dict(after.LOG), **{st: dict(after.LOG).get(st, frozenset()) | D for st, D in named.items()}}
+        LOG[message[:2]] = Dests - frozenset().union(*named.values())
+        return after._replace(LOG=frozenset(LOG.items())), packets
+
+
+@pytest.mark.sweep
+def test_an_algorithm_in_which_the_newer_loses_d_does_not_keep_the_order() -> None:
+    assert explored(NewerLoses()).violated["CausalOrder"] == 5
+
+
+def test_conditions_by_hand() -> None:
+    """1 sends 1.1 to 2 and 3, then 1.2 to 3: the fact about 1.1 and 3 is covered, and about 2 it is required."""
+    first, second = Message(1, 1, frozenset({2, 3})), Message(1, 2, frozenset({3}))
+    past = Past().after_send(first).after_send(second)
+    assert forbidden_facts(past) == {((1, 1), 3)}
+    assert demanded_facts(past) == {((1, 1), 2), ((1, 2), 3)} == past.required()
+    assert demanded_facts_as_printed(past) == frozenset()
+    at_2 = Past().after_delivery(Sent(first, Past()), 2)
+    assert demanded_facts_as_printed(at_2) == {((1, 1), 2)} == forbidden_facts(at_2)
+
+
+EMPTY = frozenset[int]()
+
+
+def make_state(*LOG: tuple[Id, frozenset[int]]) -> KSState:
+    entries: FrozenEntries = frozenset(LOG)
+    return KSState(1, 1, (0, 0, 0), entries)
+
+
+@pytest.mark.parametrize(
+    ("LOG", "expected"),
+    [
+        ((((1, 1), frozenset({2})), ((2, 0), EMPTY), ((3, 0), EMPTY)), True),
+        ((((1, 1), frozenset({2})), ((1, 0), EMPTY)), False),
+        ((((2, 0), EMPTY), ((3, 0), EMPTY)), False),
+        ((((1, 1), frozenset({2})), ((2, 1), EMPTY)), False),
+    ],
+)
+def test_entries_by_hand(LOG: tuple[tuple[Id, frozenset[int]], ...], expected: bool) -> None:
+    """After 1.1 to 2."""
+    past = Past().after_send(Message(1, 1, frozenset({2})))
+    assert holds("C-KS-T7-entries", state=make_state(*LOG), past=past) is expected

@@ -1,0 +1,122 @@
+"""Tests that models still work when they are loaded repeatedly, in threads, or with a helper process for model
+calls."""
+
+from __future__ import annotations
+
+import pickle
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+
+from precede.checker.cli import run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import parallel_calls
+from precede.checker.search.histories import explore_histories
+from two_processors import allow_second_process
+
+USER_MODEL = """
+from __future__ import annotations
+from dataclasses import dataclass
+from typing import NamedTuple
+from precede.models import Model, Packet, Step
+
+class Local(NamedTuple):
+    seen: int
+
+@dataclass(frozen=True)
+class Eager(Model):
+    def start(self, me, processes):
+        return Local(FIRST)
+    def send(self, state, message):
+        return Step(state, tuple(Packet(message.sender, d, message, None) for d in sorted(message.dests)))
+    def receive(self, state, packet):
+        return Step(state, (), (packet.message,))  # R1
+"""
+
+
+@pytest.fixture
+def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
+    """A search has a second process where it makes twenty calls at once; whether it answered, turn by turn."""
+    answered: list[bool] = []
+    end = parallel_calls.WorkerProcess.end
+
+    def noting(self: parallel_calls.WorkerProcess) -> parallel_calls.WorkerReply | None:
+        part = end(self)
+        answered.append(part is not None)
+        return part
+
+    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 20)
+    monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 8)
+    allow_second_process(monkeypatch)
+    monkeypatch.setattr(parallel_calls.WorkerProcess, "end", noting)
+    return answered
+
+
+def test_the_first_of_several_models_is_explored_with_a_second_process(helped: list[bool]) -> None:
+    loaded = [load_model(*spec) for spec in [("ks",), ("ks", ["KS-2a"]), ("jang",), ("ks",), ("ks-hardware",)]]
+    two = Bounds(3, 2)
+    results = [explore_histories(ModelCalls(one, two), two, ("CausalOrder",)) for one in (loaded[0], loaded[3])]
+    assert [result.verdict for result in results] == ["holds"] * 2
+    assert results[0].labels == results[1].labels
+    assert len(helped) >= 2 and all(helped)
+
+
+def test_a_claim_is_decided_by_all_its_evidence_with_a_second_process(
+    helped: list[bool], capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert run(["claims", "C-B-4", "--check"]) == 0
+    assert "1 row, 0 differences" in capsys.readouterr().out
+    assert helped and all(helped)
+
+
+def test_values_of_files_that_changed_or_share_a_name_are_still_pickled(tmp_path: Path) -> None:
+    files = [tmp_path / folder / "mine.py" for folder in ("a", "b", "a")]
+    states = []
+    for first, file in enumerate(files):
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(USER_MODEL.replace("FIRST", str(first)), encoding="utf-8")
+        states.append(ModelCalls(load_model(f"{file}:Eager"), Bounds()).start(1))
+    again = pickle.loads(pickle.dumps(states))
+    assert [state.seen for state in again] == [0, 1, 2]
+    assert [type(state) for state in again] == [type(state) for state in states]
+    assert len({type(state) for state in states}) == 3
+
+
+def test_a_file_that_fails_leaves_no_module_behind(tmp_path: Path) -> None:
+    import sys
+
+    file = tmp_path / "fails.py"
+    file.write_text("x = 1 / 0\n", encoding="utf-8")
+    before = set(sys.modules)
+    with pytest.raises(Exception, match="ZeroDivisionError"):
+        load_model(f"{file}:Eager")
+    assert set(sys.modules) <= before
+
+
+def test_labels_are_counted_for_each_exploration_in_threads(tmp_path: Path) -> None:
+    own = tmp_path / "mine.py"
+    own.write_text(USER_MODEL.replace("FIRST", "0"), encoding="utf-8")
+    specs = ["rst", "rst", f"{own}:Eager", f"{own}:Eager"]
+
+    def labels(spec: str) -> object:
+        return explore_histories(ModelCalls(load_model(spec), Bounds()), Bounds(), ("Integrity",)).labels
+
+    alone = [labels(spec) for spec in specs]
+    with ThreadPoolExecutor(4) as threads:
+        assert list(threads.map(labels, specs)) == alone
+
+
+def test_model_output_in_threads_does_not_reach_standard_output(capsys: pytest.CaptureFixture[str]) -> None:
+    def talk(number: int) -> None:
+        for _ in range(200):
+            with redirect_stdout_to_stderr():
+                print(number)
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(talk, range(4)))
+    print("the result")
+    assert capsys.readouterr().out == "the result\n"

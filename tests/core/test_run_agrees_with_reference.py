@@ -1,0 +1,99 @@
+"""Cross-check of `Run` against the reference explorer: along random walks, both must have the same successor states and
+the same violations."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from copy import copy
+
+import pytest
+
+import toy_models as toys
+from precede.checker.core.result import Event, FaultEvent
+from precede.checker.core.semantics import Run, StepTaken
+from precede.checker.core.semantics.event_text import event_kind
+from precede.checker.core.semantics.local_steps import LocalState as OwnLocal
+from precede.checker.core.semantics.violations import is_violated_in_state
+from precede.models import Model
+from precede.models.gk import GK
+from precede.models.ks_arrival import KSArrival
+from reference_explorer import DOWN, Local, ReferenceExplorer, ReferenceState, Transit
+
+WALKS = 4
+MAX_STEPS = 14
+
+FAULTY = {"duplicates": 1, "losses": 1, "crashes": 1, "restarts": 1}
+SYSTEMS = [
+    (toys.Ack(), {}),
+    (toys.Ack(), {"channel": "fifo", **FAULTY}),
+    (toys.Buffer(), {"dests": "broadcast", "sends": 4}),
+    (toys.Buffer(eager=0), {"channel": "fifo-delivery", "sends": 4, "dests": "unicast", "duplicates": 2}),
+    (toys.Buffer(eager=0), {"processes": 2, "dests": "unicast", "sends": 4, "crashes": 1, "restarts": 1}),
+    (toys.TokenRing(), {"losses": 1}),
+    (toys.Deaf(), {"channel": "fifo"}),
+    (toys.Meeting(), {}),
+    (toys.Meeting(), {"self_addressed": "network", "crashes": 1, "restarts": 1, "losses": 1}),
+    (toys.Relay(), {"channel": "fifo", "duplicates": 1}),
+    (toys.Views(), {"crashes": 1, "restarts": 1}),
+    (toys.Counting(), {"sends": 5, "dests": "unicast", **FAULTY}),
+    (toys.Counting(), {"channel": "fifo", "sends": 4, "crashes": 2, "restarts": 2}),
+    (
+        toys.Counting(),
+        {"channel": "fifo-delivery", "dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))},
+    ),
+    (toys.Choosing(), {"dests": "unicast"}),
+    (toys.Choosing(), {"dests": "broadcast", "duplicates": 1, "channel": "fifo"}),
+    (KSArrival(), {"duplicates": 1, "losses": 1}),
+    (GK(), {"crashes": 1, "restarts": 1}),
+]
+
+
+def to_reference_state(run: Run) -> ReferenceState:
+    """The state of a run as the reference explorer writes it."""
+    contents = [Transit(*transit[:2]) for transit in run.in_transit.values()]
+    network: Counter[object] | dict[object, tuple[Transit, ...]] = Counter(contents)
+    if run.bounds.channel in ("fifo", "fifo-delivery"):
+        network = {t.channel: tuple(other for other in contents if other.channel == t.channel) for t in contents}
+    return ReferenceState(
+        tuple(map(to_reference_local, run.locals.values())), frozenset(network.items()), tuple(run.faults.values())
+    )
+
+
+def to_reference_local(local: OwnLocal) -> Local:
+    return Local(DOWN if local.down else local.state, local.past, local.held, local.earlier)
+
+
+def apply_to_copy(run: Run, event: Event) -> tuple[Run, StepTaken]:
+    other = copy(run)
+    other.locals, other.in_transit, other.faults = dict(run.locals), dict(run.in_transit), dict(run.faults)
+    return other, other.apply(event)
+
+
+def transition_key(kind: str, state: ReferenceState, wrong: object) -> tuple[object, ...]:
+    return kind, state, frozenset(wrong)  # type: ignore[call-overload]
+
+
+@pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__ if isinstance(v, Model) else "")
+def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model, bounds):
+    calls = toys.calls_of_toy(model, **{"sends": 3, **bounds})
+    naive = ReferenceExplorer(calls.loaded.model, calls.bounds)
+    for seed in range(WALKS):
+        choose, run = random.Random(seed), Run(calls, calls.bounds)
+        for _ in range(MAX_STEPS):
+            state = to_reference_state(run)
+            following = [(event, *apply_to_copy(run, event)) for event in run.enabled()]
+            expected = Counter(transition_key(str(a[0]), s, wrong) for a, s, wrong in naive.steps(state))
+            found = Counter(
+                transition_key(event_kind(e), to_reference_state(r), taken.wrong) for e, r, taken in following
+            )
+            assert found == expected
+            wrong = set(naive.violated_in(state))
+            for property in ("Delivery", "NoNeedlessDelay", "Minimality"):
+                assert is_violated_in_state(run, property) == (property in wrong), property
+            assert bool(run.undelivered()) == bool(naive.undelivered(state))
+            if not following:
+                break
+            rare = [f for f in following if isinstance(f[0], FaultEvent)]
+            _, run, taken = choose.choice(rare if rare and choose.random() < 0.2 else following)
+            assert taken.held == run.held() and taken.waiting == run.waiting_packets() and taken.down == run.down

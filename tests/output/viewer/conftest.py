@@ -1,0 +1,31 @@
+"""Fixtures for tests of the HTML trace viewer: a sample counterexample, and a function that opens a page in the
+browser."""
+
+from pathlib import Path
+
+import pytest
+
+from browser import console_messages
+from precede.checker.core.trace import read_trace
+from precede.checker.output.viewer import build_document, render_page
+
+
+@pytest.fixture(scope="session")
+def rst_1b():
+    return read_trace(Path(__file__).parents[3] / "proofs" / "refutations" / "C-B-1-RST-1b.json")
+
+
+@pytest.fixture
+def opened(browser, tmp_path):
+    """Open a page of traces or documents, at a fragment of its address. The page must not write to the console."""
+
+    def open_(*runs, fragment=""):
+        file = tmp_path / "page.html"
+        documents = [run if isinstance(run, dict) else build_document(run, ahead=50) for run in runs]
+        file.write_text(render_page(documents), encoding="utf-8")
+        browser.get("about:blank")
+        browser.get(f"{file.as_uri()}{fragment}")
+        return browser
+
+    yield open_
+    assert console_messages(browser) == []

@@ -1,0 +1,78 @@
+"""Browser tests of the interactive lessons that `precede teach` writes."""
+
+import pytest
+
+from browser import (
+    click,
+    click_button,
+    console_messages,
+    current_step,
+    find,
+    overflows,
+    phone_screen,
+    requested_urls,
+    text,
+    texts,
+)
+from precede.checker.cli import run
+from precede.checker.output.course.lessons import read_course
+
+
+@pytest.fixture(scope="module")
+def course(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("course")
+    assert run(["teach", "-o", str(folder)]) == 0
+    return folder.as_uri()
+
+
+@pytest.mark.sweep
+def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, course):
+    with phone_screen(browser):
+        requested_urls(browser)
+        browser.get(f"{course}/index.html")
+        for number, lesson in enumerate(read_course()[0], 1):
+            browser.get(find(browser, "a.primary")[0].get_attribute("href"))
+            click(browser, "[aria-label^='last state']")
+            assert current_step(browser) == lesson.ask_after and text(browser, ".question") == lesson.problem
+            click(browser, ".lesson-card .options button")
+            assert text(browser, ".reply .chip") == ("Right" if lesson.right == 0 else "Not quite")
+            click(browser, "[aria-label^='last state']")
+            assert text(browser, ".moral") == lesson.moral and not overflows(browser, "html")
+            assert bool(find(browser, ".verdict")) == (number in (1, 3, 5))
+    assert number == 8 and console_messages(browser) == []
+    assert all(address.startswith((course, "data:")) for address in requested_urls(browser))
+
+
+@pytest.mark.sweep
+def test_the_runs_do_what_the_lessons_say(browser, course):
+    for number, step, selector, said in [
+        (2, 2, ".reason", "cancel waits at Bob: invite, which its sender had sent before, has not arrived yet."),
+        (4, 3, ".evidence", "answer carries [Ann] = 1, but Carol has V[Ann] = 0."),
+        (5, 3, ".reason", "secret came before it, but was never sent to Carol."),
+        (6, 4, ".reason", "comment waits at Carol: plan,"),
+        (7, 5, "[aria-label=Ann] .meaning", "Notes: question must still reach Carol. Last"),
+        (8, 4, "[aria-label=Bob] .meaning", "Notes: fix must still reach Carol. Last"),
+    ]:
+        browser.get(f"{course}/lesson-{number}.html#step={step}&answer=0")
+        assert said in text(browser, selector)
+
+
+def test_switching_off_a_step_shows_a_shortest_counterexample(browser, course):
+    browser.get(f"{course}/lesson-6.html#step=end")
+    assert current_step(browser) == 3  # the question comes first
+    click_button(browser, "The plan.")
+    assert text(browser, ".reply .chip") == "Right"
+    found = []
+    for words in texts(browser, "[role=switch]"):
+        click_button(browser, words)
+        assert texts(browser, "[aria-checked=false]") == [words]
+        found.append((text(browser, ".verdict .chip").split()[0], current_step(browser)))
+    assert found == [("CausalOrder", 3), ("CausalOrder", 3), ("Delivery", 3), ("CausalOrder", 4), ("CausalOrder", 4)]
+    click_button(browser, "Switch it on")
+    assert not find(browser, ".verdict") and console_messages(browser) == []
+
+
+def test_an_unwritable_folder_gives_a_one_line_error(tmp_path, capsys):
+    (tmp_path / "file").touch()
+    assert run(["teach", "-o", str(tmp_path / "file")]) == 153
+    assert capsys.readouterr().err.count("\n") == 1

@@ -1,0 +1,76 @@
+"""Tests of the neighbourhood, the part of the state graph that a page embeds so that the reader can branch off the run,
+and of blockers, the values that make a packet wait.
+
+The oracles are the engine's counts, reachability by NetworkX, and the delivery conditions of RST and BSS.
+"""
+
+from dataclasses import replace
+
+import networkx
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.semantics import Run
+from precede.checker.output.viewer import build_document, render_page
+from precede.checker.output.viewer.blockers import find_blockers
+from precede.checker.output.viewer.comparison import build_view
+from precede.checker.output.viewer.html_builder import embed_json
+from precede.checker.output.viewer.neighbourhood import LATER, NEVER, UNKNOWN
+from precede.checker.search.explicit import explore
+from schedules import calls_of, random_trace
+
+
+def test_a_complete_neighbourhood_has_the_states_and_steps_that_the_engine_counts():
+    bounds = Bounds(3, 2)
+    graph = build_document(random_trace("ks", bounds, 3))["graph"]
+    result = explore(calls_of("ks", bounds), bounds, ("CausalOrder",))
+    assert graph["complete"] and len(graph["nodes"]) == result.distinct_states
+    assert sum(len(node[3]) for node in graph["nodes"]) == result.transitions
+
+
+def test_outlooks_match_reachability_and_stay_sound_in_a_truncated_graph(rst_1b):
+    trace = replace(rst_1b, bounds=Bounds(3, 2))
+    whole, cut = build_document(trace)["graph"], build_document(trace, ahead=100)["graph"]
+    steps = [(i, "wrong" if wrong else to) for i, node in enumerate(whole["nodes"]) for _, to, *wrong in node[3]]
+    before = networkx.ancestors(networkx.DiGraph(steps), "wrong")
+    outlooks = [node[2] for node in whole["nodes"]]
+    assert outlooks == [LATER if i in before else NEVER for i in range(len(outlooks))]
+    assert not cut["complete"] and {node[2] for node in cut["nodes"]} == {NEVER, LATER, UNKNOWN}
+    assert all(node[2] in (UNKNOWN, outlook) for node, outlook in zip(cut["nodes"], outlooks, strict=False))
+
+
+def test_the_neighbourhood_stops_at_its_size(rst_1b):
+    assert 39_000 < len(embed_json(build_document(rst_1b, size=40_000))) < 42_000
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(("model", "bounds"), [("ks", Bounds(3, 4)), ("rst", Bounds(5, 8)), ("gk", Bounds(4, 6))])
+def test_a_full_page_is_just_below_a_megabyte(model, bounds):
+    assert 800_000 < len(render_page([build_view(random_trace(model, bounds, 6))]).encode()) < 10**6
+
+
+def collect_waits(model, dests):
+    """The model, the receiver's state and the packet of every wait in a random run."""
+    bounds = Bounds(3, 14, dests=dests)
+    run = Run(calls_of(model, bounds), bounds)
+    return [
+        (run.calls.model, run.locals[transit.packet.to].state, transit.packet)
+        for event in random_trace(model, bounds, 30).schedule
+        for transit in run.apply(event).waiting
+    ]
+
+
+def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
+    for model, state, packet in collect_waits("rst", "multicast"):
+        j = state.j - 1
+        behind = [k for k in range(3) if packet.control[k][j] > state.DELIV[k]]
+        assert find_blockers(model, state, packet) == [((k, j), ("DELIV", k)) for k in behind]
+    for model, state, packet in collect_waits("bss", "multicast"):
+        behind = [k for k in range(3) if packet.control[k] > state.V[k] + (k == packet.sender - 1)]
+        assert find_blockers(model, state, packet) == [((k,), ("V", k)) for k in behind]
+
+
+@pytest.mark.parametrize("model", ["rst", "bss", "ks", "jang", "gk", "ses", "prs", "kimkim", "psync", "chains-two"])
+def test_every_wait_has_a_blocker(model):
+    found = [find_blockers(*wait) for wait in collect_waits(model, "broadcast")]
+    assert found and all(found)

@@ -1,0 +1,80 @@
+"""Runs the quick evidence of every registry row and compares the results with the expected ones.
+
+The families of rows are in separate classes, so that they can run in parallel. `precede claims --check` and `precede
+readings --check` run all evidence.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.papers import load_registry
+from precede.checker.papers.tasks import TaskContext
+from registry_sessions import session_of
+
+FAMILIES = ("C-KS", "C-J", "C-GK", "C-SA", "C-B", "KS", "J", "GK", "SA", "X")
+
+
+def find_differences(family: str) -> list[tuple[str, str, str, str]]:
+    """(row, run and what was asked, expected, found) wherever the last two differ; "" is the family of the rest."""
+    rows = [row for row in load_registry() if row.id.startswith(f"{family}-")]
+    if not family:
+        rows = [row for row in load_registry() if not row.id.startswith(tuple(f"{f}-" for f in FAMILIES))]
+    decided = list(session_of(rows, TaskContext(seeds=1), quick=True).decide())
+    assert decided
+    return [(found.row.id, *difference) for found in decided for difference in found.differences()]
+
+
+class TestClaims:
+    @pytest.mark.sweep
+    def test_of_kshemkalyani_and_singhal(self):
+        assert find_differences("C-KS") == []
+
+    def test_of_jang_and_others(self):
+        assert find_differences("C-J") == []
+
+    @pytest.mark.sweep
+    def test_of_gambhire_and_kshemkalyani(self):
+        assert find_differences("C-GK") == []
+
+    def test_of_sanchez_and_alvarez(self):
+        assert find_differences("C-SA") == []
+
+    def test_of_the_baselines(self):
+        assert find_differences("C-B") == []
+
+
+class TestReadingsOfKshemkalyaniAndSinghal:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("KS") == []
+
+
+class TestReadingsOfJang:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("J") == []
+
+
+class TestReadingsOfGambhireAndKshemkalyani:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("GK") == []
+
+
+class TestReadingsOfSanchezAndAlvarez:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("SA") == []
+
+
+class TestReadingsOfSeveral:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("X") == []
+
+
+class TestReadingsOfTheBaselines:
+    @pytest.mark.sweep
+    def test_quick(self):
+        assert find_differences("") == []

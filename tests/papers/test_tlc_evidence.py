@@ -1,0 +1,33 @@
+"""Evidence of other engines: which runs are shared, and when TLC gives a verdict."""
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.papers.backend_tasks import BmcTask, MinimalityTask, TlcTask
+from precede.checker.papers.tasks import TaskContext
+from precede.checker.tlc import TlcResult, manifest_runs
+from precede.checker.tlc.manifest_runs import EntryResult
+
+
+def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
+    run = TlcTask("RST").manifest_entry()
+    found = TlcResult(
+        model="rst", readings={}, bounds=run.bounds, invariants=(), workers=1, version="2.15", verdict="holds",
+        stopped=None, violated=None, distinct_states=483, transitions=801, depth=6, queue=0, seconds=1.0,
+    )  # fmt: skip
+    for differences, verdict in (((), "holds"), (("states: the manifest 484, TLC 483",), "incomplete")):
+        outcome = EntryResult(run, found, differences)
+        monkeypatch.setattr(manifest_runs, "run_entry", lambda *_, outcome=outcome, **__: outcome)
+        ran = TlcTask("RST").run(("CausalOrder",), TaskContext())
+        assert (ran.outcomes["CausalOrder"].verdict, ran.stopped) == (verdict, differences[0] if differences else None)
+
+
+@pytest.mark.parametrize(("kind", "options"), [(BmcTask, (4, None, None)), (MinimalityTask, (1, None, 0))])
+def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
+    def key(setting):
+        bounds = Bounds(3, 2, dests="unicast")
+        return kind(ModelCalls(load_model("sa", settings=[setting]), bounds), bounds, *options).key
+
+    assert len({key("K=4"), key("K=4"), key("K=5")}) == 2

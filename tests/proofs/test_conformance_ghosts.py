@@ -1,0 +1,32 @@
+"""Tests that the conformance tests detect a missing update of any ghost variable (proof-only state) or causal past."""
+
+from __future__ import annotations
+
+import pytest
+from test_conformance_bss import MAPPING as BSS
+from test_conformance_bss_groups import MAPPING as BSS_GROUPS
+from test_conformance_gk import MAPPING as GK
+from test_conformance_jang import MAPPING as JANG
+from test_conformance_kimkim import MAPPING as KIMKIM
+from test_conformance_ks import MAPPING as KS
+from test_conformance_ks_hardware import MAPPING as KS_HARDWARE
+from test_conformance_prs import MAPPING as PRS
+from test_conformance_rst import MAPPING as RST
+from test_conformance_ses import MAPPING as SES
+
+from precede.checker.core.bounds import Bounds
+from step_conformance import first_difference, ghost_updates, initial_run, random_moves, without_ghost_update
+
+MAPPINGS = {tie.model: tie for tie in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
+BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
+    ("bss", "kimkim"), Bounds(processes=3, sends=5, dests="broadcast")
+)
+"""The bounds of the models that need special ones."""
+
+
+@pytest.mark.parametrize(
+    ("model", "action", "ghost"), [(model, *update) for model, tie in MAPPINGS.items() for update in ghost_updates(tie)]
+)
+def test_omitting_a_ghost_update_is_detected(model, action, ghost):
+    moves = random_moves(initial_run(model, BOUNDS.get(model, Bounds(processes=3, sends=5))), 25)
+    assert first_difference(without_ghost_update(MAPPINGS[model], action, ghost), moves)[0] == ghost

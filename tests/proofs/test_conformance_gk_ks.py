@@ -1,0 +1,55 @@
+"""Conformance test: the Z3 transition system for semantic order on KS logs matches the Python model `gk-ks`.
+
+Guards, logs, packets and causal pasts must agree on every step of random runs. Omitting a pseudo-code step from the Z3
+system must be detected.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.gk import gk_ks
+from step_conformance import StepMapping, first_difference, initial_run, random_moves
+
+
+def log_relations(name, field):
+    """The two relations of a log, read from this field of a state or a copy."""
+    return {
+        name: lambda owner, m: any(s == m[0] and t >= m[1] for (s, t), _ in getattr(owner, field)),
+        f"{name}_D": lambda owner, m, d: d in dict(getattr(owner, field)).get(m, ()),
+    }
+
+
+def moves(sent):
+    """Whether the send advances MCV by Definition 5.2, given the dependencies that the checker recorded."""
+    MCV = 0
+    for number, event in enumerate(sent.past.events, 1):
+        MCV = number if event.depends_on > MCV else MCV
+    return (sent.depends_on or 0) > MCV
+
+
+MAPPING = StepMapping(
+    "gk-ks", gk_ks.some_state(), gk_ks.send, gk_ks.receive,
+    stored=log_relations("PREV", "PREV") | log_relations("LOG", "LOG"),
+    carried=log_relations("SP", "PREV") | log_relations("SL", "LOG"),
+    given=lambda history: {"moves": lambda x: moves(history.sends[x])},
+    unknown=("last_missing",),
+)  # fmt: skip
+BOUNDS = Bounds(processes=3, sends=6, channel="fifo")
+
+
+@pytest.mark.parametrize("runs", [6, pytest.param(150, marks=pytest.mark.sweep)])
+def test_the_system_conforms_to_the_model_on_random_runs(runs):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), runs))
+    assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > runs
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("label", gk_ks.LABELS)
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    assert (
+        first_difference(MAPPING, random_moves(initial_run(MAPPING.model, BOUNDS), 200), Steps(frozenset({label})))[0]
+        is not None
+    )

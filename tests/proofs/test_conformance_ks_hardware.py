@@ -1,0 +1,41 @@
+"""Conformance test: the Z3 transition system for KS on hardware multicast matches the Python model.
+
+Guards, logs, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
+pseudo-code step from the Z3 system must be detected.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+import pytest
+from test_conformance_ks import MAPPING as KS
+
+from precede.checker.core.bounds import Bounds
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.ks import ks, ks_hardware
+from step_conformance import SMALL_BOUNDS, all_moves, first_difference, initial_run, random_moves
+
+MAPPING = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
+REDUNDANT_STEPS = ("SND(2) keep", "SND(2) purge")
+"""RCV(3) deletes at once the entries that the first keeps, and RCV(5) purges the same ones as the second."""
+
+
+@pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)
+def test_the_system_conforms_to_the_model_on_random_runs(bounds):
+    difference, seen = first_difference(MAPPING, random_moves(initial_run(MAPPING.model, bounds), 15))
+    assert difference is None and min(seen["send"], seen["receive"], seen["waits"]) > 50
+
+
+@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.parametrize("bounds", SMALL_BOUNDS)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(MAPPING, all_moves(initial_run(MAPPING.model, bounds)))
+    assert difference is None and (seen["send"], seen["receive"]) == SMALL_BOUNDS[bounds]
+
+
+@pytest.mark.sweep("RCV(4) first test")
+@pytest.mark.parametrize("label", [label for label in ks.LABELS if label not in REDUNDANT_STEPS])
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    moves = random_moves(initial_run(MAPPING.model, Bounds(processes=4, sends=6)), 40)
+    assert first_difference(MAPPING, moves, Steps(frozenset({label})))[0] is not None

@@ -1,0 +1,124 @@
+"""Conformance test: the Z3 systems for centralised and hierarchical relaying match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on enabled actions and causal pasts. Omitting a pseudo-code
+step from it must be detected.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.result import SendEvent
+from precede.proofs.framework.pasts import Message, Process
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.ks import centralised, hierarchical
+from run_conformance import RunMapping, first_difference, receivable
+
+PROCESS_AND_MESSAGE = (Process, Message)
+REPRESENTATIVE = {1: 1, 2: 1, 3: 3, 4: 3}
+
+
+def centralised_actions(f, taken):
+    p, M = taken.event.process, taken.message[:2]
+    if isinstance(taken.event, SendEvent):
+        yield ("send_itself" if p == 1 else "send"), (p, M)
+    elif p == 1:
+        yield "serve", (M,)
+    else:
+        yield "receive", (p, M)
+
+
+def centralised_enabled(run):
+    copies = receivable(run)
+    return {"serve": {(m,) for p, m in copies if p == 1}, "receive": {(p, m) for p, m in copies if p != 1}}
+
+
+def hop_action(p, m, sender):
+    """Return the name of the action by which p gets m from `sender`."""
+    if p != REPRESENTATIVE[p]:
+        return "receive"
+    return "up" if REPRESENTATIVE[sender] == p else "across"
+
+
+def hierarchical_actions(f, taken):
+    p, M = taken.event.process, taken.message[:2]
+    if isinstance(taken.event, SendEvent):
+        yield ("send_itself" if p == REPRESENTATIVE[p] else "send"), (p, M)
+    else:
+        yield hop_action(p, M, taken.taken.packet.sender), (p, M)
+
+
+def hierarchical_enabled(run):
+    found = {"up": set(), "across": set(), "receive": set()}
+    for t in run.in_transit.values():
+        if run.receivable(t):
+            found[hop_action(t.packet.to, t.message, t.packet.sender)].add((t.packet.to, t.message))
+    return found
+
+
+def zone_past_of(f, r, M):
+    """Return the messages that precede M among the representatives."""
+    return {(m, M): known for (p, m), known in f.tables.get("zone_past", {}).items() if p == r}
+
+
+MAPPINGS = {
+    "centralised": (
+        RunMapping(
+            "centralised",
+            centralised.some_state(),
+            actions={
+                "send": (PROCESS_AND_MESSAGE, centralised.send),
+                "send_itself": (PROCESS_AND_MESSAGE, centralised.coordinator_send),
+                "serve": ((Message,), centralised.serve),
+                "receive": (PROCESS_AND_MESSAGE, centralised.receive),
+            },
+            sends=("send", "send_itself"),
+            meaning=centralised_actions,
+            enabled=centralised_enabled,
+            constants={"coordinator": 1},
+        ),
+        Bounds(processes=3, sends=5, channel="fifo"),
+        centralised.LABELS,
+    ),
+    "hierarchical": (
+        RunMapping(
+            "hierarchical",
+            hierarchical.some_state(),
+            actions={
+                "send": (PROCESS_AND_MESSAGE, hierarchical.send),
+                "send_itself": (PROCESS_AND_MESSAGE, hierarchical.representative_send),
+                "up": (PROCESS_AND_MESSAGE, hierarchical.pass_up),
+                "across": (PROCESS_AND_MESSAGE, hierarchical.pass_across),
+                "receive": (PROCESS_AND_MESSAGE, hierarchical.receive),
+            },
+            sends=("send", "send_itself"),
+            meaning=hierarchical_actions,
+            enabled=hierarchical_enabled,
+            given={
+                "rep": lambda f, p: REPRESENTATIVE[p],
+                "reaches": lambda f, m, r: r in {REPRESENTATIVE[d] for d in f.dests[m]},
+            },
+            fixed={"up": {"zone_hb": zone_past_of}, "send_itself": {"zone_hb": zone_past_of}},
+        ),
+        Bounds(processes=4, sends=4, channel="fifo"),
+        hierarchical.LABELS,
+    ),
+}
+
+
+@pytest.mark.sweep("hierarchical")
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, compared = first_difference(tie, bounds, 15)
+    assert difference is None and compared >= 100
+
+
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, _ = first_difference(tie, bounds, 25, Steps(frozenset({label})))
+    assert difference is not None

@@ -1,0 +1,294 @@
+"""Conformance test: the Z3 transition system in the manual proof of SA matches the Python model.
+
+Guards, counters, packets and causal pasts must agree on every step of random runs and of all small runs. SA sends extra
+control messages: the model within a send or a delivery, the Z3 system in separate actions. The checker's causal pasts
+omit them, so `ExtendedHistory` adds them, following reading SA-12a.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, replace
+from itertools import product
+from typing import Any
+
+import pytest
+import z3
+
+from formulas_in_python import State, argument_constants, compile_formula, drop_conjuncts, functions_of, get_field
+from past_relations import NONE, Id, elements, known, nth
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.semantics import Run
+from precede.models import Signal
+from precede.proofs.framework.pasts import Message, Process
+from precede.proofs.framework.steps import ALL_STEPS, Steps
+from precede.proofs.papers.sa import sa
+from step_conformance import all_moves, initial_run, random_moves
+
+i, e = z3.Consts("i e", Process)
+x = z3.Const("x", Message)
+STATE = sa.some_state()
+FIELDS = functions_of(STATE)
+GHOSTS = [of for of in FIELDS if of not in ("M", "DELIV", "Mm")]
+Column = dict[tuple[int, int], int]
+
+
+@dataclass(frozen=True)
+class ExtendedHistory:
+    """A run's history including extra messages: destinations in the order of sending, the causal past of each process
+    and send, the carried matrices, and the delivered and sent messages. Ids are (sender, number); extra messages have
+    negative numbers."""
+
+    dests: dict[Id, frozenset[int]]
+    past: dict[int, frozenset[Id]]
+    earlier: dict[Id, frozenset[Id]]
+    carried: dict[Id, Column]
+    delivered: frozenset[tuple[int, Id]] = frozenset()
+    sent: tuple[Id, ...] = ()
+
+    def with_message(self, m: Id, dests: frozenset[int]) -> ExtendedHistory:
+        """With a message that is about to be sent."""
+        return replace(self, dests=self.dests | {m: dests}, earlier=self.earlier | {m: self.past[m[0]]})
+
+    def after_send(self, m: Id) -> ExtendedHistory:
+        """After the send of m."""
+        return replace(self, sent=(*self.sent, m), past=self.past | {m[0]: self.past[m[0]] | {m}})
+
+    def after_delivery(self, j: int, m: Id) -> ExtendedHistory:
+        """After the delivery of m at j: that of an extra message adds nothing to the past."""
+        learned = self.earlier[m] | {m} if m[1] > 0 else frozenset()
+        return replace(self, delivered=self.delivered | {(j, m)}, past=self.past | {j: self.past[j] | learned})
+
+    def channel(self, a: int, d: int) -> list[Id]:
+        """The messages from a to d, in the order in which they are sent."""
+        return [m for m, dests in self.dests.items() if m[0] == a and d in dests]
+
+    def relations(self, M: dict[int, Column], DELIV: dict[int, dict[int, int]]) -> dict[str, Any]:
+        """The relations of the symbolic system, with these matrices."""
+
+        def index(m, d):
+            return self.channel(m[0], d).index(m) + 1
+
+        def count(a, d):
+            return sum(m in self.sent for m in self.channel(a, d))
+
+        def held(past, column, m, d):
+            return [h for h in past if d in self.dests[h] and (h == m or m in self.earlier[h])
+                    and index(h, d) <= column[h[0], d]]  # fmt: skip
+
+        return {
+            "sender": lambda m: m[0],
+            "user": lambda m: m[1] > 0,
+            "dest": lambda m, d: d in self.dests[m],
+            "index": index,
+            "hb": lambda m, x: m in self.earlier[x],
+            "sent": lambda m: m in self.sent,
+            "past": lambda p, m: m in self.past[p],
+            "delivered": lambda d, m: (d, m) in self.delivered,
+            "count": count,
+            "nth": lambda a, d, v: nth(self.channel(a, d)[: count(a, d)], v),
+            "holders": lambda p, m, d: held(self.past[p], M[p], m, d),
+            "holder": lambda p, m, d: min(held(self.past[p], M[p], m, d), default=NONE),
+            "holder_before": lambda x, m, d: min(held(self.earlier[x], self.carried[x], m, d), default=NONE),
+            "M": lambda p, a, d: M[p][a, d],
+            "DELIV": lambda p, a: DELIV[p][a],
+            "Mm": lambda m, a, d: self.carried[m][a, d],
+        }
+
+
+class RecordingRun(Run):
+    """A run that records its `ExtendedHistory`."""
+
+    @property
+    def told(self) -> ExtendedHistory:
+        """The history so far."""
+        nothing = {p: frozenset() for p in self.processes}
+        return getattr(self, "_told", ExtendedHistory({}, nothing, {}, {}))
+
+    def apply(self, event):
+        """Take one step."""
+        told, taken = self.told, super().apply(event)
+        for name, m, dests in step_actions(taken):
+            if name.endswith("send"):
+                told = told.with_message(m, dests).after_send(m)
+            else:
+                told = told.after_delivery(event.process, m)
+        carried = {message_id(t): carried_by(t, self.processes) for t in taken.transmitted}
+        self._told = replace(told, carried=told.carried | carried)
+        return taken
+
+
+def step_actions(taken):
+    """Yield the Z3 actions that make up one step, as (action, message, destinations)."""
+    if taken.taken:
+        m = message_id(taken.taken)
+        yield ("user receive" if m[1] > 0 else "extra receive"), m, frozenset()
+    dests = {message_id(t): taken.message.dests if t.message else frozenset({t.packet.to}) for t in taken.transmitted}
+    yield from (("user send" if m[1] > 0 else "extra send", m, to) for m, to in dests.items())
+
+
+def message_id(transit):
+    """Return the id of the message or extra message in transit."""
+    return transit.message or (transit.packet.sender, -transit.number)
+
+
+def carried_by(transit, processes):
+    """Return the matrix that a packet carries. An extra message carries only one column."""
+    packet = transit.packet
+    if isinstance(packet, Signal):
+        return {(a, d): packet.control[a - 1] if d == packet.to else 0 for a, d in product(processes, repeat=2)}
+    return {(a, d): packet.control[a - 1][d - 1] for a, d in product(processes, repeat=2)}
+
+
+class CompiledSystem:
+    """The Z3 system as Python functions, without omitted steps and without the ghost updates in `forgotten`."""
+
+    def __init__(self, steps=ALL_STEPS, forgotten=()):
+        actions = {
+            "user send": sa.snd(STATE, i, x, steps),
+            "extra send": sa.send_extra(STATE, i, x, e, steps),
+            "user receive": sa.rcv(STATE, i, x, steps),
+            "extra receive": sa.receive_extra(STATE, i, x, steps),
+        }
+        self.guards = {
+            name: compile_formula(drop_conjuncts(a.guard, ("holder_before",))) for name, a in actions.items()
+        }
+        self.after = {
+            (name, of): compile_formula(
+                get_field(STATE if (name, of) in forgotten else a.after, of)(*argument_constants(FIELDS[of]))
+            )
+            for name, a in actions.items()
+            for of in FIELDS
+        }
+        self.updates = [(name, of) for name, a in actions.items() for of in GHOSTS
+                        if get_field(a.after, of) is not get_field(STATE, of)]  # fmt: skip
+
+    def is_possible(self, name, run, relations, told, p, m):
+        return self.guards[name](State(elements(run, told.dests), relations, constants(told, p, m)))
+
+    def table(self, name, of, run, relations, told, p, m):
+        """{arguments: value} of a field after the step."""
+        state, after = State(elements(run, told.dests), relations, {}), self.after[name, of]
+        found = {}
+        for args in product(*(state.elements[FIELDS[of].domain(k).name()] for k in range(FIELDS[of].arity()))):
+            if of != "Mm" or args[0] == m:
+                state.constants = constants(told, p, m) | {f"x{k}": arg for k, arg in enumerate(args)}
+                found[args] = after(state)
+        return found
+
+
+def constants(told, p, m):
+    """Return the values of an action's constants; e is the destination of an extra message."""
+    return {"i": p, "x": m, "e": min(told.dests[m])}
+
+
+def matrices(run):
+    """M and DELIV of all processes."""
+    processes = run.processes
+    M = {p: {(a, d): s.M[a - 1][d - 1] for a, d in product(processes, repeat=2)} for p, s in run.states.items()}
+    return M, {p: dict(enumerate(s.DELIV, 1)) for p, s in run.states.items()}
+
+
+def is_ghost_valid(of, relations, told, args, found):
+    """Whether `found` is a valid value of the ghost `of`."""
+    if of == "nth":
+        return relations["nth"](*args) in (found, NONE)
+    if of == "holder":
+        p, m, d = args
+        undelivered = m in told.past[p] and d in told.dests[m] and (d, m) not in told.delivered
+        return not undelivered or found in relations["holders"](p, m, d)
+    return found == relations[of](*args)
+
+
+def first_difference(moves, symbolic):
+    """The first guard or field in which the two differ, and how often each step was compared."""
+    seen = Counter()
+    for run, taken, after in moves:
+        told, (M, DELIV) = run.told, matrices(run)
+        possible = {(t.packet.to, message_id(t)) for t in run.in_transit.values() if run.receivable(t)}
+        seen["waits"] += len(run.in_transit) - len(possible)
+        relations = told.relations(M, DELIV)
+        for p, m in product(run.processes, told.sent):
+            name = f"{'user' if m[1] > 0 else 'extra'} receive"
+            if symbolic.is_possible(name, run, relations, told, p, m) != ((p, m) in possible):
+                return f"guard of {name}", seen
+        if taken and (difference := difference_in(symbolic, run, taken, after, seen)):
+            return difference, seen
+    return None, seen
+
+
+def difference_in(symbolic, run, taken, after, seen):
+    """Return the name of the first guard or field that differs in one step, or None."""
+    p, told, (M, DELIV) = taken.event.process, run.told, matrices(run)
+    for name, m, dests in step_actions(taken):
+        seen[name] += 1
+        is_send = name.endswith("send")
+        told = told.with_message(m, dests) if is_send else told
+        here = run, told.relations(M, DELIV), told, p, m
+        if is_send and not symbolic.is_possible(name, *here):
+            return f"guard of {name}"
+        tables = {of: symbolic.table(name, of, *here) for of in FIELDS}
+        told = told.after_send(m) if is_send else told.after_delivery(p, m)
+        if is_send:
+            told = replace(told, carried=told.carried | {m: {args[1:]: n for args, n in tables["Mm"].items()}})
+        for (q, a, d), value in tables["M"].items():
+            M = M | {q: M[q] | {(a, d): value}}
+        for (q, a), value in tables["DELIV"].items():
+            DELIV = DELIV | {q: DELIV[q] | {a: value}}
+        relations = told.relations(M, DELIV)
+        for of in GHOSTS:
+            if not all(is_ghost_valid(of, relations, told, args, value) for args, value in tables[of].items()):
+                return of
+    if any(told.carried[message_id(t)] != carried_by(t, run.processes) for t in taken.transmitted):
+        return "Mm"
+    users = {q: {m for m in told.past[q] if m[1] > 0} for q in run.processes}
+    if any(users[q] != known(past) for q, past in after.pasts.items()):
+        return "past"
+    return None if matrices(after) == (M, DELIV) else "M or DELIV"
+
+
+LONG = Bounds(processes=4, sends=6)
+"""The reset in step d2 has an effect only in runs this long, and only if extra messages do not do its work."""
+SYSTEM = CompiledSystem()
+
+
+def initial_sa_run(bounds, settings=()):
+    return initial_run("sa", bounds, settings, RecordingRun)
+
+
+@pytest.mark.sweep("('K=2',)-processes=4, sends=6")
+@pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4), LONG])
+@pytest.mark.parametrize("settings", [(), ("K=4",), ("K=2",)], ids=str)
+def test_the_system_conforms_to_the_model_on_random_runs(bounds, settings):
+    difference, seen = first_difference(random_moves(initial_sa_run(bounds, settings), 6), SYSTEM)
+    assert difference is None and min(seen["user send"], seen["user receive"], seen["waits"]) > 20
+    assert min(seen["extra send"], seen["extra receive"]) > 10 or settings != ("K=2",)
+
+
+SMALL = {
+    Bounds(processes=3, sends=2): [108, 288, 18, 30],
+    Bounds(processes=3, sends=3, dests="unicast"): [270, 510, 6, 6],
+}
+"""With K=1: the numbers of distinct sends, receives, extra sends and extra receives."""
+
+
+@pytest.mark.sweep("processes=3, sends=3, dests=unicast")
+@pytest.mark.parametrize("bounds", SMALL)
+def test_the_system_conforms_to_the_model_on_all_small_runs(bounds):
+    difference, seen = first_difference(all_moves(initial_sa_run(bounds, ("K=1",))), SYSTEM)
+    names = ("user send", "user receive", "extra send", "extra receive")
+    assert difference is None and [seen[name] for name in names] == SMALL[bounds]
+
+
+@pytest.mark.parametrize("label", sa.LABELS)
+def test_omitting_a_pseudo_code_step_is_detected(label):
+    difference, _ = first_difference(
+        random_moves(initial_sa_run(LONG, ("K=4",)), 15), CompiledSystem(Steps(frozenset({label})))
+    )
+    assert difference is not None
+
+
+@pytest.mark.parametrize(("action", "ghost"), SYSTEM.updates)
+def test_omitting_a_ghost_update_is_detected(action, ghost):
+    symbolic = CompiledSystem(forgotten=[(action, ghost)])
+    assert first_difference(random_moves(initial_sa_run(LONG, ("K=2",)), 15), symbolic)[0] == ghost

@@ -1,0 +1,138 @@
+"""Conformance test: the Z3 systems for token-serialised broadcast and multicast match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on guards, fields and the token's position. Omitting a
+pseudo-code step from it must be detected.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.result import InternalEvent, SendEvent
+from precede.models import Signal
+from precede.proofs.framework.pasts import Message, Process
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.ks import ks_serialised_broadcast, ks_serialised_multicast
+from run_conformance import RunMapping, first_difference, receivable
+
+PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
+
+
+def step_actions(f, taken):
+    p, own = taken.event.process, "take_own" in f.tie.actions
+    if isinstance(taken.event, InternalEvent):
+        yield "pass_on", (p, taken.transmitted[0].packet.to)
+    elif isinstance(taken.event, SendEvent):
+        yield "send", (p, taken.message[:2])
+    elif isinstance(taken.taken.packet, Signal):
+        yield "take_token", (p,)
+    else:
+        yield "receive", (p, taken.message[:2])
+    while own and (counting := f.possible("take_own")):
+        yield "take_own", min(counting, key=lambda args: time(f, args[1]))
+
+
+def coming(run):
+    """The process to which the token is on its way."""
+    return {t.packet.to for t in run.in_transit.values() if isinstance(t.packet, Signal)}
+
+
+def holders(run, field, nothing):
+    return {p for p, s in run.states.items() if getattr(s, field) != nothing}
+
+
+def time(f, m):
+    """Return the position of a message in the order of all sends, counted from 1."""
+    return list(f.dests).index(m) + 1
+
+
+def waiting(f, p):
+    """The messages whose own copies wait at p."""
+    return {packet.message[:2] for packet in f.run.states[p].own}
+
+
+def latest_to(f, i, M):
+    """`latest_to` at the send of M."""
+    return {(M, *at): m for at, m in f.tables.get("latest_to", {}).items()}
+
+
+def build_mapping(model, system, holds, **more):
+    actions = {
+        "send": (PROCESS_AND_MESSAGE, system.send),
+        "receive": (PROCESS_AND_MESSAGE, system.receive),
+        "pass_on": (TWO_PROCESSES, system.pass_on),
+        "take_token": ((Process,), system.take_token),
+    }
+    observed = {
+        "holds": lambda f, p: p in holds(f.run),
+        "coming": lambda f, p: p in coming(f.run),
+        "SR": lambda f, p, a: f.run.states[p].SR[a - 1],
+        **more.pop("observed"),
+    }
+    return RunMapping(
+        model,
+        system.some_state(),
+        observed=observed,
+        actions=actions | more.pop("actions", {}),
+        meaning=step_actions,
+        enabled=lambda run: {"receive": receivable(run), "take_token": {(p,) for p in coming(run)},
+                             **({"take_own": set()} if "broadcast" in model else {})},
+        senders=holds,
+        given={"time": time, "number": lambda f, m: m[1]},
+        starts={"holds": {(1,): True}},
+        **more,
+    )  # fmt: skip
+
+
+def has_turn(run):
+    return holders(run, "turn", None)
+
+
+def has_token(run):
+    return holders(run, "holds", False)
+
+
+BROADCAST = build_mapping(
+    "serialised-broadcast",
+    ks_serialised_broadcast,
+    has_turn,
+    actions={"take_own": (PROCESS_AND_MESSAGE, ks_serialised_broadcast.take_own)},
+    observed={
+        "turn": lambda f, p: f.run.states[p].turn,
+        "last": lambda f, p, m: f.run.states[p].last == (m[0], time(f, m)),
+        "own": lambda f, p, m: m in waiting(f, p),
+    },
+    where={"turn": lambda f, p: p in has_turn(f.run), "last": lambda f, p, m: p in has_turn(f.run)},
+    carried={"names": lambda f, control, m: control.last == (m[0], time(f, m))},
+)
+MULTICAST = build_mapping(
+    "serialised-multicast",
+    ks_serialised_multicast,
+    has_token,
+    observed={"last": lambda f, p, d, m: f.run.states[p].last[d - 1] == m},
+    where={"last": lambda f, p, d, m: p in has_token(f.run)},
+    carried={"names": lambda f, vector, d, m: vector[d - 1] == m},
+    fixed={"send": {"latest_to_before": latest_to}},
+)
+MAPPINGS = {
+    "broadcast": (BROADCAST, Bounds(processes=3, sends=4, dests="broadcast"), ks_serialised_broadcast.LABELS),
+    "multicast": (MULTICAST, Bounds(processes=3, sends=4), ks_serialised_multicast.LABELS),
+}
+
+
+@pytest.mark.sweep("broadcast")
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, compared = first_difference(tie, bounds, 10)
+    assert difference is None and compared >= 200
+
+
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, _ = first_difference(tie, bounds, 25, Steps(frozenset({label})))
+    assert difference is not None

@@ -1,0 +1,157 @@
+"""Conformance test: the Z3 systems for synchronous and for acknowledged unicast match their Python models.
+
+The Z3 system follows random runs in lockstep and must agree on guards, fields and causal pasts. Omitting a pseudo-code
+step from it must be detected.
+"""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.result import InternalEvent, SendEvent
+from precede.models import Signal
+from precede.proofs.framework.pasts import Message, Process
+from precede.proofs.framework.steps import Steps
+from precede.proofs.papers.ks import acknowledged, synchronous
+from run_conformance import RunMapping, first_difference, receivable
+
+PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
+
+
+def transmitted(taken):
+    """The copies that a step transmits."""
+    return [t for t in taken.transmitted if not isinstance(t.packet, Signal)]
+
+
+def rendezvous_actions(f, taken):
+    (to,) = taken.message.dests
+    yield "meet", (taken.event.process, to, taken.message[:2])
+
+
+def stop_and_wait_actions(f, taken):
+    p = taken.event.process
+    if isinstance(taken.event, SendEvent):
+        yield "send", (p, taken.message[:2])
+    elif isinstance(taken.taken.packet, Signal):
+        yield "hear", (p, taken.taken.packet.sender)
+    else:
+        yield "receive", (p, taken.message[:2])
+
+
+def signals(run):
+    """(p, d): a signal from d to p is in transit."""
+    return {(t.packet.to, t.packet.sender) for t in run.in_transit.values() if isinstance(t.packet, Signal)}
+
+
+def buffered_actions(f, taken):
+    p = taken.event.process
+    if isinstance(taken.event, InternalEvent):
+        yield "take", (p, taken.delivered[0][:2])
+    elif isinstance(taken.event, SendEvent):
+        yield "send", (p, taken.message[:2])
+    elif isinstance(taken.taken.packet, Signal):
+        yield "acknowledge", (p, (p, taken.taken.packet.control[1]))
+    else:
+        yield "arrive", (p, taken.message[:2])
+    for transit in transmitted(taken):
+        yield "transmit", (p, transit.message)
+
+
+def buffered_enabled(run):
+    heads = {(p, s.IN[0][:2]) for p, s in run.states.items() if s.IN}
+    acks = {(p, (p, t.packet.control[1])) for t in run.in_transit.values()
+            if isinstance(t.packet, Signal) for p in [t.packet.to]}  # fmt: skip
+    return {"arrive": receivable(run), "acknowledge": acks, "take": heads, "transmit": set()}
+
+
+def OUT(f, m):
+    return [message[:2] for message, _ in f.run.states[m[0]].OUT]
+
+
+def IN(f, m):
+    (to,) = f.dests[m]
+    return [message[:2] for message in f.run.states[to].IN]
+
+
+def both_in(f, m, n):
+    return m in IN(f, m) and n in IN(f, m)
+
+
+ACTIONS = {
+    "send": (PROCESS_AND_MESSAGE, synchronous.send),
+    "receive": (PROCESS_AND_MESSAGE, synchronous.receive),
+    "hear": (TWO_PROCESSES, synchronous.receive_ack),
+}
+RENDEZVOUS = Bounds(processes=3, sends=5, dests="unicast", channel="rendezvous")
+UNICASTS = Bounds(processes=3, sends=5, dests="unicast")
+MAPPINGS = {
+    "KS-27a": (
+        RunMapping(
+            "synchronous",
+            synchronous.some_state(),
+            actions={"meet": ((Process, Process, Message), synchronous.rendezvous)},
+            sends=("meet",),
+            meaning=rendezvous_actions,
+        ),
+        RENDEZVOUS,
+        synchronous.LABELS,
+    ),
+    "KS-27b": (
+        RunMapping(
+            "synchronous",
+            synchronous.some_state(),
+            readings=("KS-27b",),
+            observed={
+                "awaited": lambda f, p, d: d in f.run.states[p].awaited,
+                "told": lambda f, p, d: (p, d) in signals(f.run),
+            },
+            actions=ACTIONS,
+            meaning=stop_and_wait_actions,
+            senders=lambda run: {p for p, s in run.states.items() if not s.awaited},
+            enabled=lambda run: {"receive": receivable(run), "hear": signals(run)},
+        ),
+        UNICASTS,
+        synchronous.LABELS_B,
+    ),
+    "acknowledged": (
+        RunMapping(
+            "mattern-fuenfrocken",
+            acknowledged.some_state(),
+            observed={
+                "transmitted": lambda f, m: m not in OUT(f, m)[1:],
+                "arrived": lambda f, m: m in IN(f, m) or (m, *f.dests[m]) in f.run.pasts[min(f.dests[m])].delivered,
+                "acknowledged": lambda f, m: m not in OUT(f, m),
+                "ahead": lambda f, m, n: IN(f, m).index(m) < IN(f, m).index(n),
+            },
+            where={"ahead": both_in},
+            actions={
+                "send": (PROCESS_AND_MESSAGE, acknowledged.send),
+                "transmit": (PROCESS_AND_MESSAGE, acknowledged.transmit),
+                "arrive": (PROCESS_AND_MESSAGE, acknowledged.arrive),
+                "acknowledge": (PROCESS_AND_MESSAGE, acknowledged.acknowledge),
+                "take": (PROCESS_AND_MESSAGE, acknowledged.take),
+            },
+            meaning=buffered_actions,
+            enabled=buffered_enabled,
+        ),
+        UNICASTS,
+        acknowledged.LABELS,
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MAPPINGS)
+def test_the_system_conforms_to_the_model_on_random_runs(name):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, compared = first_difference(tie, bounds, 15)
+    assert difference is None and compared >= 75
+
+
+@pytest.mark.parametrize(
+    ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
+)
+def test_omitting_a_pseudo_code_step_is_detected(name, label):
+    tie, bounds, _ = MAPPINGS[name]
+    difference, _ = first_difference(tie, bounds, 15, Steps(frozenset({label})))
+    assert difference is not None

@@ -1,0 +1,149 @@
+"""Tests that Z3's `unknown` (timeout, memory limit, Ctrl-C) is never treated as `unsat`.
+
+Every caller must raise an error or report "incomplete" or "open". A pigeonhole formula keeps the solver busy.
+"""
+
+import json
+import os
+import re
+import signal
+import threading
+import time
+
+import pytest
+import z3
+
+from pigeonhole import pigeonhole
+from precede.checker.cli import run
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.prover.minimality import check_minimality
+from precede.proofs.bounded import ALGORITHMS, search
+from precede.proofs.bounded import Bounds as Runs
+from precede.proofs.framework.conditions import Condition, decide, find_model
+from precede.proofs.framework.prover import Prover
+from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
+from precede.proofs.framework.theorem import Theorem
+from precede.proofs.minimality import minimal_facts
+from precede.proofs.minimality.minimal_cut import Cut, SentMessage
+
+SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD"), "optimiser": z3.Optimize}
+HARD_CONDITION = Condition("pigeons", tuple(pigeonhole()), z3.BoolVal(False))
+ONE_MULTICAST = Cut(3, 1, frozenset({((1, 1), SentMessage(frozenset({2, 3}), frozenset(), frozenset()))}), frozenset())
+"""Process 1 has sent a message to 2 and 3."""
+
+
+@pytest.fixture(params=SOLVERS)
+def busy(request):
+    """A solver or optimiser loaded with a formula that takes minutes."""
+    solver = SOLVERS[request.param]()
+    solver.add(*pigeonhole())
+    return solver
+
+
+@pytest.fixture
+def press_ctrl_c():
+    """A function that sends SIGINT after 0.2 s. Installs the handler, since background jobs ignore the signal."""
+    before = signal.signal(signal.SIGINT, signal.default_int_handler)
+    timer = threading.Timer(0.2, os.kill, (os.getpid(), signal.SIGINT))
+    yield lambda *_: None if timer.ident else timer.start()
+    timer.cancel()
+    signal.signal(signal.SIGINT, before)
+
+
+def test_sat_and_unsat_are_reported():
+    solver = z3.Solver()
+    assert has_model(solver) is True
+    solver.add(z3.BoolVal(False))
+    assert has_model(solver) is False
+
+
+def test_a_timeout_raises_an_error(busy):
+    with pytest.raises(DeadlineExceeded):
+        has_model(busy, time.monotonic() + 0.1)
+    busy.set("timeout", 100)
+    with pytest.raises(Undecided):
+        has_model(busy)
+
+
+def test_exceeding_the_memory_limit_raises_an_error():
+    solver = z3.Solver()
+    solver.add(*pigeonhole())
+    solver.set("max_memory", 1)
+    with pytest.raises(Undecided, match="memory"):
+        has_model(solver)
+
+
+def test_ctrl_c_interrupts_the_solver_at_once(busy, press_ctrl_c, monkeypatch):
+    check = busy.check
+    monkeypatch.setattr(busy, "check", lambda: press_ctrl_c() or check())
+    with pytest.raises(KeyboardInterrupt):
+        has_model(busy)
+    assert re.search("cancel|interrupt", busy.reason_unknown())  # Z3 did not run on to its answer
+
+
+def test_a_handled_signal_does_not_interrupt_the_solver(busy):
+    heard = []
+    before = signal.signal(signal.SIGUSR1, lambda number, frame: heard.append(number))
+    timer = threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGUSR1))
+    timer.start()
+    try:
+        with pytest.raises(DeadlineExceeded):
+            has_model(busy, time.monotonic() + 0.6)
+    finally:
+        timer.cancel()
+        signal.signal(signal.SIGUSR1, before)
+    assert heard
+
+
+def test_an_undecided_condition_leaves_its_theorem_open():
+    assert decide(HARD_CONDITION, seconds=0.1).verdict == "open"
+    assert find_model(HARD_CONDITION.hypotheses, seconds=0.1) is None
+    claim = Theorem("C", "", "pigeons do not fit", conditions=lambda steps: [HARD_CONDITION])
+    assert (Prover((0,), seconds=0.1).prove(claim).verdict, Prover(()).prove(claim).verdict) == ("open", "open")
+
+
+def test_an_optimum_is_not_called_unique_if_the_solver_gives_up(monkeypatch):
+    assert minimal_facts.FactMinimiser(ONE_MULTICAST, 1).find_optimum().is_unique
+
+    def never_unsat(solver, deadline=None):
+        """Time out wherever the optimiser would report that there is no other set."""
+        if isinstance(solver, z3.Optimize) and not has_model(solver, deadline):
+            raise Undecided("timeout")
+        return has_model(solver, deadline)
+
+    monkeypatch.setattr(minimal_facts, "has_model", never_unsat)
+    with pytest.raises(Undecided):
+        minimal_facts.FactMinimiser(ONE_MULTICAST, 1).find_optimum()
+
+
+def test_undecided_pasts_leave_the_minimality_check_incomplete(monkeypatch):
+    def silent(solver, deadline=None):
+        raise Undecided("max. memory exceeded")
+
+    monkeypatch.setattr(minimal_facts, "has_model", silent)
+    bounds = Bounds(2, 1)
+    found = check_minimality(ModelCalls(load_model("ks"), bounds), bounds)
+    assert (found.verdict, found.exit_code, found.pasts_decided) == ("incomplete", 3, 0)
+    assert found.stopped == f"Z3 gave no answer for {found.pasts} of {found.pasts} pasts: max. memory exceeded"
+
+
+def test_ctrl_c_stops_the_minimality_check(press_ctrl_c):
+    bounds = Bounds(3, 3)
+    found = check_minimality(ModelCalls(load_model("ks"), bounds), bounds, on_text=press_ctrl_c)
+    assert (found.verdict, found.stopped, found.not_unique) == ("incomplete", "an interrupt", 0)
+
+
+def test_ctrl_c_stops_bounded_model_checking(press_ctrl_c):
+    jang = ALGORITHMS["jang"](load_model("jang").readings, {})
+    (finding,) = search(jang, Runs(3), ["CausalOrder"], 30, on_depth=press_ctrl_c)
+    assert not finding.is_violated and finding.steps < 30 and finding.stopped == "an interrupt"
+
+
+def test_ctrl_c_ends_the_proofs_and_keeps_what_was_decided(monkeypatch, capsys, press_ctrl_c):
+    easy = Theorem("C-EASY", "", "true", conditions=lambda steps: [Condition("true", (), z3.BoolVal(True))])
+    hard = Theorem("C-HARD", "", "pigeons do not fit", conditions=lambda steps: press_ctrl_c() or [HARD_CONDITION])
+    monkeypatch.setattr("precede.checker.prover.claim_proofs.by_id", lambda ids: (easy, hard))
+    assert run(["prove", "--json", "-"]) == 3
+    assert [claim["id"] for claim in json.loads(capsys.readouterr().out)["claims"]] == ["C-EASY"]

@@ -1,0 +1,128 @@
+"""Tests that the counter axioms behind `precede prove MODEL` are true in random causally ordered runs.
+
+The oracle computes the counters by their definitions from the checker's causal pasts. No algorithm takes part.
+"""
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import Past, Sent, required_on_copy
+from precede.checker.prover.invariants.base import axioms as clock_axioms
+from precede.checker.prover.invariants.base import group_counters, templates
+from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt.evaluation import Interpretation
+from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
+from precede.models import Message
+
+k, t, d = clock_axioms.k, clock_axioms.t, clock_axioms.d
+
+
+def count_sends(k, *pasts):
+    return len({s.id for past in pasts for s in past.sent if s.message.sender == k})
+
+
+def counters(past, owner, everyone):
+    def seen(k, d):
+        return (
+            count_sends(k, past)
+            if d in (k, owner)
+            else count_sends(k, *(s.past for s in past.sent if s.message.sender == d))
+        )
+
+    pairs = list(product(everyone, everyone))
+    return (
+        {(k,): count_sends(k, past) for k in everyone},
+        {(k, d): seen(k, d) for k, d in pairs},
+        {(k, d): count_sends(k, *(s.past for s in past.sent if d in s.message.dests)) for k, d in pairs},
+        {(k,): count_sends(k, *(s.past for s in past.sent)) for k in everyone},
+    )
+
+
+def random_run(bounds, chance, ticks=False):
+    """Return the sends and copies in transit as (step, process, past, message), all messages, and the top number."""
+    pasts, transit, sent, situations = dict.fromkeys(range(1, bounds.processes + 1), Past()), [], [], {}
+
+    def send(p, sets=None):
+        sent.append(
+            Sent(Message(p, count_sends(p, pasts[p]) + 1, chance.choice(sets or bounds.destination_sets(p))), pasts[p])
+        )
+        pasts[p] = pasts[p].after_send(sent[-1].message)
+        return sent[-1]
+
+    haste = chance.choice((0.5, 0.7, 0.9))
+    while len(sent) < bounds.sends:
+        due = [(s, p) for s, p in transit if s.past.to(p) <= pasts[p].delivered_at(p)]
+        if due and chance.random() < haste:
+            s, p = transit.pop(transit.index(chance.choice(due)))
+            pasts[p] = pasts[p].after_delivery(s, p)
+            if ticks:  # as in event_clocks.py
+                send(p, [frozenset()])
+        else:
+            s = send(chance.choice(list(pasts)))
+            situations["send", s.message.sender, s.past, s] = None
+            transit += [(s, p) for p in sorted(s.message.dests)]
+        situations |= {("receive", p, pasts[p], s): None for s, p in transit}
+    top = max(s.message.number for s in sent)
+    for p in pasts:
+        while count_sends(p, pasts[p]) < top:
+            send(p)
+    return situations, {s.id: s for s in sent}, top
+
+
+@pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
+@pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
+def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
+    answers, axioms = (
+        set(),
+        {step: clock_axioms.axioms(step, load) + group_counters.group_axioms(step) for step in ("send", "receive")},
+    )
+    timeless = group_counters.group_axioms("start")
+    axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
+    for seed in range(runs):
+        bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
+        situations, sent, top = random_run(bounds, Random(seed), ticks)
+        everyone, numbers = range(1, bounds.processes + 1), range(-1, top + 1)
+        places = list(product(everyone, range(1, top + 1), everyone))
+        going = {(q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in places}
+        tables = {
+            DEST: {at: at[1] in found for at, found in going.items()},
+            clock_axioms.LATEST: {at: max(found, default=0) for at, found in going.items()},
+            clock_axioms.COUNT_TO: {at: len(found) for at, found in going.items()},
+            clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in places},
+            **group_counters.tabulate_counters(s.message for s in sent.values()),
+        }
+        world = Interpretation(bounds.processes, numbers, tables, {})
+        assert all(map(world.evaluate, timeless))
+        for step, p, past, s in situations:
+            tables |= zip(clock_axioms.STATE_PAST, counters(past, p, everyone), strict=True)
+            tables |= zip(clock_axioms.COPY_PAST, counters(s.past, s.id[0], everyone), strict=True)
+            world = Interpretation(bounds.processes, numbers, tables, {ME: p, TO: p, SENDER: s.id[0], NUMBER: s.id[1]})
+            assert [i for i, axiom in enumerate(axioms[step]) if not world.evaluate(axiom)] == []
+
+            def facts(term, world=world, places=places):
+                return {((q, n), e) for q, n, e in places if world.evaluate(term, {k: q, t: n, d: e})}
+
+            assert facts(clock_axioms.STATE_PAST.required(k, t, d)) == past.required()
+            assert facts(f.and_(DEST(k, t, d), f.le(t, clock_axioms.STATE_PAST.seen(k, d)))) == past.delivered
+            after = past.after_send(s.message)
+            if step == "receive":
+                missing, after = s.past.to(p) - past.delivered_at(p), past.after_delivery(s, p)
+                assert (
+                    world.evaluate(clock_axioms.DELIVERABLE)
+                    == (not missing)
+                    == (not facts(clock_axioms.last_missing(k, t)))
+                )
+                assert world.evaluate(clock_axioms.IN_FIFO_ORDER) == all(q != s.id[0] for q, _ in missing)
+                assert facts(templates.required_on_copy(k, t, d)) == required_on_copy(s, p)
+                answers.add(not missing)
+            defined = clock_axioms.define_past("state", clock_axioms.PAST_AFTER[step]) | (
+                clock_axioms.BROADCAST_DEFINITIONS if load == "broadcast" else {}
+            )
+            real = tables | dict(zip(clock_axioms.STATE_PAST, counters(after, p, everyone), strict=True))
+            for symbol, term in defined.items():
+                found = {at: world.evaluate(term, dict(zip(symbol.axes, at, strict=True))) for at in real[symbol]}
+                assert found == real[symbol]
+    assert answers == {True, False}

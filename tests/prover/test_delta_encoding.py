@@ -1,0 +1,59 @@
+"""Tests of proofs for models that send only changed entries (delta encoding).
+
+A proof may treat the rebuilt value as part of the copy only if the receiver is certain to rebuild that value.
+"""
+
+import pytest
+
+from precede import prove
+from precede.checker.prover.symexec.delta_encoding import add_decoded_values
+from precede.checker.prover.symexec.protocol import translate_protocol
+from provable_groups import GroupsAll
+from provable_habits import ChangedOnly, Rebuilt
+
+
+class ForgetsAtSend(Rebuilt):
+    def send(self, state, m):
+        return super().send((*state[:2], state[1] if m.number == 1000 else state[2]), m)
+
+
+class ForgetsAtReceipt(Rebuilt):
+    def receive(self, state, packet):
+        if step := super().receive(state, packet):
+            return step._replace(state=(*step.state[:2], state[2])) if packet.message.number == 1000 else step
+
+
+class ReadsAnotherChannel(Rebuilt):
+    def receive(self, state, packet):
+        heard = tuple(state[2][0] if k == packet.sender == 50 else T for k, T in enumerate(state[2], 1))
+        return super().receive((*state[:2], heard), packet)
+
+
+@pytest.mark.parametrize(("model", "channel", "is_extended"), [
+    (Rebuilt, "fifo-delivery", True), (Rebuilt, "fifo", False), (Rebuilt, "unordered", False),
+    (ForgetsAtSend, "fifo-delivery", False), (ForgetsAtReceipt, "fifo-delivery", False),
+    (ReadsAnotherChannel, "fifo-delivery", False),
+])  # fmt: skip
+def test_the_value_must_depend_on_the_copies_of_its_channel_alone(model, channel, is_extended):
+    found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)
+    assert (found is not None) == is_extended
+
+
+class SkipsLate(ChangedOnly):
+    def changed(self, M, old):
+        return frozenset(cell for cell in super().changed(M, old) if cell[1] != 1000)
+
+
+class RebuiltSkipsLate(Rebuilt, SkipsLate):
+    pass
+
+
+class SmallGroupsOnly(GroupsAll):
+    def stamp(self, old, m):
+        return old + (len(m.dests) < 50)
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("model", [SkipsLate, RebuiltSkipsLate, SmallGroupsOnly])
+def test_a_bug_that_only_large_runs_show_stays_open(model):
+    assert prove(model, sends=2).result.verdicts["CausalOrder"] == "open"

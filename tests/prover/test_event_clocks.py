@@ -1,0 +1,61 @@
+"""Tests of `prove` for models whose clocks tick at deliveries as well as at sends."""
+
+import pytest
+
+from precede import prove
+from precede.checker.prover.invariants.base.event_clocks import counts_events
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.models import Model, Step
+from precede.models.ses import SES
+from provable_counters import copies
+
+
+class Stamps(Model):
+    """M[k][d] is the clock of k at its latest known send to d."""
+
+    def start(self, me, n):
+        return 0, ((0,) * n,) * n
+
+    def stamp(self, clock, m):
+        return clock + 1
+
+    def noted(self, M, m, stamp):
+        row = tuple(stamp if d in m.dests else x for d, x in enumerate(M[m.sender - 1], 1))
+        return (*M[: m.sender - 1], row, *M[m.sender :])
+
+    def send(self, state, m):
+        stamp = self.stamp(state[0], m)
+        return Step((state[0] + 1, self.noted(state[1], m, stamp)), copies(m, (stamp, state[1])))
+
+    def receive(self, state, packet):
+        (clock, M), (stamp, T) = state, packet.control
+        if all(a[packet.to - 1] <= b[packet.to - 1] for a, b in zip(T, M, strict=True)):
+            both = tuple(tuple(map(max, a, b)) for a, b in zip(M, T, strict=True))
+            return Step((clock + 1, self.noted(both, packet.message, stamp)), (), (packet.message,))
+
+
+class Wrapping(Stamps):
+    def stamp(self, clock, m):
+        return (clock + 1) % 256
+
+
+class Numbering(Stamps):
+    def stamp(self, clock, m):
+        return m.number
+
+
+def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
+    assert [counts_events(translate_direct(x)) for x in (Stamps(), SES(ticks="b"), SES(), Numbering())] == [
+        True,
+        True,
+        False,
+        False,
+    ]
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(("model", "verdict"), [
+    (SES(ticks="b"), "proved"), (Stamps, "proved"), (Numbering, "proved"), (Wrapping, "open"),
+])  # fmt: skip
+def test_correct_event_clocks_are_proved_and_a_wrapping_one_is_not(model, verdict):
+    assert prove(model).verdict == verdict

@@ -1,0 +1,107 @@
+"""Tests that the axioms and step effects of the prover's ghost-counter theory are true in random runs of real
+models."""
+
+from itertools import product
+
+import pytest
+
+import provable_signals as signals
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants.ghost_counters import axioms
+from precede.checker.prover.invariants.ghost_counters.conditions import GhostCondition, GhostConditions
+from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PACKETS, GhostObserver
+from precede.checker.prover.invariants.network import axioms as network_axioms
+from precede.checker.prover.invariants.network.sampling import bind_queue_heads, bind_solutions, random_events
+from precede.checker.prover.smt import terms as f
+from precede.checker.prover.symexec.algorithm import DEST, NUMBER
+from precede.checker.prover.symexec.prompt_protocol import translate_prompt
+
+NOW, THEN, LATER = map(axioms.counter_symbols, ("now", "then", "later"))
+USED = frozenset({*NOW, axioms.PACKET_PAST, axioms.TAKEN})
+CASES = [
+    (signals.AllAtOnce, 1), (signals.Floor, 1),
+    *(pytest.param(model, 8, marks=pytest.mark.sweep)
+      for model in (signals.AtLeisure, signals.AllAtOnce, signals.Floor, signals.Ledger, "serialised-multicast")),
+]  # fmt: skip
+
+
+def sample_steps(model, runs):
+    """Yield steps of random runs, each with the run before it, after it, and at its end."""
+    question = build_problem(model, sends=5)
+    conditions = GhostConditions(translate_prompt(question.calls.model, question.bounds.dests), question.bounds)
+    conditions.load = "multicast"  # the axiom of broadcasts speaks of messages that a finite run does not have
+    for seed in range(1, runs + 1):
+        counted = GhostObserver(question.calls.loaded, conditions, question.bounds)
+        taken = [(counted.fork(), counted.take(event), counted.fork()) for event in random_events(counted, seed)]
+        yield from ((conditions, *one, counted) for one in taken[:30])
+
+
+def interpretation_at(counted, end, p, transit=None):
+    """Return the finite interpretation at a process. Immutable functions get their values from the run's `end`."""
+    world = counted.interpret(p, transit)
+    world.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
+    behind, everyone = world.tables[axioms.PACKET_PAST], world.domains[f.PROCESS]
+    world.domains[f.INT] = numbers = range(-1, max(world.domains[f.INT]) + 2)
+    world.tables[axioms.PACKET_PAST] = {
+        (q, d, u, k): behind.get((q, d, min(u, end.counters[PACKETS].get((q, d), 0)), k), 0)
+        for q, d, u, k in product(everyone, everyone, numbers, everyone)
+    }
+    return world
+
+
+def axioms_hold(conditions, world, step, kind=None):
+    given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), f.TRUE, ""), USED)
+    assert set(given) >= set(axioms.ghost_axioms(step))
+    given += conditions.token.consequences(step, kind) if conditions.token else ()
+    return all(world.evaluate(conditions.finalise(x)) for x in given)
+
+
+def definitions_match(conditions, world, definitions, tables, symbols):
+    return all(
+        world.evaluate(conditions.finalise(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
+        == tables.get(s, {}).get(at, 0)
+        for s in symbols
+        for at in product(*(world.domains[sort] for sort in s.takes))
+    )
+
+
+@pytest.mark.parametrize(("model", "runs"), CASES)
+def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
+    seen = set()
+    for conditions, before, taken, after, end in sample_steps(model, runs):
+        p, handler = taken.event.process, before.find_handler(taken.event, taken.taken)
+        world = interpretation_at(before, end, p, taken.taken)
+        world.variables |= {NUMBER: taken.message.number} if taken.message else {}
+        assert axioms_hold(conditions, world, handler.name, handler.kind)
+        bind_queue_heads(handler, world)
+        assert any(
+            definitions_match(conditions, world, effect.after, after.interpret(p).tables, (*NOW, axioms.TAKEN))
+            and all(world.evaluate(conditions.finalise(x)) for x in effect.stamps)
+            and all(
+                any(
+                    definitions_match(
+                        conditions, world, axioms.define_snapshot("then", then), after.at_departure[one.number], THEN
+                    )
+                    for _, then in effect.leaves
+                )
+                for one in taken.transmitted
+                if one.sent or sum(not x.sent for x in taken.transmitted) == 1
+            )
+            for move in handler.moves
+            for effect in [conditions.compute_effect(handler, move)]
+            for _ in bind_solutions(world, move.bound, conditions.finalise(move.guard))
+        )
+        other = interpretation_at(before, end, p % 3 + 1)
+        other.tables |= {later: after.counters.get(now, {}) for now, later in zip(NOW, LATER, strict=True)}
+        assert axioms_hold(conditions, other, axioms.OTHER_PROCESS_STEP)
+        assert after.counters[KNOWN] == after.tabulate_state()[network_axioms.KNOWN]
+        if waiting := after.run.in_transit.values():
+            oldest = min(waiting, key=lambda one: sum(after.at_departure[one.number][THEN[0]].values()))
+            offered = interpretation_at(after, end, oldest.packet.to, oldest)
+            assert offered.evaluate(f.and_(axioms.EARLIER_DELIVERED, axioms.EARLIER_TAKEN))
+        place = f.fresh(f.INT)
+        assert all(
+            other.evaluate(f.exists([place], axioms.first_own_above(f.constant(x), place))) for x in range(-1, 4)
+        )
+        seen.add(handler.name)
+    assert seen >= {"send", "receive", "signal"}

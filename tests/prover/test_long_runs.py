@@ -1,0 +1,172 @@
+"""Tests of the long concrete runs that `prove` makes before it reports "proved", as a guard against a false proof.
+
+Models with bugs that need many processes or messages must be caught, and correct models must pass.
+"""
+
+import inspect
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from precede import prove
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import build_problem
+from precede.checker.core.semantics import Run
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.long_runs import run_long
+from precede.checker.prover.long_runs.model_code import ModelCode
+from precede.checker.prover.long_runs.monitor import Violation
+from precede.checker.prover.long_runs.simulator import Simulator
+from precede.checker.prover.long_runs.workloads import random_traffic
+from precede.checker.support import formats
+from precede.checker.support.errors import ModelError
+from precede.models.bss import BSS
+from precede.models.ks import KS
+from provable_loops import Walrus
+from slow_cases import sweep_except
+
+CASES = Path(__file__).parent.parent / "cases" / "prove"
+PROVED = [
+    "rst", "ses", "bss", "bss-groups", "differential-clocks", "ks-differences", "prs", "kimkim", "psync",
+    "ks-broadcast", "ks-hardware", "synchronous", "centralised", "mattern-fuenfrocken", "cykas", "sa", "sa-mixed",
+    "serialised-multicast", "serialised-broadcast", "isolated-buffers", "hybrid-buffering", "ks", "jang", "oracle",
+    "ks-sequence", "ks-lookahead", "gk", "gk-ks",
+]  # fmt: skip
+BITS = 11
+
+
+def run_long_on(model, effort=100, **options):
+    """Make the long runs of a model. The default effort is so high that machine speed does not matter."""
+    question = build_problem(model, **options)
+    return run_long(question.calls, question.properties, effort)
+
+
+@pytest.mark.parametrize(("case", "violated"), [
+    ("a1_cached_method", "CausalOrder"), ("a7_clock_dataclasses", "CausalOrder"), ("b2_pairs_after_loop", "Delivery"),
+    ("a8_descriptor_field", "CausalOrder"), ("a10_generator_in_tuple", "CausalOrder"),
+    ("b4_reversed_batch", "CausalOrder"), ("b5_stale_filter", "CausalOrder"), ("b8_mode_after_loop", "CausalOrder"),
+])  # fmt: skip
+def test_bugs_beyond_the_small_bound_are_exposed(case, violated):
+    assert run_long_on(f"{CASES / case}.py:M").violation.item == violated
+
+
+@pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 23), ("a5_reversed_set", 21)])
+def test_a_late_exception_is_an_error_of_the_model(case, line):
+    tracer = sys.gettrace()
+    with pytest.raises(ModelError, match=rf"receive raised TypeError.*{case}.py, line {line}\), in a long run of 7"):
+        run_long_on(f"{CASES / case}.py:M")
+    assert sys.gettrace() is tracer
+
+
+@pytest.mark.parametrize("name", sweep_except(PROVED, {"synchronous", "cykas"}))
+def test_a_proved_model_raises_no_alarm(name):
+    found = run_long_on(name, effort=1)
+    assert found.violation is None and {run.stopped for run in found.runs} <= {None, "time budget"}
+
+
+class Crowded(BSS):
+    def is_next(self, T, V, i):
+        return len(V) > 20 or super().is_next(T, V, i)
+
+
+class Overflowing(BSS):
+    def is_next(self, T, V, i):
+        return T[i - 1] > 1 << BITS or super().is_next(T, V, i)
+
+
+class Lagging(BSS):
+    window = 500
+
+    def is_next(self, T, V, i):
+        return T[i - 1] - V[i - 1] > self.window or super().is_next(T, V, i)
+
+
+class Stalling(BSS):
+    def is_next(self, T, V, i):
+        return T[i - 1] != 12 and super().is_next(T, V, i)
+
+
+class Repeating(Walrus):
+    def receive(self, state, packet):
+        step = super().receive(state, packet)
+        return step._replace(delivered=step.delivered * (1 + (packet.message.number == 12)))
+
+
+class Forgetful(KS):
+    def state_facts(self, state):
+        return frozenset(fact for fact in super().state_facts(state) if fact[0][0] < 4)
+
+
+class Unreached(BSS):
+    def is_next(self, T, V, i):
+        if T[i - 1] > 2**32:
+            return True
+        return super().is_next(T, V, i)
+
+
+@pytest.mark.parametrize(("model", "violated", "workload", "processes"), [
+    (Crowded, "CausalOrder", "random traffic", 22), (Overflowing, "CausalOrder", "dialogue", 3),
+    (Lagging, "CausalOrder", "backlog", 3), (Stalling, "NoNeedlessDelay", "random traffic", 7),
+    (Repeating, "Integrity", "random traffic", 7), (Forgetful, "Minimality", "random traffic", 7),
+])  # fmt: skip
+def test_the_runs_grow_with_the_constants_and_check_each_property(model, violated, workload, processes):
+    found = run_long_on(model)
+    assert (found.violation.item, *found.runs[-1][:2]) == (violated, workload, processes)
+
+
+@pytest.mark.parametrize("wanted", [
+    lambda state: max(state.V) < 700, lambda packet: max(packet.control) < 256, lambda past: len(past.sent) < 100,
+])  # fmt: skip
+def test_a_property_of_the_user_is_checked(wanted):
+    assert run_long_on("bss", properties=[wanted]).violation.item.function is wanted
+
+
+def test_the_counting_of_labels_adds_no_constants():
+    assert ModelCode([build_problem("ks").calls.model]).constants <= ModelCode([KS()]).constants | {0, 1}
+
+
+def test_unreached_constants_and_lines_are_reported():
+    found = run_long_on(Unreached)
+    assert (found.violation, found.constants_beyond) == (None, [2**32])
+    assert found.never_ran[__file__] == [inspect.getsourcelines(Unreached.is_next)[1] + 2]
+    assert {run.stopped for run in run_long_on("bss", effort=0).runs} == {"time budget"}
+
+
+@pytest.mark.parametrize(("name", "channel"), [
+    ("null", "unordered"), ("null", "fifo"), ("rst", "fifo"), ("rst", "fifo-delivery"), ("ks-sequence", None),
+    ("sa", None), ("centralised", None), ("synchronous", None), ("gk", None),
+])  # fmt: skip
+def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name, channel):
+    question = build_problem(name, processes=4, channel=channel)
+    simulator, is_wrong = Simulator(question.calls, 4, ["CausalOrder"], lambda: None), False
+    try:
+        simulator.start()
+        for send in random_traffic(simulator, 6 if name == "gk" else 30):
+            simulator.send(*send)
+        simulator.drain()
+    except Violation:
+        is_wrong = True
+    bounds = replace(question.bounds, sends=30)
+    run = Run(ModelCalls(question.calls.loaded, bounds), bounds)
+    *before, last = ("CausalOrder" in run.take(event).wrong for event in simulator.schedule)
+    assert not any(before) and last == is_wrong == (name == "null")
+    assert is_wrong or not run.undelivered()
+
+
+def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, way, samples: (self.outcome.names, []))
+    found = prove(Crowded, sends=2, effort=100, trace=tmp_path / "trace.json")
+    assert (found.verdict, found.exit_code) == ("violated", 12) and (tmp_path / "trace.json").exists()
+    assert "in a long run (random traffic) of 22 processes" in str(found) and found.explanation in str(found)
+
+
+def test_a_theorem_states_its_runs_and_its_hypotheses():
+    found = prove("bss", sends=2, seeds=1, effort=10).result
+    text, runs = "\n".join(map(str, found.lines())), found.as_json()["long_runs"]
+    assert [(run["processes"], run["messages"]) for run in runs["runs"]] == [(7, 150), (7, 319), (3, 600)]
+    assert {f"long_runs.runs[].{key}" for key in runs["runs"][0]} <= formats.THEOREM.fields.keys()
+    assert "backlog: 7 processes, 319 messages" in text and "lines that never ran: " in text
+    assert "hypotheses (assumed, not proved)\n  for Delivery: a copy that stays ready" in text
+    assert "not mechanised: a causal past is finite\n" in text

@@ -1,0 +1,236 @@
+"""Mutation tests of the prover: it proves no mutant that `check` refutes, and every equivalent rewriting of a model.
+
+The command explores a model before it tries a proof, which would hide a false proof. So here Z3 gets each mutant
+directly, with the invariant of the original model.
+"""
+
+import ast
+import inspect
+import re
+import sys
+from collections import Counter
+from functools import cache
+
+import pytest
+
+from precede import check, prove
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants.base import houdini
+from precede.checker.prover.invariants.base.conditions import DirectConditions
+from precede.checker.prover.invariants.network.conditions import NetworkConditions
+from precede.checker.prover.invariants.theorem import prove_model
+from precede.checker.prover.smt import terms
+from precede.checker.prover.smt.solver import check_implication
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.checker.prover.symexec.delta_encoding import add_decoded_values
+from precede.checker.prover.symexec.protocol import translate_protocol
+from precede.checker.prover.symexec.values import Unsupported
+from precede.checker.search.directed.driver import find_violations
+from precede.checker.support.errors import ModelError
+from precede.models.catalog import CATALOG
+
+MODELS = ["bss", "rst", "ks-broadcast", "kimkim", "ses", "psync", "prs", "oracle", "ks-hardware", "ks", "jang"]
+MODELS += ["bss-groups"]
+CHECKED_PROPERTIES = ["CausalOrder", "NoNeedlessDelay"]
+SWAPPED_NAMES = {"i": "j", "j": "i", "k": "j", "d": "j", "m": "state.j"}
+SWAPPED_COMPARISONS = {ast.Lt: "<=", ast.LtE: "<", ast.Gt: ">=", ast.GtE: ">", ast.Eq: ">=", ast.NotEq: "<"}
+text = ast.unparse
+
+
+def source_of(name):
+    return inspect.getsource(sys.modules[CATALOG[name].__module__]).replace("from .", "from precede.models.")
+
+
+def mutate_node(node):
+    """Return wrong replacements for a node: a dropped statement, or a changed test, index or operator."""
+    match node:
+        case ast.Assign() | ast.AugAssign() | ast.Expr(ast.Yield()) | ast.Return(ast.Constant(None)):
+            return ["pass"]
+        case ast.Compare(left, [op], [right]) if "self." not in text(left):
+            near = (
+                [f"({text(left)}) {SWAPPED_COMPARISONS[type(op)]} ({text(right)})"]
+                if type(op) in SWAPPED_COMPARISONS
+                else []
+            )
+            return ["True", "False", *near]
+        case ast.Name(name, ast.Load()):
+            other = (SWAPPED_NAMES | {"max": "min", "any": "all", "all": "any"}).get(name)
+            return [other] if other else []
+        case ast.BinOp(left, ast.Add() | ast.Sub() | ast.BitOr() | ast.BitAnd()):
+            return [text(left), *[text(node.right)] * isinstance(node.right, ast.Name | ast.SetComp)]
+    return []
+
+
+def mutants(source):
+    lines = source.splitlines(keepends=True)
+    functions = [f for f in ast.walk(ast.parse(source)) if isinstance(f, ast.FunctionDef)]
+    steps = [f for f in functions if not f.name.startswith("control_") and not f.name.endswith("facts")]
+    for node in (n for f in steps for statement in f.body for n in ast.walk(statement)):
+        for wrong in mutate_node(node):
+            head = "".join(lines[: node.lineno - 1]) + lines[node.lineno - 1][: node.col_offset]
+            tail = lines[node.end_lineno - 1][node.end_col_offset :] + "".join(lines[node.end_lineno :])
+            yield (
+                f"line {node.lineno}: {text(node)} -> {wrong}",
+                head + (wrong if wrong == "pass" else f"({wrong})") + tail,
+            )
+
+
+def with_bounded_loops(source):
+    """Limit `while` loops to nine iterations, since `check` would hang on a mutant that loops for ever."""
+    return re.sub(r"(?m)^( +)while (.*):$", r"\1for _ in range(9):\n\1    if not (\2): break", source)
+
+
+def write_mutant(folder, number, source, name):
+    (folder / f"changed{number}.py").write_text(source)
+    return f"{folder / f'changed{number}.py'}:{CATALOG[name].__name__}"
+
+
+def is_proved(question, facts):
+    conditions = DirectConditions(translate_direct(question.calls.model), question.bounds)
+    goals = [goal for name in CHECKED_PROPERTIES for goal in conditions.goals[name]]
+    prover = houdini.InvariantSearch(conditions, [], facts, lambda text: None)
+    prover._minimise_core = lambda condition, used: used  # every conjunct is proved here anyway
+    return not prover.find_invariant(goals, facts).failed
+
+
+@cache
+def invariant_of(name):
+    found = prove_model(build_problem(name, sends=2))
+    assert found.verdict == "proved", found.reasons
+    return [fact for fact in found.invariant if fact.template]
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", MODELS)
+def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
+    facts, counts = invariant_of(name), Counter()
+    attempts = {"ks": None, "jang": None, "ks-hardware": None, "prs": 3, "bss-groups": None}.get(
+        name, 2
+    )  # enough for the unchanged model
+    monkeypatch.setattr(houdini, "ATTEMPTS", houdini.ATTEMPTS[:attempts])
+    assert is_proved(build_problem(name), facts)
+    for number, (change, source) in enumerate(mutants(source_of(name))):
+        model = write_mutant(tmp_path, number, source, name)
+        try:
+            if check(model, sends=3, property=CHECKED_PROPERTIES).verdict == "violated":
+                assert not is_proved(build_problem(model), facts), change
+                counts["refuted and not proved"] += 1
+        except (ModelError, Unsupported) as error:
+            counts[type(error).__name__] += 1
+    print(name, dict(counts))
+    assert counts["refuted and not proved"] > 0
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(("name", "options"), [
+    ("synchronous", {"reading": "KS-27b", "channel": "unordered"}), ("cykas", {}), ("mattern-fuenfrocken", {}),
+    ("centralised", {}), ("ks-sequence", {}), ("ks-lookahead", {}), ("ks-differences", {}), ("differential-clocks", {}),
+])  # fmt: skip
+def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp_path):
+    """Z3 gets each condition with the invariant conjuncts that the original's proof used for it."""
+    judged = {"property": ["CausalOrder", "Delivery"]} if name.startswith(("ks", "differential")) else {}
+    found = prove(name, sends=2, seeds=1, **options, **judged).result
+    assert found.verdict == "proved"
+    facts, bounds, counts = found.invariant, found.question.bounds, Counter()
+
+    def is_proved(model, wanted):
+        protocol = translate_protocol(model, bounds.dests)
+        _, protocol = add_decoded_values(model, protocol, bounds.dests, bounds.channel) or (model, protocol)
+        conditions = NetworkConditions(protocol, bounds)
+        goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
+        return all(
+            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [facts]))
+            for one in [*goals, *(kept for fact in facts for kept in conditions.preservation_conditions(fact))]
+        )
+
+    uses = {}
+    for condition, used in found.uses.items():
+        uses.setdefault((condition.step, condition.text), []).append(used)
+    assert is_proved(found.question.calls.model, "Delivery")
+    for number, (change, source) in enumerate(mutants(source_of(name))):
+        model = write_mutant(tmp_path, number, source, name)
+        ending = with_bounded_loops(source)
+        try:
+            ends = write_mutant(tmp_path, f"{number}e", ending, name)
+            if judged:  # these go wrong only when a channel has carried several copies
+                question = build_problem(ends, sends=10, properties=judged["property"])
+                violated = list(
+                    find_violations(question.calls.loaded, question.bounds, question.properties, runs=40).violations
+                )
+            else:
+                result = check(ends, sends=3, engine="states", max_states=20_000, **options)
+                violated = [each for each, one in result.properties.items() if one.verdict == "violated"]
+            for wanted in violated[:1]:
+                readings = [options["reading"]] if options else []
+                assert not is_proved(build_problem(model, readings=readings).calls.model, wanted), change
+                counts["refuted and not proved"] += 1
+        except (ModelError, Unsupported) as error:
+            counts[type(error).__name__] += 1
+    print(name, dict(counts))
+    assert counts["refuted and not proved"] > 0
+
+
+def is_implied(conditions, condition, facts):
+    given, goal, known = conditions.build_query(condition, [fact for fact in facts if fact.holder in condition.holders])
+    whole = terms.and_(*given, *known, terms.not_(goal))
+    names = {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)}
+    return is_contradictory(terms.substitute(whole, names))
+
+
+@cache
+def is_contradictory(formula):
+    answers = (
+        check_implication([formula], terms.FALSE, resource_limit=w, seed=s).follows
+        for s, w in enumerate(houdini.ATTEMPTS)
+    )
+    return next((answer for answer in answers if answer is not None), False)
+
+
+def dual_quantifiers(node):
+    match node:
+        case ast.Call(ast.Name("any" | "all" as word), [ast.GeneratorExp(test, loops)]):
+            other = "all" if word == "any" else "any"
+            return f"not {other}([not ({text(test)}) {' '.join(map(text, loops))}])"
+        case ast.Compare(left, [ast.In()], [right]):
+            return f"any(one_ == ({text(left)}) for one_ in {text(right)})"
+
+
+def negated_tests(node):
+    match node:
+        case ast.Compare(left, [ast.Eq() | ast.NotEq() as op], [right]):
+            return f"not ({text(right)}) {'!=' if isinstance(op, ast.Eq) else '=='} ({text(left)})"
+        case ast.IfExp(test, yes, no):
+            return f"({text(no)}) if not ({text(test)}) else ({text(yes)})"
+
+
+def comprehensions(node):
+    match node:
+        case ast.Tuple([ast.Starred(), item, ast.Starred(ast.Subscript(whole, ast.Slice(place)))]):
+            return f"tuple(({text(item)}) if p_ == {text(place)} else x_ for p_, x_ in enumerate({text(whole)}, 1))"
+        case ast.Call(ast.Name("map"), [function, first, second]):
+            return f"[{text(function)}({text(first)}[p_], {text(second)}[p_]) for p_ in range(len({text(first)}))]"
+        case ast.GeneratorExp(item, loops):
+            return text(ast.ListComp(item, loops))
+
+
+def spelled_out(node):
+    match node:
+        case ast.Name("max"):
+            return "lambda a_, b_: a_ if a_ > b_ else b_"
+        case ast.Call(ast.Name("sorted"), [items]):
+            return f"sorted([x_ for x_ in {text(items)}], reverse=True)"
+        case ast.Call(ast.Name("Step"), args, keywords):
+            return f"{text(ast.Call(ast.Name('Step'), args, keywords))}._replace(name='')"
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", MODELS)
+@pytest.mark.parametrize("form", [dual_quantifiers, negated_tests, comprehensions, spelled_out])
+def test_a_model_that_is_written_differently_has_the_same_proof(name, form, tmp_path):
+    class Rewriter(ast.NodeTransformer):
+        def visit(self, node):
+            other = form(self.generic_visit(node))
+            return ast.parse(other, mode="eval").body if other else node
+
+    source = text(Rewriter().visit(ast.parse(source_of(name))))
+    assert is_proved(build_problem(write_mutant(tmp_path, 0, source, name)), invariant_of(name))

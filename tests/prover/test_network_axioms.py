@@ -1,0 +1,82 @@
+"""Tests that the transitions and axioms of the prover's network theory describe every step of random real runs."""
+
+from itertools import product
+
+import pytest
+
+import provable_loops
+import provable_protocols
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants.base.axioms import CLOCK, COUNT_TO
+from precede.checker.prover.invariants.network import axioms
+from precede.checker.prover.invariants.network.conditions import NetworkConditions
+from precede.checker.prover.invariants.network.sampling import Observer, bind_solutions, random_events
+from precede.checker.prover.smt import terms as f
+from precede.checker.prover.symexec.algorithm import DEST, NUMBER, SENDER
+from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.protocol import translate_protocol
+from precede.models import Signal
+
+
+class Chatty(provable_protocols.Numbers):
+    """Equal signals are in transit together."""
+
+    def receive(self, state, packet):
+        step, idle = super().receive(state, packet), Signal(packet.to, packet.sender, ("ack", 0))
+        return step._replace(packets=(*step.packets, idle, idle))
+
+
+def describes(conditions, step, world, after):
+    """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
+    given = [
+        *axioms.called(conditions.protocol, step.handler),
+        *conditions.step_hypotheses(step),
+        *(x for _, x in step.copy_constraints),
+    ]
+    changes = {symbol: conditions.finalise(term) for symbol, term in conditions.steps[step].items()}
+    changed = [s for s in {*changes, *after} if s not in conditions.redundant_fields and ".entry" not in s.name]
+    changed = [s for s in changed if s != axioms.OLDER or conditions.is_fifo]
+    for choice in step.handler.choices:
+        next(bind_solutions(world, choice.names, choice.formula))
+    return any(
+        all(
+            world.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
+            == after.get(s, {}).get(at, 0)
+            for s in changed
+            for at in product(*(world.domains[sort] for sort in s.takes))
+        )
+        for _ in bind_solutions(world, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(f.and_(*given)))
+    )
+
+
+@pytest.mark.parametrize(("model", "options"), [
+    (Chatty, {}), (provable_protocols.Permits, {"channel": "fifo"}), ("synchronous", {}),
+    *(pytest.param(model, {}, marks=pytest.mark.sweep)
+      for model in ("cykas", "centralised", "mattern-fuenfrocken", provable_protocols.Inbox)),
+    pytest.param(provable_protocols.Outbox, {"channel": "fifo"}, marks=pytest.mark.sweep),
+    pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
+])  # fmt: skip
+def test_each_step_of_a_run_is_a_transition(model, options):
+    question = build_problem(model, sends=5, **options)
+    lift = translate_with_loops if model is provable_loops.Window else translate_protocol
+    conditions = NetworkConditions(lift(question.calls.model, question.bounds.dests), question.bounds)
+    used = set()
+    for seed in range(3):
+        observed = Observer(question.calls.loaded, conditions.protocol, question.bounds)
+        for event in random_events(observed, seed):
+            before, taken, after = observed.fork(), observed.take(event), observed.tabulate_state()
+            world = before.interpret_call(event.process, taken.taken or taken.message)
+            timeless = {
+                s: x
+                for s, x in after.items()
+                if s in (DEST, CLOCK, COUNT_TO, axioms.TRANSMITTER) or s.name.startswith("all control")
+            }
+            world.tables |= before.tabulate_state() | timeless
+            for message in taken.delivered:
+                world.variables |= {SENDER: message.sender, NUMBER: message.number}
+            handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
+            steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
+            fitting = {step for step in steps if describes(conditions, step, world, after)}
+            assert fitting and all(map(world.evaluate, conditions.basics.values())), (seed, event)
+            used |= fitting
+    assert used == {step for step in conditions.steps if step.handler.name != "start"}

@@ -1,0 +1,149 @@
+"""Tests of `precede prove MODEL` and its four verdicts: proved, violated, open, and outside the supported subset."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+import provable
+from precede.checker.cli import run
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.base import axioms, houdini
+from precede.checker.prover.smt import terms
+from precede.checker.support import formats
+
+FILE = provable.__file__
+sweep = pytest.mark.sweep
+
+
+@pytest.fixture
+def prove(capsys):
+    def answer(model, *options):
+        code = run(["prove", f"{FILE}:{model}" if model[0].isupper() else model, "--sends=2", *options, "--json=-"])
+        found = json.loads(capsys.readouterr().out)
+        assert found["exit_code"] == code
+        assert found.keys() - {"format", "version"} == {name for name in formats.THEOREM.fields if "." not in name}
+        return found
+
+    return answer
+
+
+def test_vector_clocks_are_proved_with_a_readable_invariant(prove):
+    found = prove("bss")
+    assert (found["verdict"], found["exit_code"], len(found["properties"])) == ("proved", 0, 3)
+    assert [fact["text"] for fact in found["invariant"]] == [
+        "V[k] is the count of known messages of k",
+        "control[k] is the count of earlier or present messages of k",
+    ]
+    assert found["values"] > 3000 and found["explored"] > 50
+
+
+@sweep
+@pytest.mark.parametrize("model", [
+    "rst", "rst --reading=RST-2c", "rst --dests=unicast", "rst --dests=broadcast", "ses", "prs", "kimkim", "psync",
+    "ks", "ks-hardware", "ks-broadcast", "jang", "oracle", "Slices", "Transposed", "Loops", "Dicts", "Sets", "Minimum",
+    "bss --reading=BSS-5c --channel=fifo-delivery", "bss-groups", "ks-differences", "differential-clocks",
+    "prs --reading=PRS-2b",
+])  # fmt: skip
+def test_correct_models_are_proved_without_hints(prove, model):
+    found = prove(*model.split())
+    assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
+
+
+def test_a_violation_is_a_run_that_replays(prove, tmp_path):
+    found = prove("rst", "--reading=RST-1b", f"--trace={tmp_path / 'run.json'}")
+    assert (found["verdict"], found["exit_code"], found["trace_length"]) == ("violated", 12, 4)
+    assert json.loads((tmp_path / "run.json").read_text())["violation"]["property"] == "CausalOrder"
+
+
+@sweep
+def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
+    assert prove("Five")["exit_code"] == 12
+
+
+@pytest.mark.parametrize(("model", "name", "reason"), [
+    ("Crash", "CausalOrder", "the assertion holds"),
+    pytest.param("Fifty", "CausalOrder", "waits as long as causal order demands", marks=sweep),
+    pytest.param("Byte", "CausalOrder", "not shown at", marks=sweep),
+    pytest.param("Tired", "Delivery", "waits no longer", marks=sweep),
+    pytest.param("Forgetful", "CausalOrder", "one copy of the message to each destination", marks=sweep),
+])  # fmt: skip
+def test_a_bug_that_no_run_shows_leaves_the_theorem_open(prove, monkeypatch, model, name, reason):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(model, "--dests=broadcast")
+    assert (found["verdict"], found["exit_code"]) == ("open", 3) and reason in found["properties"][name]["reason"]
+    assert [lost["step"] for lost in found["lost"][:1]] == ["send"] * (model == "Byte")
+
+
+def test_nothing_is_proved_without_a_send_or_without_time(prove):
+    for found in (prove("Silent"), prove("rst", "--time-limit=0.001")):
+        assert found["verdict"] == "open" and found["stopped"] and not found["invariant"]
+
+
+@pytest.mark.parametrize("stop", [TimeoutError, KeyboardInterrupt])
+def test_a_model_is_not_outside_the_subset_while_a_theory_is_left_to_try(prove, monkeypatch, stop):
+    def approaches(*_):
+        yield theorem.Unsupported("the first theory does not fit")
+        raise stop
+
+    monkeypatch.setattr(theorem, "approaches", approaches)
+    found = prove("bss")
+    assert (found["verdict"], found["exit_code"]) == ("open", 3) and found["stopped"]
+
+
+def test_code_outside_the_subset_is_named_by_its_line(prove):
+    found = prove("Hashing")
+    assert (found["verdict"], found["exit_code"]) == ("outside the subset", 150)
+    assert "hash(state.DELIV)" in Path(found["outside"]["file"]).read_text().splitlines()[found["outside"]["line"] - 1]
+
+
+def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(prove, monkeypatch):
+    right = terms.arithmetic
+    monkeypatch.setattr(terms, "arithmetic", lambda op, a, b: right(op.replace("max", "min"), a, b))
+    assert "receive differ from Python" in prove("rst")["outside"]["what"]
+
+
+@sweep
+def test_contradictory_axioms_prove_nothing(prove, monkeypatch):
+    monkeypatch.setattr(axioms, "axioms", lambda step, load: [terms.FALSE])
+    found = prove("bss")
+    assert found["verdict"] == "open" and "contradict" in found["stopped"]
+
+
+@sweep
+def test_a_false_invariant_is_caught_by_the_exploration(prove, monkeypatch):
+    false = houdini.Conjunct("state", terms.le(axioms.STATE_PAST.known(axioms.ME), terms.ONE), "at most one send")
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    found = prove("bss")
+    assert found["verdict"] == "open" and "false in a run" in found["stopped"]
+
+
+@sweep
+def test_hints_supply_invariants_that_no_template_covers(prove):
+    assert prove("Doubled")["verdict"] == "open"
+    found = prove("Doubled", f"--hint={FILE}:twice_stored", f"--hint={FILE}:twice_carried")
+    assert found["verdict"] == "proved", (found["properties"], found["outside"], found["lost"])
+
+
+def test_a_hint_is_model_checked_first(prove):
+    assert prove("Slices", f"--hint={FILE}:small")["properties"][f"{FILE}:small"]["verdict"] == "violated"
+
+
+@sweep
+def test_a_property_that_is_true_of_short_runs_only_is_not_proved(prove):
+    found = prove("Slices", f"--property={FILE}:moderate")["properties"]
+    assert [one["verdict"] for one in found.values()] == ["proved", "open"]
+
+
+@pytest.mark.parametrize("words", ["rst ks", "rst --formulas", "C-KS-T4 --effort=2", "rst --hint=Delivery", "rts"])
+def test_a_usage_error_is_one_line(capsys, words):
+    assert run(["prove", *words.split()]) == 2 and len(capsys.readouterr().err.splitlines()) == 1
+
+
+@sweep
+def test_every_claim_leads_to_its_formulas():
+    from precede.checker.prover.claim_text import describe_claim
+    from precede.proofs.catalog import THEOREMS
+
+    for claim in THEOREMS:
+        assert any(", line " in line for line in describe_claim(claim)), claim.id

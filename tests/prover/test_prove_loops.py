@@ -1,0 +1,129 @@
+"""Tests of `prove` for models whose loops deliver or transmit several messages in one step.
+
+The prover treats such a step as a first move followed by loop iterations. This must match Python, or be refused.
+"""
+
+import inspect
+
+import pytest
+
+import provable_loops as loops
+import provable_protocols
+from precede import prove
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.network import sampling
+from precede.checker.prover.invariants.network.loop_conditions import LOOP_TERMINATES, NONE_DELIVERABLE
+from precede.checker.prover.invariants.network.sampling import IteratingObserver, sample_protocol
+from precede.checker.prover.smt import terms
+from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.values import Unsupported
+from precede.models import Step
+
+sweep = pytest.mark.sweep
+LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
+REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]
+SAFE = ["CausalOrder", "Integrity"]
+
+
+class Draining(provable_protocols.Inbox):
+    def receive(self, state, packet):
+        state, delivered = super().receive(state, packet).state, ()
+        while step := next(self.internal(state), None):
+            state, delivered = step.state, delivered + step.delivered
+        return Step(state, (), delivered)
+
+
+def write_mutant(folder, name, old, new):
+    """Write the model `name` with `old` replaced by `new`; return its path and class."""
+    own = inspect.getsource(getattr(loops, name))
+    assert own.count(old) == 1
+    (folder / "changed.py").write_text(inspect.getsource(loops).replace(own, own.replace(old, new)))
+    return f"{folder / 'changed.py'}:{name}"
+
+
+def compare_with_python(model, spoil=lambda protocol: None):
+    question = build_problem(model)
+    spoil(protocol := translate_with_loops(question.calls.model, question.bounds.dests))
+    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
+
+
+@pytest.mark.parametrize("model", LOOP_STYLES)
+def test_each_python_step_is_a_move_followed_by_iterations(model):
+    assert compare_with_python(model).calls > 30
+
+
+def test_a_wrong_order_of_the_copies_of_one_step_differs_from_python(monkeypatch):
+    assert compare_with_python(loops.Window).calls > 30
+    monkeypatch.setattr(sampling, "in_order", lambda move: terms.TRUE)
+    with pytest.raises(Unsupported, match="signal differ from Python"):
+        compare_with_python(loops.Window)
+
+
+def test_formulas_that_stop_after_one_iteration_differ_from_python():
+    def spoil(protocol):
+        for move in protocol.loops[0].moves:
+            move.next_loop = None
+
+    with pytest.raises(Unsupported, match="receive differ from Python"):
+        compare_with_python(loops.Walrus, spoil)
+
+
+@sweep
+@pytest.mark.parametrize(
+    "model", [*LOOP_STYLES, *REWRITTEN, Draining, loops.Window, loops.Chained, "isolated-buffers", "hybrid-buffering"]
+)
+def test_every_loop_style_is_proved(model):
+    found = prove(model, sends=2)
+    assert found.proved and "Delivery" in found.properties, found
+
+
+@pytest.mark.parametrize(("name", "old", "new", "message"), [
+    ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message, *delivered)", "reorders"),
+    ("Walrus", "delivered += (packet.message,)", "delivered = (packet.message,)", "removes or reorders"),
+    ("Walrus", "(), delivered)", "(), tuple(sorted(delivered)))", "another order"),
+    ("Walrus", "(), delivered)", "(), delivered + delivered)", "another order"),
+    ("Walrus", "(), delivered)", "(), delivered if len(delivered) < 99 else ())", "several turns"),
+    ("Walrus", "(), delivered)", "(), tuple(m for m in delivered if max(clock) < 99))", "several turns"),
+    ("Walrus", "(p, clock)]", "(p, clock) and len(delivered) < 99]", "reads the list"),
+    ("Walrus", "(p, clock)]", "(p, state.clock)]", "not in the state"),
+    ("Walrus", "Node(clock, buffer)", "Node(tuple(t % 256 for t in clock), buffer)", "changed again after"),
+    ("Walrus", "Node(clock, buffer)", "Node(state.clock, buffer)", "carried from turn to turn"),
+    ("Progress", "sorted(buffer)", "buffer", "changes what it iterates over"),
+    ("Progress", "if deliverable", "if progress or deliverable", "progress depends on the order"),
+    ("Progress", "progress = False", "progress = False; buffer.discard(packet)", "in this loop and around it"),
+    ("Leftovers", "if deliverable", "if not rest and deliverable", "in this loop and around it"),
+    ("Difference", "out.append", "assert p in pending; out.append", "in this loop and around it"),
+    ("Positions", "if deliverable", "if i < 99 and deliverable", "by their positions"),
+    ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
+])  # fmt: skip
+def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, old, new, message):
+    with pytest.raises(Unsupported, match=rf"changed.py, line \d+: .*{message}"):
+        translate_with_loops(build_problem(write_mutant(tmp_path, name, old, new)).calls.model, "broadcast")
+
+
+@sweep
+@pytest.mark.parametrize(("name", "old", "new", "proved", "named"), [
+    ("Walrus", "(p, clock)]", "(p, clock) or p.message.number == 1000]", [], "as long as causal order demands"),
+    ("Matrix", "max(sent[k][d], stamp[k][d])", "max(sent[k][d], stamp[k][d] % 256)", [], "lost at a turn"),
+    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return", SAFE, NONE_DELIVERABLE),
+    ("Helpers", "if not deliverable", "if packet.to == 50 or not deliverable", SAFE, NONE_DELIVERABLE),
+    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}", SAFE, LOOP_TERMINATES),
+    ("Walrus", "        while ready := [p for p in buffer if deliverable(p, clock)]:\n",
+     "        turns = 0\n        while ready := [p for p in buffer if deliverable(p, clock) and turns < 100]:\n"
+     "            turns += 1\n", SAFE, NONE_DELIVERABLE),
+    ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
+])  # fmt: skip
+def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
+    assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+
+
+@sweep
+@pytest.mark.parametrize("new", [
+    "break", "continue", "waits = True; break", "waits = True; kept.append(letter); continue",
+    "waits = letter.to > 1 or waits",
+])  # fmt: skip
+def test_the_formulas_of_a_queue_scan_match_python(tmp_path, new):
+    assert compare_with_python(write_mutant(tmp_path, "Window", "waits = True", new)).calls > 10

@@ -1,0 +1,209 @@
+"""Tests of `prove` for models whose signals (control messages) carry ordering constraints or a token."""
+
+import pytest
+
+import provable_signals as signals
+from precede import prove
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.base.candidates import Conjunct
+from precede.checker.prover.invariants.base.conditions import SYSTEM
+from precede.checker.prover.smt import terms
+from precede.checker.prover.symexec import recursion
+from precede.checker.prover.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.symexec.values import Unsupported
+from precede.models import Signal, Step
+from precede.models.sa import SA
+from precede.models.serialised_broadcast import SerialisedBroadcast
+from precede.models.serialised_multicast import SerialisedMulticast
+
+sweep = pytest.mark.sweep
+
+
+def run_prove(words, sends=2):
+    model, *options = words.split()
+    named = dict(option.split("=", 1) for option in options if "=" in option)
+    readings = [option for option in options if "=" not in option]
+    return prove(getattr(signals, model, model), sends=sends, seeds=1, reading=readings, **named)
+
+
+def test_a_token_that_numbers_the_broadcasts_is_proved():
+    found = run_prove("Floor")
+    assert found.proved and "there is at most one token: in a signal, or at a process where has_floor is true" in found
+    assert {"about": "signal", "text": "signal is the count of all messages sent before it"} in found.invariant
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    "sa", "sa-mixed", "sa SA-2b SA-3a", "sa SA-4d dests=unicast", "sa SA-7b SA-11c SA-13b",
+    "sa SA-4b SA-11b SA-11singleb SA-11ownb set=K=2 channel=fifo", "AtLeisure", "AllAtOnce", "Recursive",
+    "serialised-multicast", "serialised-multicast channel=fifo-delivery", "Ledger",
+    "sa set=K=100", "Looping", "serialised-broadcast", "Tickets", "Named", "Previous",
+])  # fmt: skip
+def test_correct_models_are_proved_without_hints(words):
+    found = run_prove(words)
+    assert found.proved, found
+
+
+@sweep
+@pytest.mark.parametrize(
+    "words",
+    [
+        "sa SA-1b",
+        "sa SA-1c",
+        "sa SA-6b",
+        "sa SA-6c",
+        "sa SA-6d",
+        "sa SA-9b",
+        "serialised-multicast KS-26a",
+        "serialised-broadcast KS-25ownx",
+    ],
+)
+def test_the_wrong_readings_are_violated(words):
+    assert run_prove(words).verdict == "violated"
+
+
+class Forgetting(SA):
+    def replaced(self, i, M, j):
+        after, extra = super().replaced(i, M, j)
+        return after, extra._replace(control=tuple(x if a == i else x % 1000 for a, x in enumerate(extra.control, 1)))
+
+
+class Tiring(SA):
+    def signal(self, state, signal):
+        return None if state.DELIV[signal.sender - 1] == 1000 else super().signal(state, signal)
+
+
+class Barren(SA):
+    def cleared(self, i, M, moment):
+        victims = self.victims(i, M) if moment == "delivery" else []
+        if not victims and len(M) < 50:
+            yield M, ()
+        for j in victims:
+            after, extra = self.replaced(i, M, j)
+            yield from ((last, (extra, *more)) for last, more in self.cleared(i, after, moment))
+
+
+class Clinging(SerialisedMulticast):
+    def internal(self, state):
+        for step in super().internal(state):
+            yield step._replace(state=state) if len(state.SR) == 50 else step
+
+
+class Skipping(SerialisedBroadcast):
+    def with_own(self, state, packet):
+        if packet.control.t == 1000:
+            packet = packet._replace(control=packet.control._replace(last=(0, 0)))
+        return super().with_own(state, packet)
+
+
+class Hoarding(SerialisedBroadcast):
+    def with_own(self, state, packet):
+        if packet.control.t == 1000:
+            return Step(state)
+        return super().with_own(state, packet)
+
+
+class Forging(signals.Floor):
+    def send(self, state, message):
+        return [
+            step._replace(
+                packets=(*step.packets, *(Signal(state.me, d, 1001) for d in message.dests if state.heard == 1000))
+            )
+            for step in super().send(state, message)
+        ]
+
+
+class Wrapping(signals.Ledger):
+    def signal(self, state, signal):
+        return Step((state[0], tuple(x % 256 for x in signal.control), state[2]))
+
+
+@sweep
+@pytest.mark.parametrize(("model", "proved", "named"), [
+    (Forgetting, [], "lost at the recursion after a step"), (Tiring, ["CausalOrder"], "the oldest packet in transit"),
+    (Barren, [], "the function gives a result"), (Clinging, [], "at most one token"), (Forging, [], "lost at send"),
+    (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
+])  # fmt: skip
+def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(model, sends=2, seeds=1)
+    assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
+
+
+RECURSION = """
+from precede.models import Signal
+from provable_signals import Flushing, put
+
+class Mine(Flushing):
+    def flushed(self, state):
+        got, signals = self.down(state.me, state.got)
+        return {}
+
+    def down(self, me, got):
+        if got[me - 1] < 9:
+            return got, ()
+        last, more = self.down(me, put(got, me, got[me - 1] - 1))
+        first = Signal(me, 1, ("flush", got))
+        return {}
+"""
+STORED, PASSED = "state._replace(got=got), signals", "last, (first, *more)"
+CALLS = [
+    (STORED, PASSED), (STORED, "last, (first,)"), (STORED, "got, (first, *more)"), (STORED, "last, (*more, *more)"),
+    (STORED, "put(last, me, 0), (first, *more)"), (STORED, "last, (Signal(me, 1, ('flush', last)), *more)"),
+    ("state, signals", PASSED), ("state._replace(got=got), ()", PASSED),
+    ("state._replace(got=put(got, 1, 0)), signals", PASSED), (f"{STORED} if len(got) < 50 else ()", PASSED),
+    ("state._replace(got=got), tuple(x for x in signals if x.to < 50)", PASSED),
+    ("state._replace(got=got if len(signals) < 50 else state.got), signals", PASSED),
+]  # fmt: skip
+
+
+@pytest.mark.parametrize(("outer", "inner"), [*CALLS[:2], *(pytest.param(*one, marks=sweep) for one in CALLS[2:])])
+def test_a_recursion_is_supported_only_if_it_is_a_sequence_of_iterations(tmp_path, outer, inner):
+    (tmp_path / "mine.py").write_text(RECURSION.format(outer, inner))
+    model = build_problem(f"{tmp_path / 'mine.py'}:Mine").calls.model
+    if (outer, inner) == (STORED, PASSED):
+        assert translate_prompt(model, "multicast").handler(recursion.RECURSION_AFTER).moves
+    else:
+        with pytest.raises(Unsupported, match=r"recursi|attribute to"):
+            translate_prompt(model, "multicast")
+
+
+@sweep
+def test_lost_iterations_are_caught_by_comparison_with_python(monkeypatch):
+    monkeypatch.setattr(recursion, "stored_in", lambda *args, old=recursion.stored_in: _without_iterations(old, *args))
+    assert "differ from Python" in run_prove("sa")
+
+
+def _without_iterations(stored_in, use, *rest):
+    use.recursion.iterations = []
+    return stored_in(use, *rest)
+
+
+@sweep
+def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
+    false = Conjunct(SYSTEM, terms.FALSE, "")
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    assert "false in a run" in run_prove("Floor").stopped
+
+
+class Beforehand(signals.Recursive):
+    def send(self, state, message):
+        state, extras = self.flushed(state)
+        step = super().send(state, message)
+        return step._replace(packets=(*extras, *step.packets))
+
+
+class Stale(Beforehand):
+    def send(self, state, message):
+        quietest = min(message.dests, key=lambda d: (state.got[d - 1], d))
+        late = Signal(state.me, quietest, ("flush", (0,) * len(state.got)))
+        step = super().send(state, message)
+        return step._replace(packets=(*step.packets, late))
+
+
+@sweep
+def test_a_step_may_not_use_what_it_chose_before_the_recursion():
+    assert translate_prompt(Beforehand(), "multicast").handler(recursion.RECURSION_BEFORE).moves
+    with pytest.raises(Unsupported, match="both the arguments and the results"):
+        translate_prompt(Stale(), "multicast")

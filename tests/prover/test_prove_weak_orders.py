@@ -1,0 +1,151 @@
+"""Tests of `prove` for orders weaker than causal order: semantic order, chains of two messages, and FIFO order.
+
+Under semantic order, a message waits only for the messages on which its send is declared to depend.
+"""
+
+import pytest
+
+import provable_semantic as own
+from precede import prove
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.base import houdini
+from precede.checker.prover.invariants.strategies import approaches
+from precede.checker.prover.invariants.weak_order import axioms
+from precede.checker.prover.invariants.weak_order.sampling import sample_weak
+from precede.checker.prover.smt import terms
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.checker.support.errors import ModelError, UsageError
+
+sweep = pytest.mark.sweep
+LEMMA_8 = ["C-KS-L8", "Delivery", "NoNeedlessDelay"]
+
+
+@sweep
+def test_gk_is_proved_with_a_readable_invariant():
+    found = prove("gk", sends=2)
+    assert found.proved and list(found.properties) == ["CausalOrder", "Delivery"], found
+    assert "PREV[k][d] is the count of awaited messages of k to d" in str(found)
+    assert "a barrier is each send of a process i with Max(depends_on, pending) > MCV[i]" in str(found)
+    assert found.values > 10_000 and found.explored == 606
+
+
+@sweep
+def test_the_logs_of_gk_ks_are_proved():
+    found = prove("gk-ks", sends=2)
+    assert found.proved, found
+
+
+@sweep
+def test_chains_of_two_are_proved_without_causal_order():
+    found = prove("chains-two", sends=2, property=LEMMA_8)
+    assert found.proved and list(found.properties) == LEMMA_8, found
+    assert prove("chains-two").verdict == "violated"
+
+
+def test_an_order_that_the_user_states_is_proved():
+    found = prove(own.Numbered, sends=2, seeds=1, property=[own.in_fifo_order, "Delivery"])
+    assert found.proved and "state[1][k] is the count of messages of k delivered here" in str(found), found
+
+
+@sweep
+@pytest.mark.parametrize(
+    "name", ["Transposed", "Loops", "Sets", "Recent", "Triples", "Dependencies", "Matrices", "Rows"]
+)
+def test_every_coding_style_is_proved(name):
+    found = prove(getattr(own, name), sends=2, property=LEMMA_8 if name == "Rows" else ())
+    assert found.proved, found
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    *(f"gk GK-{x}" for x in ("1b", "1c", "1d GK-5c", "2b unordered", "2c", "3a unicast", "5b", "5c", "9b", "9c")),
+    *(f"gk GK-7{x} internal_events=1" for x in "abc"), "gk GK-12b unordered", "gk GK-1d GK-2c GK-5c unordered",
+    "gk fifo-delivery", "gk broadcast", "gk chained=1", "chains-two KS-23b", "chains-two KS-23senda unicast",
+    "chains-two KS-23ownb fifo", "chains-two broadcast",
+])  # fmt: skip
+def test_these_readings_are_proved(words):
+    found = theorem.prove_model(parse_problem(words), seeds=1)
+    assert found.verdict == "proved", found.reasons
+
+
+@sweep
+@pytest.mark.parametrize("words", [
+    *(f"gk GK-{x}" for x in ("3a", "8b", "8c", "8d", "19a", "7d internal_events=1", "1d GK-5c unordered")),
+    "gk unordered", "gk fifo-arrival", "gk-ks strike_all=1", "gk-ks unordered", "chains-two KS-23senda",
+    "chains-two KS-23ownb",
+])  # fmt: skip
+def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
+    """The second attempt ignores the violation and takes its candidates from the runs before it."""
+    question = parse_problem(words)
+    found = theorem.prove_model(question, seeds=1)
+    assert found.verdict == "violated" and found.trace
+    monkeypatch.setattr(houdini, "ATTEMPTS", houdini.ATTEMPTS[:2])
+    (way,) = approaches(found.question, (), lambda text: None)
+    proved, _ = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(way, way.sample_runs())
+    assert not set(proved) & set(found.violated)
+
+
+def parse_problem(words):
+    model, *words = words.split()
+    return build_problem(
+        model, sends=1 if "internal_events=1" in words else 2, properties=LEMMA_8[:2] * (model == "chains-two"),
+        readings=[x for x in words if x[0].isupper()], settings=[x for x in words if "=" in x],
+        dests=next((x for x in words if x.endswith("cast")), None),
+        channel=next((x for x in words if x.startswith(("fifo", "unordered"))), None),
+    )  # fmt: skip
+
+
+class Twice(own.Transposed):
+    def receive(self, state, packet):
+        step = super().receive(state, packet)
+        if step is not None:
+            return [step._replace(state=step.state._replace(mark=mark)) for mark in (0, 1)]
+
+
+class Hasty(own.Transposed):
+    def send(self, state, message):
+        return [x._replace(depends_on=x.depends_on + 9) for x in super().send(state, message)]
+
+
+def test_two_alternatives_for_one_dependency_are_outside_the_subset():
+    assert prove(Twice, sends=1).outside["what"] == "receive gives two alternatives with the same depends_on"
+
+
+def test_a_random_run_reports_a_dependency_on_a_later_event():
+    question = build_problem(Hasty)
+    with pytest.raises(ModelError, match="depends on an event that has not happened"):
+        sample_weak(question.calls.loaded, translate_direct(Hasty()), question.bounds, lambda text: None)
+
+
+@sweep
+@pytest.mark.parametrize("holder", axioms.VIEWS)
+def test_a_false_invariant_is_caught_by_the_exploration(holder, monkeypatch):
+    k, induction = terms.fresh(terms.PROCESS), theorem._ProofAttempt._induction
+    nothing = terms.forall([k], terms.eq(axioms.VIEWS[holder].awaited.known(k), terms.ZERO))
+    false = [houdini.Conjunct(holder, nothing, "no message is awaited")]
+    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda *args: (induction(*args)[0], false))
+    found = prove(own.Transposed, sends=2, seeds=1)
+    assert found.verdict == "open" and "false in a run" in found.stopped
+
+
+def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):
+    right = terms.arithmetic
+    monkeypatch.setattr(terms, "arithmetic", lambda op, a, b: right(op.replace("max", "min"), a, b))
+    assert "differ from Python" in prove(own.Transposed, sends=1).outside["what"]
+
+
+def test_minimality_is_refused_under_semantic_order():
+    with pytest.raises(UsageError, match="Minimality cannot be proved under semantic order"):
+        prove("gk", property=["Delivery", "Minimality"])
+
+
+@sweep
+@pytest.mark.parametrize(("model", "reason"), [
+    (own.Forgetting, "on which it depends"), (own.Overtaking, "and for no others"), (own.Drowsy, "awaited"),
+    (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
+])  # fmt: skip
+def test_a_bug_that_only_long_runs_show_leaves_the_theorem_open(model, reason, monkeypatch):
+    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    found = prove(model, sends=2, property="CausalOrder" if model.semantic else "C-KS-L8").result
+    assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

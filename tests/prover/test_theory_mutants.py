@@ -1,0 +1,127 @@
+"""Some mutants for every theory of the automatic prover; `.ci/run` runs them all. Each must be killed by a
+counterexample to a verification condition: a solver that gives up fails the test."""
+
+import inspect
+import sys
+from typing import NamedTuple
+
+import pytest
+from test_event_clocks import Stamps
+
+from mutant_verdicts import KILLED, PROVED, UNDECIDED, verdict_on
+from precede.checker.core.problem import build_problem
+from precede.checker.prover.invariants import theorem
+from precede.checker.prover.invariants.base.conditions import DirectConditions
+from precede.checker.prover.invariants.base.event_clocks import EventClockStrategy, EventConditions
+from precede.checker.prover.invariants.base.strategy import Strategy
+from precede.checker.prover.invariants.ghost_counters.conditions import GhostConditions
+from precede.checker.prover.invariants.ghost_counters.strategy import GhostCounterStrategy
+from precede.checker.prover.invariants.network.conditions import NetworkConditions
+from precede.checker.prover.invariants.outcome import Outcome
+from precede.checker.prover.invariants.strategies import (
+    CausalPastStrategy,
+    DeltaStrategy,
+    NetworkStrategy,
+    WeakOrderStrategy,
+    approaches,
+)
+from precede.checker.prover.invariants.weak_order.conditions import WeakConditions
+from precede.checker.prover.long_runs import run_long
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.delta_encoding import add_decoded_values
+from precede.checker.prover.symexec.prompt_protocol import translate_prompt
+from precede.checker.prover.symexec.protocol import translate_protocol
+from precede.models.catalog import CATALOG
+from provable_loops import Walrus
+
+
+class Case(NamedTuple):
+    strategy: type
+    model: type
+    options: dict
+    mutations: list
+
+
+CASES = {
+    "clocks": Case(CausalPastStrategy, CATALOG["bss"], {}, [
+        ("in_turn and known)", "in_turn)"), ("T[k] <= V[k]", "T[k] < V[k]"), ("V, i, T[i - 1])", "V, j, T[i - 1])"),
+    ]),
+    "event-clocks": Case(EventClockStrategy, Stamps, {}, [
+        ("if all(a[", "if any(a["), ("map(max, a, b)", "a"),
+    ]),
+    "weak-order": Case(WeakOrderStrategy, CATALOG["chains-two"], {"properties": ["C-KS-L8", "Delivery"]}, [
+        ("if any(t > known", "if all(t > known"), ("t > known", "t >= known"),
+    ]),
+    "network": Case(NetworkStrategy, CATALOG["synchronous"], {"readings": ["KS-27b"], "channel": "unordered"}, [
+        ("return None  # s1", "pass"), ("awaited = message.dests if", "awaited = awaited - message.dests if"),
+    ]),
+    "loops": Case(NetworkStrategy, Walrus, {}, [
+        ("if deliverable(p, clock)]", "if p.control[p.sender - 1] == clock[p.sender - 1] + 1]"),
+        ("map(max, clock, packet.control)", "map(min, clock, packet.control)"),
+    ]),
+    "differences": Case(DeltaStrategy, CATALOG["differential-clocks"], {"properties": ["CausalOrder"]}, [
+        ("or any(T[k] > V[k]", "or all(T[k] > V[k]"), ("LU = with_component(LU, i, c)  # d3 LU", "pass"),
+    ]),
+    "ghost-counters": Case(GhostCounterStrategy, CATALOG["sa"], {"settings": ["K=1"]}, [
+        ("return None  # d1", "pass"), ("DELIV = counted(DELIV, i)  # d2 count", "pass"),
+    ]),
+}  # fmt: skip
+
+
+def conditions_of(question, way):
+    """Return a model's conditions in the theory, and under the plan, with which `way` proved the original."""
+    model, bounds = question.calls.model, question.bounds
+    match way:
+        case WeakOrderStrategy():
+            return WeakConditions(translate_direct(model), bounds, way.weak_search.plan, Outcome(question, 1).names)
+        case GhostCounterStrategy():
+            return GhostConditions(translate_prompt(model, bounds.dests), bounds)
+        case DeltaStrategy():
+            _, protocol = add_decoded_values(
+                model, translate_protocol(model, bounds.dests), bounds.dests, bounds.channel
+            )
+            return NetworkConditions(protocol, bounds)
+        case NetworkStrategy():
+            translate = translate_with_loops if way.encoding.loops else translate_protocol
+            return NetworkConditions(translate(model, bounds.dests), bounds)
+    return (EventConditions if isinstance(way, EventClockStrategy) else DirectConditions)(
+        translate_direct(model), bounds
+    )
+
+
+def prove_original(case):
+    found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
+    way = next(way for way in approaches(found.question, (), lambda text: None) if type(way) is case.strategy)
+    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(
+        way, way.sample_runs()
+    )
+    assert found.verdict == "proved", found.reasons
+    return way, found
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", CASES)
+def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
+    case = CASES[name]
+    way, found = prove_original(case)
+    assert verdict_on(conditions_of(found.question, way), found.names, found) == PROVED
+    source = inspect.getsource(sys.modules[case.model.__module__]).replace("from .", "from precede.models.")
+    for number, (old, new) in enumerate(case.mutations):
+        (file := tmp_path / f"mutant{number}.py").write_text(source.replace(old, new))
+        question = build_problem(f"{file}:{case.model.__name__}", **case.options)
+        assert run_long(question.calls, question.properties, effort=20).violation, f"no bug: {old} -> {new}"
+        assert verdict_on(conditions_of(question, way), found.names, found) == KILLED, f"{old} -> {new}"
+
+
+@pytest.mark.sweep
+def test_a_solver_that_gives_up_kills_nothing():
+    way, found = prove_original(CASES["clocks"])
+    assert verdict_on(conditions_of(found.question, way), found.names, found, attempts=()) == UNDECIDED
+
+
+def test_every_proof_strategy_has_mutants():
+    def below(base):
+        return {cls for child in base.__subclasses__() for cls in (child, *below(child))}
+
+    assert {case.strategy for case in CASES.values()} == below(Strategy)

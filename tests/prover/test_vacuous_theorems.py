@@ -1,0 +1,67 @@
+"""Tests against misleading theorems: `prove` warns of blocked senders, and keeps properties of the same name apart."""
+
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from precede import prove
+from precede.checker.core.problem import build_problem
+from precede.checker.search.directed.blocked_senders import find_blocked_sender
+from precede.models import Model, Packet, Step
+
+NO_ACKS = f"{Path(__file__).parents[1]}/cases/prove/v3_no_acks.py:M"
+SAME_NAME = (
+    lambda state: all(t < 256 for t in state.V),
+    lambda state: all(t >= 0 for t in state.V),
+)
+
+
+def at_least(lowest, state, offset=0):
+    return all(t + offset >= lowest for t in state.V)
+
+
+class Window(Model):
+    """Its window of 256 messages never reopens."""
+
+    def start(self, me, processes):
+        return 0
+
+    def send(self, used, m):
+        return Step(used + 1, tuple(Packet(m.sender, d, m, None) for d in m.dests)) if used < 256 else None
+
+    def receive(self, used, p):
+        return Step(used, (), (p.message,))
+
+
+@pytest.mark.parametrize("sends", [1, pytest.param(3, marks=pytest.mark.sweep)])
+def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
+    theorem = prove(NO_ACKS, sends=sends, seeds=1)
+    assert theorem.proved and theorem.sending["blocked"]
+    assert theorem.splitlines()[2] == f"warning: {theorem.warnings[0]}"
+    assert theorem.warnings[0].endswith("after its first message")
+
+
+def test_a_long_run_finds_a_window_that_never_reopens():
+    assert find_blocked_sender(build_problem(Window).calls, lambda text: None).endswith("after its first 256 messages")
+
+
+def test_a_false_lambda_is_not_proved_by_a_true_one():
+    theorem = prove("bss", property=SAME_NAME, seeds=1)
+    assert not theorem.proved and theorem.properties["<lambda>"].verdict != "proved"
+    assert list(theorem.properties) == ["CausalOrder", "<lambda>", "<lambda>#2"]
+
+
+@pytest.mark.sweep
+def test_a_false_lambda_is_not_proved_by_a_hint():
+    assert not prove("bss", property=SAME_NAME[0], hint=SAME_NAME[1], seeds=1).proved
+
+
+def test_a_false_hint_is_checked_under_its_own_name():
+    theorem = prove("bss", property=partial(at_least, 0), hint=partial(at_least, 1))
+    assert [name for name, p in theorem.properties.items() if p.verdict == "violated"] == ["at_least#2"]
+
+
+@pytest.mark.sweep
+def test_a_partial_is_proved_with_its_arguments():
+    assert prove("bss", property=partial(at_least, 2, offset=2), seeds=1).proved

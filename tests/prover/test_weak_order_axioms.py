@@ -1,0 +1,170 @@
+"""Tests that the axioms and step updates of the prover's theory for weaker orders are true in random runs.
+
+The theory has a parameter that says which events are barriers; the tests vary it at random.
+"""
+
+from itertools import product
+from random import Random
+
+import pytest
+
+from precede.checker.core.problem import build_problem
+from precede.checker.core.result import ReceiveEvent, SendEvent
+from precede.checker.core.semantics import Run
+from precede.checker.prover.invariants.base import axioms as clock_axioms
+from precede.checker.prover.invariants.weak_order import axioms as w
+from precede.checker.prover.invariants.weak_order.conditions import WAIT_RULES
+from precede.checker.prover.invariants.weak_order.interpretations import EventGraph, InterpretationBuilder
+from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt.evaluation import Interpretation
+from precede.checker.prover.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
+from precede.models import Model, Packet, Step
+
+k, t = clock_axioms.k, clock_axioms.t
+ODD = f.eq(f.arithmetic("mod", DEPENDS_ON, f.constant(2)), f.ONE)
+IMMUTABLE_SYMBOLS = (DEST, clock_axioms.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
+OF_STATE, OF_COPY = w.view_symbols("state"), [*w.view_symbols("control"), w.COPY_DEPENDS_ON.data, w.IS_BARRIER.data]
+
+
+class Anything(Model):
+    """Every event may depend on any earlier one, and no copy waits."""
+
+    semantic = True
+
+    def start(self, me, processes):
+        return 0
+
+    def send(self, state, message):
+        packets = tuple(Packet(message.sender, d, message, None) for d in message.dests)
+        return [Step(state + 1, packets, (), p) for p in range(state + 1)]
+
+    def receive(self, state, packet):
+        return [Step(state + 1, (), (packet.message,), p) for p in range(state + 1)]
+
+    def internal(self, state):
+        return [Step(state + 1, (), (), p, f"after {p}") for p in range(state + 1)]
+
+
+def random_run(run, worlds, order, chance):
+    """Each step and each copy in transit as (step, process, the Local before, the Transit, the Local after or None)."""
+
+    def allowed(transit):
+        p, sent = transit.packet.to, transit.sent
+        awaited = worlds.tables_before(worlds.graph.node_of_send(sent)).awaited[0]
+        missing = sent.past.to(p) - run.pasts[p].delivered_at(p)
+        return order == "any" or not any(
+            q == sent.id[0] or (order == "awaited" and n <= awaited[q,]) for q, n in missing
+        )
+
+    while sends := run.enabled_sends():
+        transits = {x.copy: x for x in run.in_transit.values()}
+        receives = [e for e in run.enabled_receives() if allowed(transits[e.message, e.process])]
+        event = chance.choice(chance.choices([sends, receives or sends, run.enabled_internals()], [3, 4, 1])[0])
+        p, before = event.process, run.locals[event.process]
+        taken = run.take(event)
+        step = {SendEvent: "send", ReceiveEvent: "receive"}.get(type(event), "internal")
+        yield step, p, before, taken.taken or next(iter(taken.transmitted), None), run.locals[p]
+        for x in run.in_transit.values():
+            if x.packet.to == p or x in taken.transmitted:
+                yield "receive", x.packet.to, run.locals[x.packet.to], x, None
+
+
+def immutable_tables(run, worlds, top):
+    """Return the functions of messages and events at the end of the run, as if each process went on sending."""
+    tables = {symbol: {} for symbol in (*IMMUTABLE_SYMBOLS, clock_axioms.LATEST, clock_axioms.COUNT_TO)}
+    for p, local in run.locals.items():
+        last = worlds.interpret_state(p, local.state, local.past)
+        for symbol in IMMUTABLE_SYMBOLS:
+            tables[symbol] |= last.tables[symbol]
+        for n in range(local.sent + 1, top + 1):
+            tables[DEST] |= {(p, n, d): True for d in run.bounds.destination_sets(p)[0]}
+            tables[clock_axioms.CLOCK][p, n, p] = n - 1
+    for q, n, d in product(run.processes, range(top + 1), run.processes):
+        going = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
+        tables[clock_axioms.LATEST][q, n, d], tables[clock_axioms.COUNT_TO][q, n, d] = max(going, default=0), len(going)
+    return tables
+
+
+def definitions_match(world, definitions, real):
+    return all(
+        world.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
+        for symbol, table in real.items()
+        for at in product(*(world.domains[sort] for sort in symbol.takes))
+    )
+
+
+def check_run(seed, order):
+    """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
+    chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
+    question = build_problem(Anything, count, 6 + seed % 7, dests=load)
+    barriers = w.Barriers(chance.choice((ODD, f.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
+    run, worlds = (
+        Run(question.calls, question.bounds),
+        InterpretationBuilder(EventGraph(question.calls, translate_direct(Anything()), count), barriers),
+    )
+    situations = list(random_run(run, worlds, order, chance))
+    top = max(run.states.values())
+    always, waited, answers = immutable_tables(run, worlds, top), {}, set()
+    axioms = {step: w.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
+    world = Interpretation(count, range(-1, top + 1), always, {})
+    assert all(map(world.evaluate, axioms["start"]))
+    assert order == "any" or definitions_match(
+        world, w.FIFO_DEFINITIONS, {w.DELIVERED_BEFORE: always[w.DELIVERED_BEFORE]}
+    )
+
+    def view(p, local):
+        tables = worlds.interpret_state(p, local.state, local.past).tables
+        return {symbol: tables[symbol] for symbol in OF_STATE}
+
+    for step, p, before, transit, after in situations:
+        copy, variables = {}, {ME: p, DEPENDS_ON: after.past.events[-1].depends_on if after else 0}
+        if transit:
+            copy = {
+                s: table
+                for s, table in worlds.interpret_copy(transit.packet, transit.sent).tables.items()
+                if s in OF_COPY
+            }
+            variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
+        world = Interpretation(count, range(-1, top + 1), always | view(p, before) | copy, variables)
+        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not world.evaluate(x)] == []
+        assert before.state or definitions_match(world, w.views_after("start", barriers), view(p, before))
+        if after:
+            assert all(map(world.evaluate, w.dependency_axioms(step)))
+            assert definitions_match(
+                world, w.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
+            )
+        if step == "send":
+            now = [world.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
+            assert all(a <= b for a, b in zip(waited.get(p, now), now, strict=True))
+            waited[p] = now
+        if step == "receive":
+            answers.add(check_copy(world, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
+    return answers
+
+
+def check_copy(world, sent, missing, order):
+    def messages(term):
+        return {
+            (q, n) for q in world.domains[f.PROCESS] for n in world.domains[f.INT] if world.evaluate(term, {k: q, t: n})
+        }
+
+    assert messages(w.DEPENDS(SENDER, w.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
+    assert messages(f.and_(w.COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t))) == missing
+    lacking = missing & messages(w.COPY_VIEW.awaited.has_message_to(k, t, ME))
+    if order != "any":
+        assert definitions_match(
+            world, w.FIFO_DEFINITIONS, {view.delivered: world.tables[view.delivered] for view in w.VIEWS.values()}
+        )
+        assert world.evaluate(w.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
+        assert world.evaluate(w.has_delivered_up_to(w.COPY_VIEW.awaited.known)) == all(
+            q == sent.id[0] for q, _ in lacking
+        )
+    assert order != "awaited" or bool(lacking) == bool(messages(w.last_missing(k, t)))
+    return bool(lacking)
+
+
+@pytest.mark.parametrize("order", ["any", "in turn", "awaited"])
+@pytest.mark.parametrize("runs", [1, pytest.param(120, marks=pytest.mark.sweep)])
+def test_the_axioms_and_the_steps_are_true_of_random_runs(order, runs):
+    answers = set().union(*(check_run(seed, order) for seed in range(runs)))
+    assert answers == {True, False} or (runs == 1 and answers)

@@ -1,0 +1,45 @@
+"""Tests that breadth-first search gives identical results when a worker process evaluates model calls in advance."""
+
+from __future__ import annotations
+
+import pytest
+
+from precede import check
+from precede.checker.search.explicit import breadth_first, parallel_calls, search, thread_pair
+from two_processors import allow_second_process
+
+PROBLEMS = {
+    "rst": {"sends": 3},
+    "bss": {"sends": 3, "dests": "multicast"},
+    "ks": {"sends": 2, "crash": 1, "restart": 1, "property": ["CausalOrder", "Integrity"]},
+    "mattern-fuenfrocken": {"sends": 3},
+}
+
+
+def run_check(model: str) -> tuple[dict[str, object], str]:
+    result = check(model, engine="states", **PROBLEMS[model])
+    return result.json | {"seconds": 0, "peak_memory_bytes": 0}, str(result.trace and result.trace.steps)
+
+
+@pytest.mark.parametrize("model", PROBLEMS)
+def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "BLOCK_SIZE", 100)
+    monkeypatch.setattr(thread_pair, "MIN_PARALLEL_STATES", 10)
+    with monkeypatch.context() as patch:
+        patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
+        alone = run_check(model)
+
+    batches = []
+    begin = parallel_calls.WorkerProcess.begin
+
+    def noting(self: parallel_calls.WorkerProcess, turn: parallel_calls.CallBatch) -> None:
+        batches.append(turn)
+        begin(self, turn)
+
+    allow_second_process(monkeypatch)
+    monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", noting)
+    monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 30)
+    monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 4)
+    monkeypatch.setattr(breadth_first, "PREFETCH_BATCH_SIZE", 40)
+    assert run_check(model) == alone
+    assert len(batches) > 1

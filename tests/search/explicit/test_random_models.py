@@ -1,0 +1,78 @@
+"""All engines agree with the reference explorer on random models, bounds, faults and scenarios.
+
+A long run, from a chosen seed on; with 0 seconds it takes that one seed:
+
+    PRECEDE_FUZZ_SECONDS=900 PRECEDE_FUZZ_SEED=1000 pytest -n 0 -m sweep tests/search/explicit/test_random_models.py
+"""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+from collections import Counter
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+import reference_explorer
+from engine_comparison import compare_engines
+from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
+from precede.checker.core.model_calls import ModelCalls
+from random_problems import draw_problem
+
+REGRESSIONS = (29, 65, 120, 169, 213, 219)
+"""Seeds that exposed mistakes: a packet to a crashed process, rendezvous, a duplicate in a scenario, an own copy."""
+SEEDS = (*range(1, 8), 16, *REGRESSIONS)
+
+
+def test_the_reference_imports_no_engine() -> None:
+    code = "import random_problems, reference_verdicts, sys; print(*sys.modules)"
+    loaded = subprocess.check_output(
+        [sys.executable, "-c", code], cwd=Path(reference_explorer.__file__).parent, text=True
+    )
+    packages = {name.split(".")[2] for name in loaded.split() if name.startswith("precede.checker.")}
+    assert "bounds" in packages and not packages & {"calls", "run", "engine", "histories", "identity", "scenario"}
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_all_engines_agree_with_the_reference(seed: int) -> None:
+    tally: Counter[str] = Counter()
+    assert compare_engines(seed, tally) == [], draw_problem(seed)
+    assert tally["models"] == 1
+
+
+def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
+    models, bounds, scripts, _ = zip(*map(draw_problem, SEEDS), strict=True)
+    assert {b.channel for b in bounds} == set(CHANNELS) and {b.self_addressed for b in bounds} == set(
+        SELF_ADDRESSING_MODES
+    )
+    assert all(any(b.faults[kind] for b in bounds) for kind in range(4))
+    assert len(set(map(type, models))) == 4 and any(script and script.arrivals for script in scripts)
+
+
+def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    receive = ModelCalls.receive
+    monkeypatch.setattr(ModelCalls, "receive", lambda *arguments: receive(*arguments)[:1])
+    branching = (seed for seed in SEEDS if draw_problem(seed).model.has("branch receive"))
+    assert any("AssertionError" in line for seed in branching for line in compare_engines(seed, Counter()))
+
+
+@pytest.mark.sweep
+def test_all_engines_agree_on_many_random_models(capsys: pytest.CaptureFixture[str]) -> None:
+    first = int(os.environ.get("PRECEDE_FUZZ_SEED", "0"))
+    deadline = time.monotonic() + float(os.environ.get("PRECEDE_FUZZ_SECONDS", "30"))
+    tally: Counter[str] = Counter()
+    failed = []
+    with capsys.disabled():
+        for seed in count(first):
+            if disagreements := compare_engines(seed, tally):
+                failed.append(seed)
+                print(f"\nseed {seed}: {draw_problem(seed)}", *disagreements, sep="\n  ", flush=True)
+            if time.monotonic() >= deadline:
+                break
+        print(f"\ncompared {tally['models']:,} models, seeds {first} to {seed}; failing seeds: {failed}")
+        print(*(f"{number:12,}  {what}" for what, number in sorted(tally.items())), sep="\n")
+    assert tally["models"] and not failed, failed

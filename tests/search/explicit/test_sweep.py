@@ -1,0 +1,75 @@
+"""Differential test of the engine against the reference explorer and TLC, on random configurations of built-in models.
+
+Slow: `pytest -m sweep tests/search/explicit/test_sweep.py`.
+"""
+
+from __future__ import annotations
+
+import random
+import shutil
+from contextlib import suppress
+
+import pytest
+
+from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.search.explicit import explore, iter_states
+from precede.checker.support.errors import UsageError
+from precede.checker.tlc import compare_results, run_tlc
+from precede.models.catalog import CATALOG
+from reference_explorer import ReferenceExplorer, to_direct_state
+
+pytestmark = pytest.mark.sweep
+
+
+DIRECT = tuple(name for name, model in CATALOG.items() if model().direct)
+"""Models whose global states are process states and packets, and nothing else."""
+
+
+def random_configuration(seed: int, models: tuple[str, ...]) -> ModelCalls:
+    """Return the first random combination of model, readings and small bounds that is valid."""
+    choose = random.Random(seed)
+    while True:
+        with suppress(UsageError):  # a reading forbids own copies
+            return draw_configuration(choose, models)
+
+
+def draw_configuration(choose: random.Random, models: tuple[str, ...]) -> ModelCalls:
+    model = choose.choice(models)
+    bounds = Bounds(
+        processes=choose.choice([2, 3]),
+        sends=choose.choice([1, 2, 3]),
+        sends_per_process=choose.choice([None, 1, 2]),
+        dests=choose.choice(DESTS[:3]),
+        channel=choose.choice(CHANNELS[:4]),
+        self_addressed=choose.choice(SELF_ADDRESSING_MODES),
+    )
+    letters = [id + choose.choice(list(row.variants)) for id, (_, row) in CATALOG[model].readings().items()]
+    return ModelCalls(load_model(model, letters), bounds)
+
+
+@pytest.mark.parametrize("seed", range(200))
+def test_engine_and_reference_explorer_agree(seed: int) -> None:
+    calls = random_configuration(seed, DIRECT)
+    result = explore(calls, calls.bounds, ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"))
+    found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
+    assert set(iter_states(calls, calls.bounds)) == set(map(to_direct_state, found.states))
+    for item in result.properties:
+        if item.verdict != "not applicable":
+            assert item.trace_length == found.violated.get(item.name), item.name
+    if result.complete:
+        assert (result.distinct_states, result.transitions) == (len(found.states), found.transitions)
+
+
+@pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
+@pytest.mark.parametrize("seed", range(100))
+def test_engine_and_tlc_agree(seed: int) -> None:
+    calls = random_configuration(seed, ("rst", "ks", "jang"))
+    claims = calls.model.claims
+    ours = explore(calls, calls.bounds, claims)
+    theirs = run_tlc(calls.loaded.name, calls.loaded.readings, calls.bounds, claims)
+    rows = compare_results(ours, theirs)
+    assert theirs.verdict != "incomplete", theirs.stopped
+    assert any(row.equal for row in rows)
+    assert [row for row in rows if row.equal is False] == []

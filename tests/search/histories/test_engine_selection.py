@@ -1,0 +1,82 @@
+"""Tests of which engine `--engine auto` selects for FIFO channels, faults, scenarios and relayed packets."""
+
+from __future__ import annotations
+
+import signal
+from dataclasses import replace
+
+import pytest
+
+from precede.checker.core.problem import STATE_SEARCH, SearchOptions, build_problem
+from precede.checker.search import dispatch
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit import Limits
+from precede.checker.support.errors import UsageError
+
+SCRIPT = "processes 3\nm1: 1 -> 3\nm2: 1 -> 2\nm3: 2 -> 3 after m2\nm4: 3 -> 1\nm5: 2 -> 1\n"
+
+
+def verdicts(result):
+    return [(item.name, item.verdict, item.trace_length) for item in result.properties]
+
+
+@pytest.fixture
+def early(monkeypatch):
+    """Lower the thresholds so that small problems count as large."""
+    monkeypatch.setattr(dispatch, "SMALL_PROBLEM_STATES", 1500)
+    monkeypatch.setattr(dispatch, "SHORT_SEARCH_STATES", 1000)
+    monkeypatch.setattr(dispatch, "TRIAL_STATES", 200)
+
+
+def test_a_small_problem_goes_to_the_state_engine():
+    result = model_check(build_problem("rst", 3, 3, channel="fifo"))
+    assert (result.engine, result.distinct_states) == ("states", 8757)
+
+
+@pytest.mark.parametrize(
+    ("model", "options", "engine"),
+    [
+        ("rst", {"channel": "fifo"}, "histories"),
+        ("rst", {"losses": 1, "dests": "unicast"}, "histories"),
+        ("rst@any", {"dests": "unicast"}, "histories"),
+        ("centralised", {}, "states"),
+    ],
+)
+def test_a_large_problem_goes_to_the_engine_with_less_work(early, model, options, engine):
+    question = build_problem(model, 3, 3, **options)
+    result, states = model_check(question), model_check(replace(question, search=STATE_SEARCH))
+    assert (result.engine, result.complete, result.exit_code) == (engine, True, states.exit_code)
+    assert verdicts(result) == verdicts(states)
+
+
+def test_ctrl_c_during_the_choice_ends_the_whole_check():
+    pressed = []
+
+    def press_once(progress):
+        if not pressed:
+            pressed.append(signal.raise_signal(signal.SIGINT))
+
+    result = model_check(build_problem("rst", 3, 5, channel="fifo"), press_once)
+    assert (result.verdict, result.stopped, result.bounds.sends) == ("incomplete", "interrupted", 5)
+
+
+def test_time_spent_by_earlier_searches_counts_against_the_limit():
+    result = model_check(replace(build_problem("rst", channel="fifo"), limits=Limits(seconds=600, spent=600)))
+    assert (result.verdict, result.stopped) == ("incomplete", "the time limit of 600 s was reached")
+
+
+@pytest.mark.parametrize(("model", "verdict"), [("rst", "holds"), ("null", "violated")])
+def test_a_scenario_has_the_same_local_states_and_verdicts_by_histories(model, verdict, tmp_path):
+    (tmp_path / "script").write_text(SCRIPT)
+    question = build_problem(model, scenario=tmp_path / "script", properties=["CausalOrder", "Delivery"])
+    histories, states = (
+        model_check(replace(question, search=SearchOptions(engine))) for engine in ("histories", "states")
+    )
+    assert verdicts(histories) == verdicts(states)
+    assert (histories.verdict, histories.local_states) == (verdict, states.local_states)
+
+
+def test_a_scripted_order_of_arrival_needs_global_states(tmp_path):
+    (tmp_path / "script").write_text(SCRIPT + "arrive at 3: m3, m1\n")
+    with pytest.raises(UsageError, match="scripted order of arrival"):
+        model_check(replace(build_problem("rst", scenario=tmp_path / "script"), search=SearchOptions("histories")))

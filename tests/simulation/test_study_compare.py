@@ -1,0 +1,127 @@
+"""Tests of `precede study compare`: measurements on workloads that can be computed by hand, agreement between the
+Python models and the compiled kernels, and the command's output."""
+
+from __future__ import annotations
+
+import csv
+import json
+from pathlib import Path
+
+import pytest
+
+from precede.checker.cli import run
+from precede.checker.simulation.compare import figure, kernel_run, plan
+from precede.checker.simulation.compare.candidates import load_candidates
+from precede.checker.simulation.compare.plan import ProgressEstimator, RunSize
+from precede.checker.simulation.workload import Workload
+from precede.checker.support.formats import STUDY_COMPARISON
+
+USER_MODELS = """
+from precede.models import Model, Packet, Step
+class Mine(Model):
+    def start(self, me, processes):
+        return (0,) * processes
+    def send(self, state, message):
+        return Step(state, tuple(Packet(message.sender, d, message, (1, 2, 3)) for d in message.dests))
+    def receive(self, state, packet):
+        return Step(state, delivered=(packet.message,))
+class Deaf(Mine):
+    def receive(self, state, packet):
+        return None
+class Broken(Mine):
+    def receive(self, state, packet):
+        return 1 / 0
+class Stopped(Mine):
+    def receive(self, state, packet):
+        raise KeyboardInterrupt
+"""
+COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory")
+REAL_FIGURE_OF = figure.figure_of
+
+
+def measure_model(name, engine="model", **load):
+    return plan.measure(
+        plan.Task(name, load_candidates([name])[name], Workload(4, warmup=8, measured=16, **load), engine)
+    )
+
+
+@pytest.fixture
+def compare(tmp_path, monkeypatch, capsys):
+    """Runs the command on a small load, without drawing: its exit code, output and error output."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(figure, "figure_of", lambda points, caption: {})
+    Path("mine.py").write_text(USER_MODELS)
+    small = ["study", "compare", "--processes", "3", "--seeds", "2", "--warmup", "5", "--measured", "20"]
+    return lambda words: (run([*small, *words.split()]), *capsys.readouterr())
+
+
+@pytest.mark.parametrize("name", kernel_run.KERNEL_BY_MODEL)
+def test_a_kernel_gives_the_figures_of_its_model(name):
+    load = {"delay": 0.3} | ({"channel": "fifo", "dependence": 0.5} if name == "gk" else {})
+    model, kernel = measure_model(name, **load), measure_model(name, "kernel", **load)
+    assert [kernel[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
+
+
+def test_rst_has_the_same_figures_when_its_matrices_are_not_computed(monkeypatch):
+    monkeypatch.setattr(kernel_run, "MOST_MATRICES", 0)
+    model, derived = measure_model("rst", delay=0.3), measure_model("rst", "kernel", delay=0.3)
+    assert [derived[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
+    assert derived["processor_seconds"] is None
+
+
+def test_acknowledgements_and_the_wait_at_the_sender_count():
+    """A round trip takes 0.2 s, so message k (from 0) waits k intervals at its sender. 8 to 23 are measured."""
+    found = measure_model("mattern-fuenfrocken", load="unicast", delay_shape="constant", interval_shape="constant")
+    assert (found["packets"], found["latency"]) == pytest.approx((2, 0.1 + 15.5 * 0.1))
+    assert found["growth"] == pytest.approx(20.5 / 12.5)
+
+
+def test_a_model_of_the_user_gets_a_table_a_figure_and_progress_in_a_pipe(compare, monkeypatch):
+    monkeypatch.setattr(figure, "figure_of", REAL_FIGURE_OF)
+    code, out, err = compare("mine.py:Mine rst --delay-shape constant --header 28 --json runs.json")
+    assert code == 0 and err.startswith("run 1 of 4") and "each number in a packet counts as 4 bytes" in out
+    rows = csv.DictReader(Path("comparison/table.csv").read_text().splitlines())
+    means = {(row["model"], row["figure"]): float(row["mean"]) for row in rows}
+    assert [means["mine.py:Mine", x] for x in ("bytes", "latency, ms", "memory, bytes")] == [28 + 12, 100, 12]
+    assert means["rst", "bytes"] == 28 + 36
+    assert "mine.py:Mine" in Path("comparison/figure.svg").read_text(encoding="utf-8")
+    fields = {name.removeprefix("runs[].") for name in STUDY_COMPARISON.fields if "[]" in name}
+    assert all(set(run) == fields for run in json.loads(Path("runs.json").read_text())["runs"])
+
+
+def test_only_missing_and_damaged_runs_are_repeated(compare):
+    first = compare("ks ks+KS-10c")[1]
+    assert compare("ks ks+KS-10c") == (0, first, "")
+    damaged = next(Path("comparison/runs").iterdir())
+    damaged.write_text(damaged.read_text().replace('"bytes": ', '"bytes": 1'))
+    _, again, err = compare("ks ks+KS-10c")
+    assert again == first and err.startswith("run 4 of 4")
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "said"),
+    [
+        ("mine.py:Mine --delay 1", 12, "were delivered too early"),
+        ("mine.py:Deaf", 11, "were never delivered"),
+        ("ks mine.py:Stopped", 3, "incomplete: stopped after 1 of 4 runs"),
+        ("mine.py:Broken", 75, "seed 1: the model failed with ZeroDivisionError"),
+        ("ks --delay 0.1;1", 2, "such as 0.1,1"),
+        ("ks --delay nan", 151, "delay nan"),
+        ("ks bss --load unicast", 2, "bss is made for broadcast"),
+        ("ks-differences --channel unordered", 2, "made for fifo"),
+        ("gk", 2, "give --dependence"),
+        ("ks --out mine.py", 153, "cannot be written"),
+    ],
+)
+def test_violations_and_errors_are_reported(compare, words, code, said):
+    found, out, err = compare(words)
+    assert found == code and said in out + err
+
+
+def test_the_remaining_time_is_scaled_from_the_runs_so_far():
+    now, said = [0.0], []
+    remaining = ProgressEstimator([RunSize("a", 10, 1, 100), RunSize("a", 20, 1, 200)], said.append, lambda: now[0])
+    remaining.begin("first", "a")
+    now[0] = 5.0
+    remaining.update(0.5)
+    assert said == ["first (a)", "first, about 45 s left (a)"]

@@ -1,0 +1,152 @@
+"""Tests of running the points of a study (one simulation each) on Spark. Results equal those of a sequential run, each
+point is written atomically, and a resumed study runs only the missing points."""
+
+from __future__ import annotations
+
+import os
+import signal
+import subprocess
+import sys
+import time
+from contextlib import nullcontext
+from itertools import groupby
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+import pytest
+
+import shared_spark
+from precede.checker.simulation import job
+from precede.checker.simulation.job import run_points
+from precede.checker.simulation.points import Point, point_from_dict, run_point, with_seeds
+from precede.checker.simulation.studies import STUDIES, StudySettings
+from precede.checker.simulation.tables import RESULTS, finished_keys, points_folder, read_points, write_point
+from precede.checker.simulation.workload import Workload
+from precede.checker.spark.session import spark_session
+from precede.checker.support.errors import EnvironmentProblem
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+POINTS = [
+    point
+    for name in ("rst", "jang")
+    for point in with_seeds([Point("jang", "base", name, Workload(5, "unicast", warmup=10, measured=60))], 3)
+]
+KEYS = [point.key for point in POINTS]
+
+
+def stable_rows(out: Path) -> list[dict[str, object]]:
+    """Return the stored rows without the timings, which differ from run to run."""
+    return [
+        {k: v for k, v in row.items() if k not in ("kernel_seconds", "drawing_seconds")}
+        for row in read_points(out, KEYS)
+    ]
+
+
+@pytest.fixture(scope="module")
+def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """The points, run here one after the other."""
+    out = tmp_path_factory.mktemp("whole")
+    points_folder(out).mkdir()
+    for point in POINTS:
+        write_point(out, run_point(point))
+    return out
+
+
+def test_points_run_on_spark_and_only_those_that_are_missing(whole: Path, tmp_path: Path, spark: SparkSession) -> None:
+    seen: list[tuple[int, int]] = []
+    ran = run_points(POINTS, tmp_path, session=spark, report=lambda done, every, _: seen.append((done, every)))
+    assert ran == len(POINTS)
+    assert stable_rows(tmp_path) == stable_rows(whole)
+    assert seen[-1] == (len(POINTS), len(POINTS))
+    lost = points_folder(tmp_path) / f"{KEYS[2]}.parquet"
+    times = {path: path.stat().st_mtime_ns for path in points_folder(tmp_path).iterdir()}
+    lost.unlink()
+    (points_folder(tmp_path) / ".half-written").write_bytes(b"PAR1")
+    assert run_points(POINTS, tmp_path, session=spark) == 1
+    assert stable_rows(tmp_path) == stable_rows(whole)
+    assert {p for p in points_folder(tmp_path).iterdir() if times.get(p) != p.stat().st_mtime_ns} == {lost}
+    table = spark.read.parquet(points_folder(tmp_path).as_uri())
+    assert table.count() == len(POINTS)
+    assert table.columns == RESULTS.names
+    assert run_points(POINTS, tmp_path) == 0, "nothing is missing, so Spark is not started"
+
+
+@pytest.mark.parametrize(("name", "first"), [("jang", "base"), ("ks", "delay 0.1 intervals"), ("sa", "delay 0.1 s")])
+def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
+    name: str, first: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    asked: list[Point] = []
+    monkeypatch.setattr(job, "spark_session", lambda *given: nullcontext())
+    monkeypatch.setattr(job, "_run", lambda session, missing, *rest: asked.extend(missing))
+    points = StudySettings(name, 0.001, 2).points()
+    assert run_points(points, tmp_path) == len(points) == len(asked)
+    groups = [group for group, _ in groupby(asked, key=lambda point: point.group)]
+    assert groups[0] == first and len(groups) == len(set(groups)), "each group is one stretch"
+    in_first = [point.cost for point in asked if point.group == first]
+    assert in_first == sorted(in_first, reverse=True)
+
+
+@pytest.mark.sweep
+def test_several_workers_give_the_same_rows(whole: Path, tmp_path: Path) -> None:
+    shared_spark.end()
+    with spark_session("test", "local-cluster[2,1,1024]", 2**30) as session:
+        run_points(POINTS, tmp_path, session=session)
+    assert stable_rows(tmp_path) == stable_rows(whole)
+
+
+@pytest.mark.sweep
+def test_a_failing_point_gives_one_error_line_and_keeps_the_others(whole: Path, tmp_path: Path) -> None:
+    bad = Point("jang", "base", "sa", Workload(3, "unicast", warmup=0, measured=5))  # without a threshold
+    with pytest.raises(EnvironmentProblem, match="stopped before the study was finished") as caught:
+        run_points([POINTS[0], bad], tmp_path, master="local[1]", memory=2**30)
+    assert "\n" not in str(caught.value)
+    assert finished_keys(tmp_path) == {KEYS[0]}
+
+
+@pytest.mark.sweep
+def test_a_killed_study_resumes(tmp_path: Path) -> None:
+    out = tmp_path / "study"
+    command = [sys.executable, "-m", "precede.checker.cli", "study", "jang", "--out", str(out), "--scale", "0.001"]
+    command = [sys.executable, "-c", "import sys; from precede.checker.cli import main; main()", *command[3:]]
+    running = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, start_new_session=True)
+    deadline = time.monotonic() + 120
+    while len(finished_keys(out)) < 5 and time.monotonic() < deadline:
+        time.sleep(0.05)
+    running.send_signal(signal.SIGKILL)
+    running.wait()
+    kept = {key: (points_folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished_keys(out)}
+    everything = StudySettings("jang", 0.001).points()
+    assert 5 <= len(kept) < len(everything)
+    read_points(out, kept)
+    some = sorted(everything, key=lambda point: point.cost)[:10]
+    ran = run_points([*some, *(p for p in everything if p.key in kept)], out, master="local[1]", memory=2**30)
+    assert ran == len({point.key for point in some} - kept.keys())
+    assert all((points_folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in kept.items())
+    with pytest.raises(ProcessLookupError):
+        os.kill(running.pid, 0)
+
+
+@pytest.mark.parametrize("name", STUDIES)
+def test_points_are_described_by_their_columns(name: str) -> None:
+    points = StudySettings(name, 0.01, 2).points()
+    assert len({point.key for point in points}) == len(points)
+    assert all(point_from_dict(point.as_dict()) == point for point in points)
+    assert set(points[0].as_dict()) < set(RESULTS.names)
+
+
+def test_more_seeds_keep_the_points_of_fewer() -> None:
+    fewer, more = ({p.key for p in StudySettings("sa", 0.01, seeds).points()} for seeds in (2, 3))
+    assert fewer < more
+
+
+def test_foreign_files_among_the_points_are_refused(whole: Path, tmp_path: Path) -> None:
+    points_folder(tmp_path).mkdir()
+    target = points_folder(tmp_path) / f"{KEYS[0]}.parquet"
+    target.write_bytes(b"PAR1 and no more")
+    with pytest.raises(EnvironmentProblem, match="not a finished point"):
+        read_points(tmp_path, KEYS)
+    target.write_bytes((points_folder(whole) / f"{KEYS[1]}.parquet").read_bytes())
+    with pytest.raises(EnvironmentProblem, match="not the finished point that its name says"):
+        read_points(tmp_path, KEYS)

@@ -1,0 +1,115 @@
+"""Tests of `study`, `audit` and `explore` on a standalone Spark cluster: with a shared path, with HDFS, and with a
+packed Python environment. The results must equal those of one process."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import socket
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from hdfs_servers import JARS, hdfs
+from precede.checker.audit import log_generator
+from precede.checker.simulation.points import run_point
+from precede.checker.simulation.study_folder import load_rows
+from precede.checker.spark.explore.folder import ExplorationFolder
+from precede.checker.spark.storage import StoragePath, atomic_write, list_entries, parse_storage_path
+from spark_clusters import LOOPBACK, cluster, run_precede
+
+pytestmark = pytest.mark.sweep
+
+
+@pytest.fixture(scope="module")
+def on_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
+    """The options for one master with two workers."""
+    with cluster(tmp_path_factory.mktemp("cluster")) as url:
+        yield ["--master", url, "--memory", "512M"]
+
+
+@pytest.fixture(scope="module", params=["shared path", "hdfs"])
+def top(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[StoragePath]:
+    """A folder that all workers see."""
+    if request.param == "shared path":
+        yield tmp_path_factory.mktemp("shared") / "my runs"
+        return
+    pytest.importorskip("hdfs_native")
+    if not JARS:
+        pytest.skip("PRECEDE_HDFS_JARS is not set: see tests/common/support/hdfs_servers.py")
+    with hdfs(tmp_path_factory.mktemp("hdfs")) as uri:
+        yield parse_storage_path(f"{uri}/my runs", "--out")
+
+
+def run_command(code: int, *arguments: object) -> str:
+    done = run_precede(*map(str, arguments))
+    assert done.returncode == code, done.stderr
+    return done.stdout
+
+
+def test_a_study_has_the_figures_of_one_process(on_cluster: list[str], top: StoragePath) -> None:
+    command = ["study", "jang", "--base-only", "--scale", "0.001", "--seeds", "1", "--out", top / "study", *on_cluster]
+    assert "30 points, 30 of them run now" in run_command(0, *command)
+    settings, rows, _ = load_rows(top / "study")
+    figures = ("key", "bytes", "wait", "deliveries")
+    for row, here in zip(rows.rows, map(run_point, settings.points()), strict=True):
+        assert [row[name] for name in figures] == [here[name] for name in figures]
+    assert len(list_entries(top / "study" / "figures", "*")) == 6
+    assert "30 kept from before" in run_command(0, *command)
+
+
+def test_an_audit_gives_the_same_result_as_one_process(on_cluster: list[str], top: StoragePath) -> None:
+    (top / "logs").mkdir(parents=True)
+    for seed, name in enumerate(("one.ndjson", "two.parquet")):
+        with atomic_write(top / "logs" / name) as file:
+            log_generator.write_log(file.with_name(name), log_generator.generate_traffic(600, 6, 3, 4, seed), name)
+            file.with_name(name).replace(file)
+    command = ["audit", top / "logs", "--json", "-"]
+    here = json.loads(run_command(12, *command))
+    there = json.loads(run_command(12, *command, "--out", top / "audit", *on_cluster))
+    assert there | {"engine": "one process"} == here != there
+    assert (top / "audit" / "violations.parquet").is_file() and not list_entries(top / "audit", ".*")
+    assert str(top / "logs" / "one.ndjson") in run_command(12, *command, "--out", top / "audit")
+    assert len(list_entries(top / "audit" / "parts", "*")) == 1, "the second audit found everything done"
+
+
+def test_an_exploration_begun_alone_is_finished_by_the_cluster(on_cluster: list[str], top: StoragePath) -> None:
+    command = ["explore", "rst", "--sends", "2", "--out", top / "rst", "--json", "-"]
+    run_command(3, *command, "--max-states", "200")
+    assert json.loads(run_command(0, *command, *on_cluster))["distinct_states"] == 484
+    sql = "SELECT count(DISTINCT high) AS n, sum(ways) AS steps FROM states"
+    assert run_command(0, "query", top / "rst", sql, "--csv", "-") == "n,steps\n484,801\n"
+
+
+def test_one_exploration_writes_at_a_time(top: StoragePath) -> None:
+    first = ExplorationFolder(top / "locked")
+    first.open({})
+    assert "another exploration is writing there" in run_precede("explore", "null", "--out", str(first.path)).stderr
+    first.close()
+    assert "holds another exploration" in run_precede("explore", "null", "--out", str(first.path)).stderr
+
+
+def test_an_unreachable_name_node_gives_a_one_line_error() -> None:
+    pytest.importorskip("hdfs_native")
+    with socket.socket() as silent:
+        silent.bind((LOOPBACK, 0))
+        done = run_precede("explore", "null", "--out", f"hdfs://{LOOPBACK}:{silent.getsockname()[1]}/out")
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 153 and "check HOST:PORT" in line
+
+
+def test_workers_run_the_python_of_a_packed_environment(on_cluster: list[str], tmp_path: Path, monkeypatch) -> None:
+    """That Python is a script which leaves a mark. Without the archive, one line says what is missing."""
+    python = tmp_path / "packed" / "bin" / "python"
+    python.parent.mkdir(parents=True)
+    python.write_text(f'#!/bin/sh\ntouch "{tmp_path}/used"\nexec "{sys.executable}" "$@"\n')
+    python.chmod(0o755)
+    archive = shutil.make_archive(str(tmp_path / "packed"), "gztar", tmp_path / "packed")
+    command = ["explore", "rst", "--sends", "1", "--out", str(tmp_path / "out"), *on_cluster]
+    monkeypatch.setenv("PYSPARK_PYTHON", "./env/bin/python")
+    assert "a worker cannot start ./env/bin/python: set PYSPARK_PYTHON" in run_precede(*command).stderr
+    monkeypatch.setenv("PYSPARK_SUBMIT_ARGS", f"--archives {archive}#env pyspark-shell")
+    run_command(0, *command)
+    assert (tmp_path / "used").exists()

@@ -1,0 +1,91 @@
+"""Tests of `precede explore` on a standalone Spark cluster. It gives the result of `precede check`, or a one-line error
+if the cluster is misconfigured."""
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from precede.checker.spark.explore.folder import read_level_records
+from spark_clusters import can_shadow, cluster, run_precede, shadow_prefix
+
+pytestmark = pytest.mark.sweep
+
+PROBLEM_ARGUMENTS = ["null", "--sends", "2", "--property", "CausalOrder"]
+COMPARED_FIELDS = (
+    "verdict",
+    "exit_code",
+    "distinct_states",
+    "transitions",
+    "depth",
+    "properties",
+    "local_states",
+    "packets",
+)
+
+
+def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
+    answers = {}
+    with cluster(tmp_path) as url:
+        for name, question in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
+            there, here = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
+            out = tmp_path / name
+            asked = run_precede("explore", *question, "--out", str(out), "--master", url, "--memory", "512M",
+                            "--json", str(there))  # fmt: skip
+            assert asked.stderr == ""
+            run_precede("check", *question, "--engine", "states", "--json", str(here))
+            answers[name] = [json.loads(file.read_text()) for file in (there, here)]
+        counted = run_precede("query", str(tmp_path / "holds"), "SELECT count(*) AS n FROM states", "--master", url,
+                          "--memory", "512M", "--csv", "-")  # fmt: skip
+    for name, (spark, states) in answers.items():
+        assert spark["verdict"] == name
+        assert {key: spark[key] for key in COMPARED_FIELDS} == {key: states[key] for key in COMPARED_FIELDS}
+    assert counted.stdout == f"n\n{answers['holds'][1]['distinct_states']}\n"
+
+
+def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path) -> None:
+    """Also in a study and an audit; afterwards the folder of the exploration is as good as before."""
+    out = tmp_path / "seen" / "out"
+    out.parent.mkdir()
+    if not can_shadow(out.parent):
+        pytest.skip("this machine lets nobody mount")
+    with cluster(tmp_path, workers=1, before=shadow_prefix(out.parent)) as url:
+        for *command, name in (
+            ["explore", *PROBLEM_ARGUMENTS, "out"],
+            ["study", "gk", "--scale", "0.001", "--seeds", "1", "study"],
+            ["audit", str(Path(__file__).parents[1] / "data" / "logs" / "send-per-dest.ndjson"), "audit"],
+        ):
+            asked = run_precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
+            (line,) = asked.stderr.splitlines()
+            assert asked.returncode == 153 and "every worker needs to see this folder" in line
+    assert [mark.states for mark in read_level_records(out)] == [1]
+    assert run_precede("explore", *PROBLEM_ARGUMENTS, "--out", str(out), "--master", "local[1]").returncode == 12
+
+
+def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
+    """The job waits for a worker that can take it; Ctrl-C ends that, and leaves the folder in order."""
+    command = [
+        sys.executable,
+        "-m",
+        "precede.checker.cli",
+        "explore",
+        *PROBLEM_ARGUMENTS,
+        "--out",
+        str(tmp_path / "out"),
+    ]
+    with cluster(tmp_path, workers=1, memory="512m") as url:
+        asked = subprocess.Popen(
+            [*command, "--master", url, "--memory", "1G"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        )
+        assert asked.stderr is not None
+        told = asked.stderr.readline()
+        asked.send_signal(signal.SIGINT)
+        out, _ = asked.communicate(timeout=600)
+    assert told.startswith("precede: no worker of spark://127.0.0.1:") and "1024m of free memory (--memory)" in told
+    assert asked.returncode == 3 and "incomplete: interrupted" in out
+    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]

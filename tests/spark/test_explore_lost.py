@@ -1,0 +1,135 @@
+"""Tests that an exploration on Spark detects states missing from its output folder, including those that an earlier
+version lost, and recomputes the level or reports an error."""
+
+from __future__ import annotations
+
+import json
+import shutil
+from contextlib import nullcontext
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+import pyarrow.parquet as pq
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.result import Result
+from precede.checker.search.explicit import explore
+from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
+from precede.checker.spark.explore import search, shuffle
+from precede.checker.spark.explore.exploration import explore_on_spark
+from precede.checker.spark.explore.folder import read_level_records
+from precede.checker.spark.explore.queries import collect_table, first_rows, read_verified_levels, register_views
+from precede.checker.support.errors import EnvironmentProblem
+from spark_comparison import comparable_fields
+
+if TYPE_CHECKING:
+    from pyspark.sql import SparkSession
+
+STORED = Path(__file__).parents[1] / "data" / "explorations"
+"""Written by the version of commit 880c8fd (`tests/data/README.md`)."""
+
+BOUNDS = Bounds(sends=2, dests="multicast")
+
+
+def on_spark(
+    session: SparkSession | None, out: Path, bounds: Bounds = BOUNDS, name: str = "CausalOrder", **more: Any
+) -> Result:
+    calls = ModelCalls(load_model("null"), bounds)
+    return explore_on_spark(calls, bounds, (name,), out, start=session and (lambda: nullcontext(session)), **more)
+
+
+def in_memory(bounds: Bounds = BOUNDS, name: str = "CausalOrder") -> Result:
+    return explore(ModelCalls(load_model("null"), bounds), bounds, (name,))
+
+
+def test_the_output_path_is_local_whatever_the_default_file_system(spark: SparkSession, tmp_path: Path) -> None:
+    result = on_spark(spark, tmp_path / "out", few=10)
+    assert result.verdict == "violated" and result.properties[0].trace_length == 3
+    assert comparable_fields(result) == comparable_fields(in_memory())
+    register_views(spark, tmp_path / "out")
+    assert first_rows(collect_table(spark.sql("SELECT count(*) FROM states")), 1).rows == [[result.distinct_states]]
+
+
+def test_states_written_elsewhere_stop_the_search_without_a_commit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The task writes into another folder, as a worker does that has its own folder of that name."""
+    with monkeypatch.context() as changed:
+        changed.setattr(shuffle, "write_states", lambda states, file: pq.write_table(states, tmp_path / file.name))
+        with pytest.raises(EnvironmentProblem, match="of the 9 states that Spark's workers wrote, 0 are there: every"):
+            on_spark(None, tmp_path / "out")
+    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]
+    assert comparable_fields(on_spark(None, tmp_path / "out")) == comparable_fields(in_memory())
+
+
+def test_a_level_whose_states_an_earlier_version_lost_is_done_again(tmp_path: Path) -> None:
+    out = shutil.copytree(STORED / "lost-states", tmp_path / "out")
+    assert [mark.states for mark in read_level_records(out)] == [1, 0]
+    with pytest.raises(EnvironmentProblem, match="states are missing"):
+        read_verified_levels(out)
+    result = on_spark(None, out)
+    assert comparable_fields(result) == comparable_fields(in_memory())
+    assert any("states of level 1 were lost" in note for note in result.notes)
+    assert not any("were lost" in note for note in on_spark(None, out).notes)
+
+
+def test_an_exploration_stopped_by_an_earlier_version_resumes(tmp_path: Path) -> None:
+    out = shutil.copytree(STORED / "stopped", tmp_path / "out")
+    assert query_with_duckdb(out, "SELECT count(*) AS n FROM states", 1, 2**30).to_pylist() == [{"n": 8}]
+    bounds = Bounds(processes=2, sends=2, dests="unicast")
+    result = on_spark(None, out, bounds=bounds, name="Integrity")
+    assert "resumed at level 2; the seconds are those since then" in result.notes
+    assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
+
+
+def test_a_level_that_an_earlier_version_wrote_in_part_is_done_again(tmp_path: Path) -> None:
+    """One of two workers did not see the folder: fewer states than the steps lead to."""
+    bounds, out = Bounds(processes=2, sends=2, dests="unicast"), tmp_path / "out"
+    shutil.copytree(STORED / "stopped", out)
+    lose_half(out, 2)
+    result = on_spark(None, out, bounds=bounds, name="Integrity")
+    assert any("states of level 2 were lost" in note for note in result.notes)
+    assert comparable_fields(result) == comparable_fields(in_memory(bounds=bounds, name="Integrity"))
+
+
+def test_deleted_state_files_are_reported(tmp_path: Path) -> None:
+    bounds, out = Bounds(processes=2, sends=1, dests="unicast"), tmp_path / "out"
+    on_spark(None, out, bounds=bounds)
+    for file in (out / "states" / "level=1").glob("*.parquet"):
+        file.unlink()
+    for ask in (lambda: on_spark(None, out, bounds=bounds), lambda: read_verified_levels(out)):
+        with pytest.raises(EnvironmentProblem, match=r"level=1: (0 of 2 states are there|states are missing)"):
+            ask()
+
+
+def test_a_query_on_missing_state_files_gives_a_one_line_error(spark: SparkSession, tmp_path: Path) -> None:
+    out = shutil.copytree(STORED / "stopped", tmp_path / "out")
+    register_views(spark, out)
+    shutil.rmtree(out / "states" / "level=2")
+    with pytest.raises(EnvironmentProblem, match=f"^a worker cannot read {out}: every worker needs to see this folder"):
+        first_rows(collect_table(spark.sql("SELECT sum(ways) FROM states")), 1)
+
+
+def test_workers_of_another_version_are_refused(
+    spark: SparkSession, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(search, "Setting", partial(search.Setting, tool="precede 0.0"))
+    with pytest.raises(
+        EnvironmentProblem, match=r"^a worker has precede .*, and this command is precede 0\.0: install"
+    ):
+        on_spark(spark, tmp_path / "out", few=0)
+
+
+def lose_half(out: Path, level: int) -> None:
+    """Remove half of the states of a level, and let its mark count the rest."""
+    (file,) = (out / "states" / f"level={level}").glob("*.parquet")
+    rows = pq.ParquetFile(file).read()
+    pq.write_table(rows.slice(0, len(rows) // 2), file)
+    file.with_name(f".{file.name}.crc").unlink()
+    mark = out / "levels" / f"{level:05d}.json"
+    values: dict[str, Any] = json.loads(mark.read_text())
+    mark.write_text(json.dumps(values | {"states": len(rows) // 2}))

@@ -1,0 +1,151 @@
+"""Tests of the Spark session: it prints nothing, stops its Java process, and gives a one-line error if it cannot
+start."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from precede import query
+from precede.checker.cli import run
+from precede.checker.spark.cluster_diagnostics import choose_worker_python
+from precede.checker.spark.session import resolve_master, spark_session
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+
+TESTS = Path(__file__).parents[1]
+TABLES = TESTS / "released" / "90b4871" / "explore"
+SESSION_SCRIPT = """
+import signal, sys
+from precede.checker.spark.session import spark_session
+before = signal.getsignal(signal.SIGINT)
+with spark_session("tests", "local[1]", 2**29) as session:
+    process = session.sparkContext._gateway.proc
+    if sys.argv[1] == "stays":
+        assert session.range(3).count() == 3
+    else:
+        process.kill()
+assert process.poll() is not None
+assert signal.getsignal(signal.SIGINT) is before
+"""
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("java", ["stays", "dies"])
+def test_nothing_is_said_and_nothing_is_left_behind(java: str) -> None:
+    """With a Java process that stays until the end, and with one that dies."""
+    done = subprocess.run([sys.executable, "-c", SESSION_SCRIPT, java], capture_output=True, text=True, timeout=300)
+    assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
+
+
+@pytest.mark.parametrize("master", ["nowhere", "local[x]", "", "local-cluster[2,1]", "mesos://127.0.0.1:0"])
+def test_an_invalid_master_is_refused(master: str) -> None:
+    with pytest.raises(UsageError, match="--master"), spark_session("tests", master):
+        pass
+
+
+def test_too_little_memory_is_refused() -> None:
+    with pytest.raises(UsageError, match="512M"), spark_session("tests", "local[1]", 2**20):
+        pass
+
+
+def test_a_failed_start_gives_a_one_line_error() -> None:
+    wrong = {"spark.driver.extraJavaOptions": "-Xmx1k"}
+    with (
+        pytest.raises(EnvironmentProblem, match="Spark does not start") as caught,
+        spark_session("tests", "local[1]", 2**29, wrong),
+    ):
+        pass
+    assert "\n" not in str(caught.value)
+
+
+def test_workers_run_the_python_that_the_user_names(tmp_path, monkeypatch) -> None:
+    monkeypatch.delenv("PYSPARK_PYTHON", raising=False)
+    assert choose_worker_python("yarn", None) == sys.executable
+    monkeypatch.setenv("PYSPARK_PYTHON", "./packed/bin/python")
+    assert choose_worker_python("yarn", None) == "./packed/bin/python"
+    assert choose_worker_python("yarn", "configured") == "configured"
+    with pytest.warns(UserWarning, match="so local workers use"):
+        assert choose_worker_python("local[2]", None) == sys.executable
+    own = tmp_path / "python"
+    own.write_text(f'#!/bin/sh\nexec "{sys.executable}" "$@"\n')
+    own.chmod(0o755)
+    assert choose_worker_python("local[2]", str(own)) == str(own)
+
+
+@pytest.mark.parametrize("variable", ["SPARK_REMOTE", "SPARK_CONNECT_MODE_ENABLED"])
+def test_spark_connect_is_refused_only_where_spark_is_needed(variable, monkeypatch, capsys) -> None:
+    monkeypatch.setenv(variable, "sc://127.0.0.1:0")
+    assert run(["query", str(TABLES), "SELECT count(*) FROM states"]) == 0
+    assert run(["query", str(TABLES), "SELECT 1", "--engine", "spark"]) == 153
+    (line,) = capsys.readouterr().err.splitlines()
+    assert line.startswith(f"precede: {variable} is set") and "Spark Connect" in line
+
+
+def test_a_spark_connect_session_is_refused() -> None:
+    session = type("SparkSession", (), {"__module__": "pyspark.sql.connect.session"})()  # the real one needs gRPC
+    with pytest.raises(UsageError, match="Spark Connect"):
+        query(TABLES, "SELECT 1", spark=session)
+
+
+@pytest.mark.parametrize(
+    ("arguments", "master"),
+    [("pyspark-shell", "local[*]"), ("--master 'local[3]' x", "local[3]"), ("--conf spark.master=local x", "local")],
+)
+def test_the_default_master_is_that_of_the_submit_arguments(arguments, master, monkeypatch) -> None:
+    monkeypatch.setenv("PYSPARK_SUBMIT_ARGS", arguments)
+    assert (resolve_master(None), resolve_master("local[5]")) == (master, "local[5]")
+
+
+@pytest.mark.sweep
+def test_a_command_leaves_the_session_of_its_caller_running(tmp_path) -> None:
+    shutil.copytree(TABLES, tmp_path / "ks33")
+    script = TESTS / "cases" / "spark" / "existing_session.py"
+    done = subprocess.run([sys.executable, script], cwd=tmp_path, capture_output=True, text=True, timeout=600)
+    assert done.stdout.splitlines()[-2:] == ["exit 0", "3"], done.stderr
+
+
+SUBMITTED = """
+from pyspark.sql import SparkSession
+from precede.checker.spark.session import resolve_master, spark_session
+print("resolved", resolve_master(None))
+with spark_session("tests") as session:
+    print("ours", session.sparkContext.master, session.conf.get("spark.executor.memory"))
+print("theirs", SparkSession.builder.getOrCreate().sparkContext.appName)
+"""
+
+
+@pytest.mark.sweep
+def test_spark_submit_chooses_the_master_and_keeps_its_java_process(tmp_path) -> None:
+    import pyspark
+
+    (script := tmp_path / "job.py").write_text(SUBMITTED)
+    settings = ["spark.executor.memory=700m", "spark.driver.host=127.0.0.1", "spark.ui.enabled=false"]
+    command = [Path(pyspark.__file__).with_name("bin") / "spark-submit", "--master", "local[3]"]
+    command += [*(word for setting in settings for word in ("--conf", setting)), script]
+    environment = os.environ | {"PYSPARK_PYTHON": sys.executable, "PYSPARK_DRIVER_PYTHON": sys.executable}
+    done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=600)
+    expected = {"resolved local[3]", "ours local[3] 700m", "theirs job.py"}
+    assert done.returncode == 0 and expected <= set(done.stdout.splitlines()), done.stdout + done.stderr
+
+
+THREADS = """
+import os, sys
+from concurrent.futures import ThreadPoolExecutor
+from pyspark import SparkContext
+from precede import query
+before = dict(os.environ)
+with ThreadPoolExecutor() as pool:
+    print(*pool.map(lambda n: query(sys.argv[1], f"SELECT {n}", engine="spark", master="local[1]").rows, (1, 2)))
+print(SparkContext._gateway, {name for name in os.environ.keys() - before.keys() if "PYSPARK" in name})
+"""
+
+
+@pytest.mark.sweep
+def test_two_threads_share_a_new_session_and_the_last_one_ends_it() -> None:
+    done = subprocess.run([sys.executable, "-c", THREADS, TABLES], capture_output=True, text=True, timeout=600)
+    assert (done.stdout, done.stderr) == ("[[1]] [[2]]\nNone set()\n", "")

@@ -1,0 +1,63 @@
+"""With PRECEDE_BOUNDS_CHECKS, no kernel indexes out of range, and all answers equal those of the native loader."""
+
+import json
+import os
+import subprocess
+import sys
+
+import pytest
+
+from precede.checker.cli.build_kernels.workloads import COMMANDS, NORMAL_EXIT_CODES, SAMPLE_SCENARIO, format_sample_log
+
+pytestmark = pytest.mark.sweep
+
+SMALL = (
+    "audit log",
+    "study simulate ks --processes 6 --measured 200 --engine kernel",
+    "check ks --sends 3 --engine histories",
+    "check null --sends 3 --engine histories",
+    "check ks --sends 3 --engine states",
+    "check null --sends 3 --engine states",
+)
+"""What CI runs. The sizes make the tables grow, and `null` has counterexamples."""
+
+PROGRAM = """
+import json, sys
+from precede.checker import cli
+from precede.checker.cli.build_kernels import __main__ as building
+codes = [cli.run([*line.split(), "--json", f"{number}.json"]) for number, line in enumerate(sys.argv[1:])]
+print(json.dumps({"codes": codes, "loaded": len(building.used(0))}))
+"""
+
+
+def run_jobs(lines, folder, **environment):
+    """Return the number of kernels that the native loader has loaded, and the JSON result of each command."""
+    folder.mkdir()
+    (folder / "script").write_text(SAMPLE_SCENARIO)
+    (folder / "log").write_text("".join(format_sample_log()))
+    done = subprocess.run(
+        [sys.executable, "-c", PROGRAM, *lines],
+        cwd=folder,
+        env=os.environ | environment,
+        capture_output=True,
+        text=True,
+    )
+    assert done.returncode == 0, done.stderr
+    summary = json.loads(done.stdout.splitlines()[-1])
+    assert set(summary["codes"]) <= set(NORMAL_EXIT_CODES), done.stderr
+    results = {
+        line: (code, json.loads((folder / f"{number}.json").read_text(), object_hook=without_measurements))
+        for number, (line, code) in enumerate(zip(lines, summary["codes"], strict=True))
+    }
+    return summary["loaded"], results
+
+
+def without_measurements(fields):
+    return {name: value for name, value in fields.items() if "seconds" not in name and name != "peak_memory_bytes"}
+
+
+@pytest.mark.parametrize("lines", [SMALL, SMALL + COMMANDS], ids=["small", "all"])
+def test_bounds_checks_change_no_answer(lines, tmp_path):
+    loaded, expected = run_jobs(lines, tmp_path / "native", PRECEDE_BOUNDS_CHECKS="0")
+    assert loaded > 30
+    assert run_jobs(lines, tmp_path / "checked", PRECEDE_BOUNDS_CHECKS="1", NUMBA_OPT="0") == (0, expected)

@@ -1,0 +1,56 @@
+"""Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit."""
+
+from __future__ import annotations
+
+import pytest
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.search.explicit import iter_full_states
+from precede.checker.tlc import compare_states, run_tlc, runner
+from precede.checker.tlc.configuration import write_specification
+from slow_cases import sweep_except
+from tla_runs import calls_of, counts, engine, needs_java, tlc
+
+pytestmark = needs_java
+TWO_SENDS = Bounds(processes=3, sends=2)
+
+EDITS = [
+    ("ks", "KSLog", "LogAfterSend(L, M) == Purge(Struck(L, M.dests) \\cup {OwnEntry(M)})",
+     "LogAfterSend(L, M) == Purge(L \\cup {OwnEntry(M)})"),
+    ("rst", "RST", "DELIV' = [DELIV EXCEPT ![j][i] = WithNext(@, Place(packet))]",
+     "DELIV' = [DELIV EXCEPT ![i][j] = WithNext(@, Place(packet))]"),
+    ("jang", "Jang", "WithOwn(C, M) == [C EXCEPT ![M.sender] = @ \\cup {Tuple(M.number, M.dests)}]",
+     "WithOwn(C, M) == [C EXCEPT ![M.sender] = {Tuple(M.number, M.dests)}]"),
+]  # fmt: skip
+
+
+def mutate_specification(monkeypatch, module, old, new):
+    """Make TLC read `module` with `old` replaced by `new`."""
+
+    def write(folder, model, cfg):
+        write_specification(folder, model, cfg)
+        path = folder / f"{module}.tla"
+        text = path.read_text()
+        assert old in text, f"{module}.tla has no {old}"
+        path.write_text(text.replace(old, new))
+
+    monkeypatch.setattr(runner, "write_specification", write)
+
+
+@pytest.mark.parametrize(
+    ("model", "module", "old", "new"),
+    sweep_except(EDITS, lambda edit: edit[0] == "rst"),
+    ids=[edit[0] for edit in EDITS],
+)
+def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, model, module, old, new):
+    calls = calls_of(model, "", TWO_SENDS)
+    mutate_specification(monkeypatch, module, old, new)
+    dump = tmp_path / "states.dump"
+    found = run_tlc(model, calls.loaded.readings, TWO_SENDS, (), dump=dump)
+    if found.verdict == "holds":
+        assert not compare_states(model, iter_full_states(calls, TWO_SENDS), dump).equal
+
+
+@pytest.mark.sweep
+def test_without_an_edit_they_agree():
+    assert counts(tlc("ks", TWO_SENDS)) == counts(engine("ks", TWO_SENDS))
