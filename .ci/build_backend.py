@@ -15,7 +15,7 @@ from pathlib import Path
 from setuptools import build_meta
 from setuptools.build_meta import *  # noqa: F403
 
-ROOT = Path(__file__).resolve().parent
+ROOT = Path(__file__).resolve().parents[1]
 
 
 def build_editable(wheel_directory: str, config_settings: dict | None = None, metadata_directory: str | None = None):

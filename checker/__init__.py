@@ -1,7 +1,1 @@
-"""The model checker, the prover and their tools. README.md beside this file lists the packages."""
-
-import sys
-
-from precede.checker.support.compat import MovedModules
-
-sys.meta_path.insert(0, MovedModules())
+"""The model checker, the prover and their tools. docs/architecture.md describes the packages and their layers."""

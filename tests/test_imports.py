@@ -1,11 +1,14 @@
-"""Tests of the layering: a package imports only earlier packages, and there are no import cycles."""
+"""Rules on imports beyond the layers, which import-linter checks (pyproject.toml): cycles, aliases, dynamic imports."""
 
 import ast
 import re
+import tomllib
 from functools import cache
 from pathlib import Path
 
 import networkx
+
+from precede.checker.support.compat import read_aliases
 
 ROOT = Path(__file__).parent.parent
 CHECKER = "precede.checker."
@@ -34,28 +37,21 @@ def import_edges():
     return sorted((name, other) for name, other in pairs if other.startswith("precede.") and other != name)
 
 
-def package_of(module):
-    return module.split(".")[2]
+def test_the_architecture_page_lists_the_packages_in_the_order_of_the_contract():
+    contract = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["importlinter"]["contracts"][0]
+    layers = [name for row in reversed(contract["layers"]) for name in row.split(" | ")]
+    section = (ROOT / "docs/architecture.md").read_text().split("## Layers")[1].split("\n## ")[0]
+    assert re.findall(r"^\|[^|]*\| `(\w+)/`", section, re.MULTILINE) == layers
+    assert {path.parent.name for path in ROOT.glob("checker/*/__init__.py")} == {*layers, "entrance"}
+    assert [path.name for path in ROOT.glob("checker/*.py")] == ["__init__.py"]
 
 
-@cache
-def package_order():
-    """Return the packages in the order of the manual's table."""
-    section = (ROOT / "checker/README.md").read_text().split("## Rooms\n")[1].split("\n## ")[0]
-    cells = [line.split("|")[1] for line in section.splitlines() if line.startswith("| `")]
-    return re.findall(r"`(\w+)(?:\.py|/)`", " ".join(cells))
-
-
-def test_the_manual_lists_every_package_once():
-    assert sorted(package_order()) == sorted({package_of(name) for name in MODULES if name.startswith(CHECKER)})
-
-
-def test_a_package_imports_only_earlier_packages():
-    inside = [(name, other) for name, other in import_edges() if name.startswith(CHECKER) and other.startswith(CHECKER)]
-    assert len(inside) > 1000
-    assert [
-        (a, b) for a, b in inside if package_order().index(package_of(b)) > package_order().index(package_of(a))
-    ] == []
+def test_no_dynamic_import_goes_around_the_layers():
+    """These import only from their own package, from lower layers, or what a user or a stored kernel names."""
+    dynamic = re.compile(r"\b(import_module|__import__)\(")
+    assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
+        "api", "entrance", "support.compat", "support.native.parallel_compiler",
+    }  # fmt: skip
 
 
 def test_there_are_no_import_cycles():
@@ -67,34 +63,41 @@ def test_no_source_imports_a_module_by_its_old_name():
     assert [(name, other) for name, other in import_edges() if other not in MODULES] == []
 
 
-def test_models_and_proofs_never_import_the_checker():
-    used = {(name.split(".")[1], other.split(".")[1]) for name, other in import_edges()}
-    assert {(a, b) for a, b in used if a != b} - {("proofs", "models")} == {
-        ("checker", "models"),
-        ("checker", "proofs"),
+def test_nothing_in_the_project_uses_an_alias():
+    """Only the tests of released versions may name an old module."""
+    old = {name for name, (new, _) in read_aliases().items() if new != name}
+    files = [path for folder in ("checker", "proofs", "tests", "docs") for path in (ROOT / folder).rglob("*")]
+    found = {
+        (path.name, name)
+        for path in files
+        if path.suffix in (".py", ".md", ".toml") and not re.search("released|compat", str(path.relative_to(ROOT)))
+        for name in re.findall(r"precede\.(?:checker|proofs)\.\w+", path.read_text())
+        if name in old
     }
+    assert found == set()
 
 
 def test_the_checker_reaches_the_proofs_in_few_places():
     users = {name for name, other in import_edges() if name.startswith(CHECKER) and other.startswith("precede.proofs")}
-    allowed = ("symbolic.", "verdicts.solving", "verdicts.keeping")
+    allowed = ("prover.", "papers.backend_tasks", "papers.result_cache")
     assert [name for name in users if not name.removeprefix(CHECKER).startswith(allowed)] == []
 
 
-LOADER = {
-    f"{CHECKER}engine.{name}"
-    for name in ("compiled", "compiler", "native", "origins", "packaged", "ahead", "prefetching", "bounds_checks")
-}
+LOADER = {name for name in MODULES if name.startswith(f"{CHECKER}support.native.")}
 
 
 def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():
-    used = {other for name, other in import_edges() if name not in LOADER and not name.startswith(f"{CHECKER}building")}
-    assert used & LOADER == {f"{CHECKER}engine.compiled"}
+    used = {
+        other
+        for name, other in import_edges()
+        if name not in LOADER and not name.startswith(f"{CHECKER}cli.build_kernels")
+    }
+    assert used & LOADER == {f"{CHECKER}support.native.kernels"}
 
 
 def test_the_native_loader_imports_only_the_foundation():
     used = {other for name, other in import_edges() if name in LOADER} - LOADER
-    assert used <= {CHECKER + name for name in ("errors", "files", "portable", "clock", "hooks")}
+    assert used <= {f"{CHECKER}support.{name}" for name in ("errors", "files", "portable", "clock", "hooks")}
 
 
 def test_only_the_native_loader_imports_numba_and_llvmlite():

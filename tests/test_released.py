@@ -3,7 +3,6 @@
 import json
 import subprocess
 import sys
-import warnings
 from importlib import import_module
 from pathlib import Path
 
@@ -13,38 +12,86 @@ from precede import Bounds, check, read_trace
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.trace.replay import replay
-from precede.checker.support.compat import MODULES, NAMES, PACKAGE
+from precede.checker.support.compat import SILENT, read_aliases
 
 RELEASED = Path(__file__).parent / "released"
 
 
+def run_python(*arguments):
+    return subprocess.run([sys.executable, *arguments], capture_output=True, text=True)
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
 def test_every_released_module_can_be_imported():
-    names = (RELEASED / "modules.txt").read_text().split()
-    with warnings.catch_warnings(action="ignore", category=DeprecationWarning):
-        assert len([import_module(name) for name in names]) > 400
-    assert {PACKAGE + old for old in MODULES} <= set(names)
+    names = {name for file in RELEASED.rglob("modules.txt") for name in file.read_text().split()}
+    assert len([import_module(name) for name in sorted(names) if not name.endswith("__main__")]) > 800
+    assert read_aliases().keys() <= names
 
 
-def test_an_old_name_gives_the_new_module_and_says_where_it_is():
-    for old, new in MODULES.items():
-        sys.modules.pop(PACKAGE + old, None)
-        with pytest.warns(DeprecationWarning, match=f"{old} has moved to {PACKAGE}{new}$") as warned:
-            __import__(PACKAGE + old)
-        assert sys.modules[PACKAGE + old] is import_module(PACKAGE + new)
-        assert warned[0].filename == __file__
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_every_name_that_a_release_listed_in_all_can_be_imported():
+    rows = [line.split(": ") for line in (RELEASED / "names.txt").read_text().splitlines()]
+    offered = [(module, name) for module, names in rows for name in names.split()]
+    assert len(offered) > 150 and [pair for pair in offered if not hasattr(import_module(pair[0]), pair[1])] == []
 
 
-def test_a_moved_function_is_still_found_in_its_old_module():
-    for old, names in NAMES.items():
-        for name, new in names.items():
-            with pytest.warns(DeprecationWarning, match=new):
-                assert getattr(import_module(PACKAGE + old), name).__module__ == PACKAGE + new
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_every_alias_of_a_name_leads_to_an_object():
+    aliases = [(module, name) for module, (_, names) in read_aliases().items() for name in names]
+    assert len(aliases) > 3000 and [pair for pair in aliases if not hasattr(import_module(pair[0]), pair[1])] == []
+
+
+def test_a_moved_module_gives_the_same_objects_and_says_where_it_is(monkeypatch):
+    old, new = "precede.checker.question", "precede.checker.core.problem"
+    sys.modules.pop(old, None)
+    with pytest.warns(DeprecationWarning, match=f"{old} has moved to {new}$") as warned:
+        __import__(old)
+    assert warned[0].filename == __file__
+    alias, module = sys.modules[old], import_module(new)
+    assert alias.Question is module.Problem and alias.ENGINES is module.ENGINES
+    monkeypatch.setattr(alias, "Question", "patched")
+    assert module.Problem == "patched"
+
+
+def test_a_renamed_function_of_a_module_that_stayed_warns():
+    from precede.checker.tlc import values
+
+    old, new = next(iter(read_aliases()[values.__name__][1].items()))
+    with pytest.warns(DeprecationWarning, match=f"{old} is now {values.__name__}.{new}$"):
+        assert getattr(values, old) is getattr(values, new)
+    assert not hasattr(values, "no_such_name")
+
+
+def test_the_modules_of_released_manuals_and_exported_programs_do_not_warn():
+    process = run_python("-W", "error::DeprecationWarning", "-c", f"import {', '.join(sorted(SILENT))}")
+    assert (process.returncode, process.stderr) == (0, "")
+
+
+def test_no_module_is_loaded_twice():
+    program = (
+        "import sys, precede.proofs.rst_theorems, precede.checker.engine.space, precede.checker.run.judge\n"
+        "files = [vars(module).get('__file__') for name, module in sys.modules.items() if name.startswith('precede')]\n"
+        "print(len(set(filter(None, files))) == len(list(filter(None, files))) > 30)"
+    )
+    assert run_python("-c", program).stdout == "True\n"
+
+
+@pytest.mark.parametrize(
+    ("module", "code", "text"),
+    [
+        ("precede.checker.building", 2, "[--check]"),
+        ("precede.checker.pipeline.audit.generating", 0, "--events"),
+    ],
+)
+def test_an_old_module_runs_with_python_m(module, code, text):
+    process = run_python("-m", module, "--help")
+    assert process.returncode == code and text in process.stdout + process.stderr
 
 
 def test_the_old_signature_of_examine_still_works():
-    sys.modules.pop(f"{PACKAGE}choosing", None)
-    with pytest.warns(DeprecationWarning, match="exploration"):
-        from precede.checker.search.legacy import examine
+    sys.modules.pop("precede.checker.choosing", None)
+    with pytest.warns(DeprecationWarning, match="legacy"):
+        from precede.checker.choosing import examine
     bounds = Bounds(3, 2)
     result = examine(ModelCalls(load_model("rst"), bounds), bounds, ("CausalOrder",), engine="states", search="dfs")
     assert (result.verdict, result.distinct_states, result.search) == ("holds", 484, "dfs")

@@ -24,7 +24,7 @@ from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
 from .minimal import build_minimal_problem, minimal
 
-PACKAGE = Path(__file__).parent.parent.parent
+PACKAGE = Path(__file__).parents[2]
 """The folder above `checker`. Relative paths in the registry start here."""
 
 _cached_tasks: dict[tuple[object, ...], Task] = {}

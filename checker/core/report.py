@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
-from functools import partial
-from typing import TYPE_CHECKING
 
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
 from rich.text import Text
 
-from precede.checker.support.compat import moved_name
 from precede.checker.support.progress import format_bytes
 from .bounds import Bounds
 from .result import LabelCount, PropertyResult, Result
@@ -245,7 +242,3 @@ def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
 
 def _format_count(count: int | None) -> str:
     return "" if count is None else f"{count:,}" if count else "never"
-
-
-if not TYPE_CHECKING:  # the type checker should still notice a misspelt name
-    __getattr__ = partial(moved_name, __name__)

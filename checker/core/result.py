@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from precede.checker.support.formats import RESULT
-from precede.checker.support.notebook import render_html
+from precede.checker.support.hooks import html_renderers
 from precede.checker.support.stop_reason import StopReason, reason_of
 from .bounds import Bounds
 from .causal_past import MessageId
@@ -256,7 +256,7 @@ class Result:
 
     def _repr_html_(self) -> str:
         """Render the verdicts and the first counterexample in a notebook."""
-        return render_html("result_in_notebook", self)
+        return html_renderers[-1](self)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `--json`; the package `formats` describes its fields."""

@@ -11,8 +11,13 @@ other commands as functions. `precede.models` has what a model of your own is ma
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
+
+from precede.checker.support.compat import AliasFinder
+from precede.checker.support.hooks import html_renderers
+from precede.checker.support.version import VERSION as __version__
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check.result import CrossCheck
@@ -30,7 +35,6 @@ if TYPE_CHECKING:
     from precede.checker.simulation.local_runs import SimulationResult
     from precede.checker.spark.explore.query_result import QueryResult
     from precede.checker.support.stop_reason import StopReason
-    from precede.checker.support.version import VERSION as __version__
 
 __all__ = [
     "AuditResult",
@@ -52,33 +56,31 @@ __all__ = [
     "tlc",
 ]
 
-_PLACES = {
-    "AuditResult": ("pipeline.audit.result", "AuditResult"),
-    "Bounds": ("bounds", "Bounds"),
-    "Checked": ("api.results", "Checked"),
-    "CrossCheck": ("analyses.cross_check.result", "CrossCheck"),
-    "QueryResult": ("pipeline.explore.query_result", "QueryResult"),
-    "SimulationResult": ("pipeline.study.single", "SimulationResult"),
-    "StopReason": ("stop_reason", "StopReason"),
-    "Theorem": ("api.proof", "Theorem"),
-    "__version__": ("version", "VERSION"),
-    "audit": ("api.log_audit", "audit"),
-    "check": ("api.model_check", "check"),
-    "explore": ("api.exploration", "explore"),
-    "prove": ("api.proof", "prove"),
-    "query": ("api.sql_query", "query"),
-    "read_trace": ("trace", "read_trace"),
-    "simulate": ("api.simulation", "simulate"),
-    "tlc": ("api.tlc_check", "tlc"),
+_MODULES = {
+    "AuditResult": "audit.result",
+    "Bounds": "core.bounds",
+    "Checked": "api.results",
+    "CrossCheck": "analyses.cross_check.result",
+    "QueryResult": "spark.explore.query_result",
+    "SimulationResult": "simulation.local_runs",
+    "StopReason": "support.stop_reason",
+    "Theorem": "api.proof",
+    "audit": "api.log_audit",
+    "check": "api.model_check",
+    "explore": "api.exploration",
+    "prove": "api.proof",
+    "query": "api.sql_query",
+    "read_trace": "core.trace",
+    "simulate": "api.simulation",
+    "tlc": "api.tlc_check",
 }
 
 
 def _load(name: str) -> Any:
-    """A public name, loaded when it is first used: the command line does not wait for it."""
-    if name not in _PLACES:
+    """Import a public name when it is first used, so that the command line starts quickly."""
+    if name not in _MODULES:
         raise AttributeError(f"module 'precede' has no attribute {name!r}")
-    module, there = _PLACES[name]
-    value = globals()[name] = getattr(import_module(f"precede.checker.{module}"), there)
+    value = globals()[name] = getattr(import_module(f"precede.checker.{_MODULES[name]}"), name)
     return value
 
 
@@ -88,3 +90,14 @@ if not TYPE_CHECKING:  # a type checker would accept any name
 
 def __dir__() -> list[str]:
     return sorted(__all__)
+
+
+def _render_html(value: Any) -> str:
+    from precede.checker.core.trace import Trace
+    from precede.checker.output.viewer.notebook import result_html, trace_html
+
+    return trace_html(value) if isinstance(value, Trace) else result_html(value)
+
+
+sys.meta_path.insert(0, AliasFinder())
+html_renderers.append(_render_html)

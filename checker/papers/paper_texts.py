@@ -19,7 +19,7 @@ from precede.checker.support.errors import SpecificationError, UsageError
 from .loader import select_rows
 from .rows import RegistryRow
 
-FOLDER = Path(__file__).with_name("papers")
+FOLDER = Path(__file__).with_name("texts")
 CITATION = re.compile(r"\[([-+?]?)((?:C-[A-Z]+-|[A-Z]+-\d)[\w-]*)\]")
 SIGNS = {"proved": "+", "holds up to": "+", "no effect": "+", "refuted": "-", "open": "?"}
 

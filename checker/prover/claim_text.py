@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from precede.proofs.catalog import MODULES
+from precede.proofs import catalog
 from precede.proofs.framework.pasts import Pasts, some_pasts
 from precede.proofs.framework.steps import ALL_STEPS
 from precede.proofs.framework.theorem import Theorem
@@ -15,11 +15,11 @@ from precede.proofs.framework.theorem import Theorem
 
 def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]:
     """Yield lines with a claim's statement, conditions and invariant, and the function that defines each."""
-    home = next(file for file in MODULES if any(claim is one for one in file.THEOREMS))
+    home = next(file for file in catalog.MODULES if any(claim is one for one in file.THEOREMS))
     yield f"{claim.id} states: {claim.statement}"
     if claim.formula:
         yield f"  the formula says: {claim.formula}"
-    yield f"  stated in proofs/{Path(home.__file__ or '').name}"
+    yield f"  stated in {_format_path(home.__file__ or '')}"
     parts: list[tuple[str, Any, list[tuple[str, Any]]]] = []
     if claim.refutation:
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
@@ -43,4 +43,8 @@ def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]
 def _format_location(function: Any) -> str:
     code = inspect.unwrap(getattr(function, "func", function)).__code__
     name = "" if code.co_name == "<lambda>" else f", function {code.co_name}"
-    return f"proofs/{Path(code.co_filename).name}, line {code.co_firstlineno}{name}"
+    return f"{_format_path(code.co_filename)}, line {code.co_firstlineno}{name}"
+
+
+def _format_path(file: str) -> str:
+    return f"proofs/{Path(file).relative_to(Path(catalog.__file__).parent).as_posix()}"

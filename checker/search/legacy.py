@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import warnings
 from typing import Any
 
 from precede.checker.core.bounds import Bounds
@@ -14,8 +13,6 @@ from . import dispatch
 from .dispatch import CALLED_IN_NO_RUN
 
 __all__ = ["CALLED_IN_NO_RUN", "ENGINES", "examine"]
-
-warnings.warn(f"{__name__} has moved to {dispatch.__name__}", DeprecationWarning, stacklevel=2)
 
 
 def examine(calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], **options: Any) -> Result:

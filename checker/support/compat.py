@@ -1,133 +1,119 @@
-"""Old import paths: a module that a released version had is still found, with a warning that names its new place."""
+"""Keeps the module paths and names of released versions working. `aliases.json` is the one table of them.
+
+The table maps an old module to `[new module, {old name: new name}]`, all below `precede`. A name that went to yet
+another module is written `module:name`. Only a failed look-up reads the table.
+"""
 
 from __future__ import annotations
 
-import sys
+import os
 import warnings
 from collections.abc import Sequence
+from functools import cache, partial
 from importlib import import_module
-from importlib.machinery import ModuleSpec
-from types import ModuleType
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
+from operator import attrgetter
+from types import CodeType, ModuleType
 from typing import Any
 
-PACKAGE = "precede.checker."
-
-MODULES = {
-    "ablating": "analyses.step_removal",
-    "ablation": "analyses.ablation",
-    "assumptions": "analyses.assumptions",
-    "bench": "analyses.benchmark",
-    "bounded": "symbolic.bounded",
-    "cli.exchanging": "cli.trace_files",
-    "cli.looking": "cli.trace_pages",
-    "comparison": "analyses.comparison",
-    "contract": "calls.contract",
-    "engine.agreeing": "engine.symmetry_check",
-    "engine.answers": "engine.model_answers",
-    "engine.asking": "engine.missing_calls",
-    "engine.bundles": "engine.arrays",
-    "engine.compacted": "engine.hash_compaction",
-    "engine.completing": "engine.local_steps",
-    "engine.cycles": "engine.fair_cycles",
-    "engine.enabling": "engine.enabled_actions",
-    "engine.entering": "engine.visited",
-    "engine.expanding": "engine.successors",
-    "engine.explaining": "engine.witnesses",
-    "engine.helping": "engine.second_process",
-    "engine.judging": "engine.property_bits",
-    "engine.memory": "portable",
-    "engine.moving": "engine.rows",
-    "engine.naming": "engine.renaming_hashes",
-    "engine.orbits": "engine.process_symmetry",
-    "engine.preparing": "engine.step_batches",
-    "engine.sharing": "engine.shared_blocks",
-    "engine.spilling": "engine.disk_rows",
-    "engine.weights": "engine.past_detail",
-    "explained": "run.explanations",
-    "format_parts": "formats.parts",
-    "formats_of_audit": "formats.audit",
-    "formats_of_exploring": "formats.exploring",
-    "formats_of_proofs": "formats.proofs",
-    "formats_of_seeking": "formats.seeking",
-    "formats_of_study": "formats.study",
-    "formats_of_tlc": "formats.tlc",
-    "formats_of_verdicts": "formats.verdicts",
-    "growth": "analyses.growth",
-    "histories.applying": "histories.applicability",
-    "histories.comparing": "histories.symmetry_check",
-    "histories.confirming": "histories.confirmation",
-    "histories.filing": "histories.index",
-    "histories.labelled": "histories.label_coverage",
-    "histories.noting": "histories.violations",
-    "labels": "loading.labels",
-    "local": "run.local",
-    "minimal": "symbolic.minimal",
-    "minimal_cuts": "symbolic.past_as_run",
-    "packet_size": "calls.packet_size",
-    "pipeline.audit.columns": "pipeline.audit.readers.columns",
-    "pipeline.audit.compiled": "engine.compiled",
-    "pipeline.audit.expressions": "pipeline.audit.readers.expressions",
-    "pipeline.audit.matching": "pipeline.audit.readers.matching",
-    "pipeline.audit.ndjson": "pipeline.audit.readers.ndjson",
-    "pipeline.audit.own_traces": "pipeline.audit.readers.own_traces",
-    "pipeline.audit.shiviz": "pipeline.audit.readers.shiviz",
-    "pipeline.compiling": "engine.compiled",
-    "pipeline.explore.asking": "engine.space",
-    "pipeline.explore.wire": "trace.values",
-    "refutations": "symbolic.refutations",
-    "scenario_order": "scenario.order",
-    "seeking.exhausting": "seeking.smaller_bounds",
-    "seeking.mutating": "seeking.mutations",
-    "seeking.preferring": "seeking.preferences",
-    "seeking.reducing": "seeking.reductions",
-    "seeking.remembering": "seeking.call_cache",
-    "seeking.scripting": "seeking.scenario_text",
-    "seeking.searching": "seeking.search",
-    "seeking.walking": "seeking.walks",
-    "selection": "loading.readings",
-    "settings": "loading.settings",
-    "side_by_side": "analyses.joint_run",
-    "sizes": "analyses.sizes",
-    "system": "run.system",
-    "tlc.listed": "analyses.tlc_runs",
-    "trace.rejudge": "run.violations",
-    "trace.story": "trace.consistency",
-    "user_code": "loading.user_code",
-    "values": "calls.values",
-    "verdicts.asking": "cli.evidence",
-}
-"""Old name and new name, both within `precede.checker`."""
-
-NAMES = {
-    "report": {"comparison_lines": "tlc.text", "state_set_lines": "tlc.text"},
-    "tlc.mapping": {"as_it_is": "tlc.shape", "fields_of": "tlc.shape"},
-}
-"""For a module that has stayed: the functions that have left it, and their new modules."""
+PREFIX = "precede."
+SILENT = frozenset(
+    f"precede.checker.{name}"
+    for name in (
+        "bounds", "calls", "errors", "event_text", "loading", "properties", "result", "run", "run.judge", "scenario",
+        "seeking", "seeking.judging", "trace",
+    )
+)  # fmt: skip
+"""Old modules that give no DeprecationWarning, because released manuals and exported programs import them."""
 
 
-def moved_name(module: str, name: str) -> Any:
-    """The function that `module` had under this name, with a warning. Raises AttributeError for any other name."""
-    new = NAMES[module.removeprefix(PACKAGE)].get(name)
-    if new is None:
+@cache
+def read_aliases() -> dict[str, tuple[str, dict[str, str]]]:
+    """Return the new module and the changed names of each old module, by full module name."""
+    import json
+
+    with open(os.path.join(os.path.dirname(__file__), "aliases.json"), encoding="utf-8") as file:
+        return {PREFIX + old: (PREFIX + new, names) for old, (new, names) in json.load(file).items()}
+
+
+def resolve_name(module: str, fallback: Any, name: str) -> Any:
+    """Return what `module` used to call `name`, or else `fallback(name)`. Raises AttributeError if there is neither."""
+    if not name.startswith("_"):
+        new_module, names = read_aliases().get(module, (module, {}))
+        if name in names:
+            home, _, new_name = names[name].rpartition(":")
+            home = PREFIX + home if home else new_module
+            if new_module == module:  # a moved module has warned when it was imported
+                warnings.warn(f"{module}.{name} is now {home}.{new_name}", DeprecationWarning, stacklevel=2)
+            return attrgetter(new_name)(import_module(home))
+        child = f"{module}.{name}"
+        if child in read_aliases() and (read_aliases()[child][0] != child):
+            return import_module(child)
+    if fallback is None:
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
-    warnings.warn(f"{module}.{name} has moved to {PACKAGE}{new}", DeprecationWarning, stacklevel=2)
-    return getattr(import_module(PACKAGE + new), name)
+    return fallback(name)
 
 
-class MovedModules:
-    """A finder and loader for `sys.meta_path`. The old name and the new one give the same module object."""
+class ModuleAlias(ModuleType):
+    """A moved module under its old path. Reads and assignments go to the new module."""
 
-    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
-        """How to load `name` if it is an old name, else None."""
-        is_old = name.startswith(PACKAGE) and name.removeprefix(PACKAGE) in MODULES
-        return ModuleSpec(name, self) if is_old else None  # type: ignore[arg-type]
+    def __getattr__(self, name: str) -> Any:
+        new_module, names = read_aliases()[self.__name__]
+        module = import_module(new_module)
+        if name == "__all__":
+            return [*names, *getattr(module, name, [each for each in vars(module) if not each.startswith("_")])]
+        return resolve_name(self.__name__, partial(getattr, module), name)
 
-    def create_module(self, spec: ModuleSpec) -> None:
-        """Let Python make an empty module; `exec_module` replaces it."""
+    def __setattr__(self, name: str, value: Any) -> None:
+        new_module, names = read_aliases()[self.__name__]
+        if name.startswith("__") or f"{self.__name__}.{name}" in read_aliases():
+            if name.startswith("__") or not hasattr(self, name) or isinstance(getattr(self, name), ModuleType):
+                super().__setattr__(name, value)
+        else:
+            home, _, new_name = names.get(name, name).rpartition(":")
+            setattr(import_module(PREFIX + home if home else new_module), new_name, value)
+
+    def __dir__(self) -> list[str]:
+        return sorted(self.__all__)
+
+
+class _RenamingLoader(SourceFileLoader):
+    """Loads a module as usual, and lets it answer to the old names of its members."""
 
     def exec_module(self, module: ModuleType) -> None:
-        """Warn, and put the module from the new place under the old name."""
-        old = module.__name__
-        new = PACKAGE + MODULES[old.removeprefix(PACKAGE)]
-        warnings.warn(f"{old} has moved to {new}", DeprecationWarning, stacklevel=2)
-        sys.modules[old] = import_module(new)
+        super().exec_module(module)
+        vars(module)["__getattr__"] = partial(resolve_name, module.__name__, vars(module).get("__getattr__"))
+
+
+class AliasFinder:
+    """The finder for `sys.meta_path`, and the loader of moved modules."""
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: ModuleType | None = None) -> ModuleSpec | None:
+        """Return how to load a module of the checker or the proofs; None for all others."""
+        if not name.startswith(("precede.checker.", "precede.proofs.")):
+            return None
+        spec = PathFinder.find_spec(name, path, target)
+        if spec is not None and spec.origin is not None:  # without an origin it is a folder that an upgrade left behind
+            if type(spec.loader) is SourceFileLoader:
+                spec.loader = _RenamingLoader(name, spec.origin)
+            return spec
+        if name not in read_aliases():
+            return None
+        is_package = any(other.startswith(f"{name}.") for other in read_aliases())
+        return ModuleSpec(name, self, is_package=is_package)  # type: ignore[arg-type]
+
+    def create_module(self, spec: ModuleSpec) -> ModuleType:
+        """Return the alias of a moved module."""
+        return ModuleAlias(spec.name)
+
+    def exec_module(self, module: ModuleType) -> None:
+        """Warn that the module has moved, and import it from its new place."""
+        old, new = module.__name__, read_aliases()[module.__name__][0]
+        if old not in SILENT:
+            warnings.warn(f"{old} has moved to {new}", DeprecationWarning, stacklevel=2)
+        import_module(new)
+
+    def get_code(self, name: str) -> CodeType:
+        """Return the code that `python -m OLD_NAME` runs."""
+        call = f"runpy.run_module({read_aliases()[name][0]!r}, run_name='__main__', alter_sys=True)"
+        return compile(f"import runpy; {call}", name, "exec")

@@ -1,4 +1,4 @@
-"""Callbacks from the checker to the command line. It imports nothing of precede, since every command loads it."""
+"""Callbacks from lower layers to the interfaces. It imports nothing of precede, since every command loads it."""
 
 from __future__ import annotations
 
@@ -10,6 +10,9 @@ before_first_file: list[Callable[[Path], None]] = []
 
 notice_handlers: list[Callable[[str], None]] = []
 """Functions that show a notice to the user. Only the command line adds one, so the library stays silent."""
+
+html_renderers: list[Callable[[object], str]] = []
+"""Functions that render a result or a trace for a notebook; the last one is used. The package `precede` adds one."""
 
 
 def notify(notice: str) -> None:

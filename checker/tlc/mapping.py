@@ -18,13 +18,11 @@ the sender of a packet, which is that of its message.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from functools import lru_cache, partial
-from typing import TYPE_CHECKING
+from functools import lru_cache
 
 from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.tla_specs import get_model_class
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit
-from precede.checker.support.compat import moved_name
 from precede.checker.support.errors import SpecificationError
 from precede.models import Packet
 from .state_mappings import STATE_MAPPINGS
@@ -116,7 +114,3 @@ def _map_channels(model: str, transits: Sequence[PacketInTransit], processes: in
     form = tuple if queues else frozenset
     ids = range(1, processes + 1)
     return tuple(tuple(form(between.get((i, j), ())) for j in ids) for i in ids)
-
-
-if not TYPE_CHECKING:  # the type checker should still notice a misspelt name
-    __getattr__ = partial(moved_name, __name__)

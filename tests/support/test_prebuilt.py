@@ -49,8 +49,8 @@ def called_from_python(module: Any) -> set[str]:
 
 def test_every_kernel_that_python_calls_is_in_the_package() -> None:
     called: set[str] = set()
-    for room in ("engine", "histories", "pipeline.explore", "pipeline.audit"):
-        package = import_module(f"precede.checker.{room}")
+    for name in ("search.explicit", "search.histories", "spark.explore", "audit"):
+        package = import_module(f"precede.checker.{name}")
         for found in pkgutil.iter_modules(package.__path__, f"{package.__name__}."):
             called |= called_from_python(import_module(found.name))
     assert len(called) > 80

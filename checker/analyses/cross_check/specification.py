@@ -65,7 +65,7 @@ def generate_modules(problem: Problem) -> dict[str, str]:
 
 
 def _compare_with_python(problem: Problem) -> None:
-    """Raise Outside where random runs show that the formulas of a model that is not direct leave something out."""
+    """Raise Unsupported where random runs show that the formulas of a model that is not direct leave something out."""
     from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, sample_protocol
     from precede.checker.prover.symexec.protocol import translate_protocol
 

@@ -17,13 +17,13 @@ from . import (
     ks,
     ks_conditions,
     ks_entries,
+    ks_quantities,
     ks_steps,
     relations,
     sa,
     sa_merge,
     sa_sizes,
 )
-from . import ks_quantities as ks_sets
 from .registry import CLAIMS, Claim, claim
 
 __all__ = [
@@ -42,7 +42,7 @@ __all__ = [
     "ks",
     "ks_conditions",
     "ks_entries",
-    "ks_sets",
+    "ks_quantities",
     "ks_steps",
     "relations",
     "sa",

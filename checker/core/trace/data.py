@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from precede.checker.support.notebook import render_html
+from precede.checker.support.hooks import html_renderers
 from precede.models import Message
 from ..bounds import Bounds
 from ..causal_past import MessageId
@@ -199,7 +199,7 @@ class Trace:
 
     def _repr_html_(self) -> str:
         """Render the run in a notebook, as an interactive viewer."""
-        return render_html("trace_in_notebook", self)
+        return html_renderers[-1](self)
 
     def state_before(self, number: int, process: int) -> Value:
         """Return the state of a process just before step `number` (counted from 0)."""

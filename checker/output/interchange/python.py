@@ -20,12 +20,12 @@ _TEMPLATE = '''"""{title}
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.semantics.event_text import describe
 from precede.checker.core.loading import load_model
 from precede.checker.core.properties import select_properties
 from precede.checker.core.result import {events}
 from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.monitor import Judge
+from precede.checker.core.semantics.event_text import describe
+from precede.checker.core.semantics.monitor import Monitor
 {more}
 bounds = {bounds}
 model = load_model({model!r}, {readings!r}, {settings!r})
@@ -34,12 +34,12 @@ schedule = [
 {schedule}
 ]
 
-judge = Judge(select_properties({judged!r}, model.model, {model!r}))
-wrong = set(judge.wrong_at_start(run))
+monitor = Monitor(select_properties({judged!r}, model.model, {model!r}))
+wrong = set(monitor.wrong_at_start(run))
 for number, event in enumerate(schedule, 1):
     before = dict(run.locals)
     taken = run.apply(event)
-    wrong |= judge.wrong_after(run, before, taken)
+    wrong |= monitor.wrong_after(run, before, taken)
     print(number, describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
 {stuck}for process, state in run.states.items():
     print("process", process, state)

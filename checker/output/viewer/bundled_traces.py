@@ -10,7 +10,7 @@ from precede.checker.papers.loader import load_registry
 from precede.checker.papers.rows import RegistryRow
 from .gallery import Exhibit
 
-FOLDERS = (("precede.proofs", "refutations"), ("precede.checker.papers", "witnesses"))
+FOLDERS = (("precede.proofs", "refutations"), ("precede.checker.papers", "counterexamples"))
 FEATURED = {
     "BSS-5b": "Checking only the sender's counter lets an answer overtake its question",
     "RST-1b": "The receiver of a multicast must count the other copies too",

@@ -26,7 +26,7 @@ MAX_IDLE_ROUNDS = 50
 
 
 class Simulator:
-    """A seeded run. Its methods raise Violation, ModelError, PropertyError, and whatever `poll` raises.
+    """A seeded run. Its methods raise ShrunkViolation, ModelError, PropertyError, and whatever `poll` raises.
 
     `poll` is called regularly. The channels in `delayed` transport nothing, and the processes in `reversing` are
     offered the newest packet first where the channel allows that.

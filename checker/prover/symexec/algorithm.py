@@ -142,7 +142,7 @@ def overrides(model: Model, name: str) -> bool:
 
 
 def require_supported_model(model: Model) -> None:
-    """Raise Outside for the kinds of models that no proof covers. Each translation of a model begins here."""
+    """Raise Unsupported for the kinds of models that no proof covers. Each translation of a model begins here."""
     forget_checked_caches()
     with locate_errors(source_location(model.receive)):
         for kind in (Message, Packet, Signal):  # the methods get these without calling their classes

@@ -29,7 +29,7 @@ def forget_checked_caches() -> None:
 
 
 def require_cacheable(function: Any, arguments: SymTuple) -> None:
-    """Raise Outside unless a cached function returns for these arguments what it would return without its cache."""
+    """Raise Unsupported unless a cached function returns for these arguments what it would return without its cache."""
     for argument in arguments.items:
         if not isinstance(argument, FunctionType | BuiltinFunctionType | Model):
             require_hashable(argument)
@@ -64,7 +64,7 @@ def _lifted_or_none(value: Any) -> Value:
 
 
 def _require_current(function: Any) -> None:
-    """Raise Outside if the cache holds a result that was changed, or computed with other globals or other code."""
+    """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code."""
     samples = {}
     for args, keywords in _cached_calls(function):
         try:

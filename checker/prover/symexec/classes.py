@@ -50,7 +50,7 @@ def is_descriptor(member: Any) -> bool:
 
 
 def is_record(kind: Any) -> bool:
-    """Return whether this is a named tuple or a dataclass. Raises Outside if it does more than hold its fields."""
+    """Return whether this is a named tuple or a dataclass. Raises Unsupported if it does more than hold its fields."""
     if not isinstance(kind, type):
         return False
     if dataclasses.is_dataclass(kind):

@@ -181,7 +181,7 @@ class Expressions(Library):
         return Closure(node, self.scope, {arg.arg: self.evaluate(default) for arg, default in defaults})
 
     def _check_annotation(self, node: ast.expr) -> None:
-        """Raise Outside unless a type expression reads only global names, and Python evaluates it without an error."""
+        """Raise Unsupported unless a type expression reads only global names, and Python evaluates it without an error."""
         function = self.scope.function
         local = {*function.__code__.co_varnames, *function.__code__.co_cellvars, *self.scope.local_names}
         if local.isdisjoint(mentioned_names(node)) and not any(isinstance(x, ast.Call) for x in ast.walk(node)):

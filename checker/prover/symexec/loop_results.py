@@ -50,7 +50,7 @@ class ResultLists:
         return repeated._replace(test=t.and_(repeated.test, hide(added.test)), item=v.map_terms(added.item, hide))
 
     def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
-        """Return the packets or the messages of the Step that each path through the body adds. Raises Outside."""
+        """Return the packets or the messages of the Step that each path through the body adds. Raises Unsupported."""
         found, order = [list[Branch]() for _ in range(2 * paths)], []
         for branch in v.branches(results):
             parts = t.conjuncts(branch.test)

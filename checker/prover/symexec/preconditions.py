@@ -35,14 +35,14 @@ def is_string(value: Value) -> bool:
 
 
 def require_data(value: Value, use: str) -> None:
-    """Raise Outside if the value contains an object whose operators are unknown. `use` is a participle."""
+    """Raise Unsupported if the value contains an object whose operators are unknown. `use` is a participle."""
     for part in components(value):
         if not (part is None or isinstance(part, Term | SymTuple | SymCollection | v.Maybe | str | SymString)):
             raise Unsupported(f"{v.describe(part)} is {use}", "use numbers, strings, tuples and sets")
 
 
 def require_hashable(value: Value) -> None:
-    """Raise Outside unless the value can be an item of a set or the key of a dict."""
+    """Raise Unsupported unless the value can be an item of a set or the key of a dict."""
     require_data(value, "hashed")
     if mutable_depth(value):
         raise Unsupported(
@@ -51,7 +51,7 @@ def require_hashable(value: Value) -> None:
 
 
 def require_eager(value: Value) -> None:
-    """Raise Outside if a collection holds an iterator or a local function: these read variables at a later time."""
+    """Raise Unsupported if a collection holds an iterator or a local function: these read variables at a later time."""
     for part in components(value) if isinstance(value, SymTuple | SymCollection) else ():
         if isinstance(part, OneShotIterator | Closure):
             raise Unsupported(f"{part.noun} is kept in a collection", "keep numbers, tuples and sets there")
@@ -76,7 +76,7 @@ def _family(value: SymTuple | SymCollection) -> Any:
 
 
 def require_one_type(a: SymCollection, b: SymCollection) -> None:
-    """Raise Outside if it matters which of two equal items of these collections Python keeps."""
+    """Raise Unsupported if it matters which of two equal items of these collections Python keeps."""
     for x, y in product(_children(a), _children(b)):
         if are_confusable(x, y):
             raise Unsupported(

@@ -20,9 +20,9 @@ Definition = ast.FunctionDef | ast.Lambda
 
 
 def find_definition(function: FunctionType) -> Definition:
-    """Return the syntax tree of a function. Raises Outside if its source is missing, or has changed since loading."""
+    """Return the syntax tree of a function. Raises Unsupported if its source is missing, or has changed since loading."""
     code = function.__code__
-    if function.__builtins__ is not vars(builtins):
+    if function.__builtins__ is not vars(builtins):  # type: ignore[attr-defined]
         raise Unsupported(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
     linecache.checkcache(code.co_filename)
     source = "".join(linecache.getlines(code.co_filename))

@@ -168,7 +168,7 @@ def collection_matches(value, real, world, at, typed):
 
 
 def compare_function(source, random, inputs=12):
-    """Count the outcomes of the function `code` on random inputs. Raises Outside, or AssertionError at a difference."""
+    """Count the outcomes of the function `code` on random inputs. Raises Unsupported, or AssertionError at a difference."""
     code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
     if is_lazy := isinstance(value.value if isinstance(value, v.Maybe) else value, OneShotIterator):

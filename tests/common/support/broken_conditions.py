@@ -12,7 +12,7 @@ from functools import cache
 
 import z3
 
-from mutated_modules import PACKAGE, Mutant, install_mutant
+from mutated_modules import Mutant, full_name, install_mutant
 from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.pasts import some_pasts
 from precede.proofs.framework.steps import ALL_STEPS
@@ -48,9 +48,7 @@ class Obligations:
 
 def collect_obligations(module: str) -> Obligations:
     """Collect the obligations of the theorems about a module, as it is currently loaded."""
-    files = [
-        importlib.import_module(f"{PACKAGE}.{name}") for name in THEOREM_MODULES.get(module, (f"{module}_theorems",))
-    ]
+    files = [importlib.import_module(full_name(name)) for name in THEOREM_MODULES.get(module, (f"{module}_theorems",))]
     claims = [claim for file in files for claim in file.THEOREMS]
     inductions = {one.name: one for claim in claims for one in claim.rests_on}
     conditions = {c.name: c for one in inductions.values() for c in one.conditions()}

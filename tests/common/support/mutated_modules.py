@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache
+from importlib import import_module
 from pathlib import Path
 from types import ModuleType
 
@@ -21,6 +22,12 @@ import precede.proofs
 
 PACKAGE = "precede.proofs"
 PROOFS_FOLDER = Path(precede.proofs.__file__).parent
+FILES = {
+    path.stem: path
+    for path in PROOFS_FOLDER.rglob("*.py")
+    if path.stem != "__init__" and path.parent != PROOFS_FOLDER / "bounded"
+}
+"""The source of each module of the hand-written proofs, by its name without the package."""
 NON_TRANSITION_FUNCTIONS = ("some_state", "initial", "facts", "invariant", "lemmas", "some_registers")
 """Functions that define states or invariants rather than transitions. They are not mutated."""
 FIXED_ARGUMENTS = frozenset(
@@ -52,7 +59,7 @@ class Mutant:
 
 def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[Mutant]:
     """All mutants of a module, or of these functions of it."""
-    tree = ast.parse((PROOFS_FOLDER / f"{module}.py").read_text())
+    tree = ast.parse(FILES[module].read_text())
     fields = {
         item.target.id
         for one in tree.body if isinstance(one, ast.ClassDef)
@@ -174,7 +181,7 @@ def _replace_node(tree: ast.Module, node: ast.expr, new: ast.expr) -> ast.Module
 
 def mutant_from_edit(module: str, old: str, new: str) -> Mutant:
     """Return the mutant in which `new` replaces `old`, which must occur exactly once."""
-    source = (PROOFS_FOLDER / f"{module}.py").read_text()
+    source = FILES[module].read_text()
     assert source.count(old) == 1, f"{module}: {source.count(old)} times {old!r}"
     return Mutant(module, "", (0, 0), old, new, ast.parse(source.replace(old, new)))
 
@@ -184,12 +191,13 @@ def install_mutant(mutant: Mutant) -> Iterator[None]:
     """Temporarily replace the module by its mutant; its dependants are imported afresh."""
     kept = {name: module for name, module in sys.modules.items() if name.startswith(f"{PACKAGE}.")}
     for name in dependants(mutant.module):
-        sys.modules.pop(f"{PACKAGE}.{name}", None)
-    full = f"{PACKAGE}.{mutant.module}"
+        if sys.modules.pop(full_name(name), None):
+            vars(sys.modules[full_name(name).rpartition(".")[0]]).pop(name, None)
+    full = full_name(mutant.module)
     module = ModuleType(full)
-    module.__package__, module.__file__ = PACKAGE, str(PROOFS_FOLDER / f"{mutant.module}.py")
+    module.__package__, module.__file__ = full.rpartition(".")[0], str(FILES[mutant.module])
     sys.modules[full] = module
-    setattr(precede.proofs, mutant.module, module)
+    setattr(import_module(module.__package__), mutant.module, module)
     try:
         source = ast.unparse(mutant.tree).replace("from z3 import ", "from z3 import Exists, ForAll, Not, Or, And, ", 1)
         exec(compile(source, full, "exec"), module.__dict__)
@@ -200,7 +208,13 @@ def install_mutant(mutant: Mutant) -> Iterator[None]:
                 del sys.modules[name]
         sys.modules.update(kept)
         for name, module in kept.items():
-            setattr(precede.proofs, name.rpartition(".")[2], module)
+            package, _, stem = name.rpartition(".")
+            setattr(sys.modules[package], stem, module)
+
+
+def full_name(module: str) -> str:
+    """Return the import path of a module of the proofs."""
+    return ".".join((PACKAGE, *FILES[module].relative_to(PROOFS_FOLDER).with_suffix("").parts))
 
 
 @cache
@@ -215,12 +229,13 @@ def dependants(module: str) -> tuple[str, ...]:
 @cache
 def imports() -> dict[str, set[str]]:
     """The modules that each module imports from."""
-    statement = re.compile(r"^from \.(\w*) import (\([^)]*\)|.*)$", re.MULTILINE)
+    statement = re.compile(r"^from ((?:\.|precede\.proofs)[\w.]*) import (\([^)]*\)|.*)$", re.MULTILINE)
     return {
-        path.stem: {
+        stem: {
             name
             for source, names in statement.findall(path.read_text())
-            for name in ([source] if source else re.findall(r"\w+", names))
+            for name in (source.rpartition(".")[2], *re.findall(r"\w+", names))
+            if name in FILES
         }
-        for path in PROOFS_FOLDER.glob("*.py")
+        for stem, path in FILES.items()
     }

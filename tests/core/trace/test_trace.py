@@ -81,13 +81,13 @@ def test_the_same_run_gives_the_same_bytes_under_every_hash_seed(tmp_path):
     program = (
         "import sys; sys.path.insert(0, sys.argv[1])\n"
         "from schedules import random_trace; from precede.checker.core.bounds import Bounds\n"
-        "from precede.checker.core.trace import write_trace; from precede.checker.core.diagram import draw\n"
-        "t = random_trace('ks', Bounds(4, 6), 25); write_trace(t, sys.argv[2]); print(draw(t))"
+        "from precede.checker.core.trace import write_trace; from precede.checker.core.diagram import draw_diagram\n"
+        "t = random_trace('ks', Bounds(4, 6), 25); write_trace(t, sys.argv[2]); print(draw_diagram(t))"
     )
     found = []
     for seed in ("1", "2"):
         path = tmp_path / f"{seed}.json"
-        command = [sys.executable, "-c", program, str(Path(__file__).parents[2] / "common"), str(path)]
+        command = [sys.executable, "-c", program, str(Path(__file__).parents[2] / "common" / "fixtures"), str(path)]
         drawn = subprocess.run(command, env={**os.environ, "PYTHONHASHSEED": seed}, capture_output=True, check=True)
         found.append((path.read_bytes(), drawn.stdout))
     assert found[0] == found[1]

@@ -34,7 +34,7 @@ from precede.checker.search.directed.minimization import shrink_trace
 from precede.checker.search.directed.walks import Walk
 from precede.checker.search.explicit import explore
 
-COMMON = Path(__file__).parents[2] / "common"
+COMMON = Path(__file__).parents[2] / "common" / "fixtures"
 PLANTED = COMMON / "planted_bugs.py"
 MODELS = COMMON / "toy_models.py"
 
