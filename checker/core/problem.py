@@ -12,8 +12,8 @@ from .bounds import Bounds
 from .loading.model_options import parse_process_sets
 
 if TYPE_CHECKING:
-    from precede.checker.search.explicit import Limits
     from precede.models import Model
+    from .limits import Limits
     from .model_calls import ModelCalls
     from .properties import UserProperty
     from .scenario import Scenario
