@@ -61,3 +61,9 @@ def test_bounds_checks_change_no_answer(lines, tmp_path):
     loaded, expected = run_jobs(lines, tmp_path / "native", PRECEDE_BOUNDS_CHECKS="0")
     assert loaded > 30
     assert run_jobs(lines, tmp_path / "checked", PRECEDE_BOUNDS_CHECKS="1", NUMBA_OPT="0") == (0, expected)
+
+
+def test_the_kernels_of_spark_workers_stay_in_bounds(tmp_path):
+    program = "from precede.checker.cli.build_kernels.workloads import exercise_spark_tasks; exercise_spark_tasks()"
+    environment = os.environ | {"PRECEDE_BOUNDS_CHECKS": "1", "NUMBA_OPT": "0"}
+    subprocess.run([sys.executable, "-c", program], cwd=tmp_path, env=environment, check=True)

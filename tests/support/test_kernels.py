@@ -195,6 +195,7 @@ def test_with_bounds_checks_an_index_out_of_range_raises(folder: Path, monkeypat
     monkeypatch.setitem(globals(), "element", kernels.inlined(element))
     monkeypatch.setattr(size, "functions", {Inner: kernels.kernel(row_sum)})
     checked, inner = kernels.kernel(tenfold), Inner(np.arange(12, dtype=np.int32).reshape(6, 2), np.array([1]))
+    checked.prepare((inner,))
     assert checked(inner) == 10 + 11
     with pytest.raises(IndexError):
         checked(inner._replace(rows=inner.rows[:5]))

@@ -25,12 +25,16 @@ class CheckedKernel(Kernel):
 
     def __call__(self, *arguments: Any) -> Any:
         """Call the kernel. Raises IndexError for an index out of range, and TypeError as `Kernel` does."""
+        self.prepare(arguments)
+        return _jit(self)(*arguments)
+
+    def prepare(self, arguments: tuple[Any, ...]) -> None:
+        """Compile the kernel for arguments of these types, without calling it."""
         marshal_arguments(arguments)  # refuse the arguments that the loader refuses
         dispatcher, signature = _jit(self), tuple(map(numba.typeof, arguments))
         if signature not in dispatcher.signatures:
             with pause_time_limit("the compilation of a kernel"):
                 dispatcher.compile(signature)
-        return dispatcher(*arguments)
 
 
 def _skip_prefetch(values: Any, index: Any) -> None:
