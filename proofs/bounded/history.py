@@ -67,8 +67,8 @@ class History:
     def _record_dependency(self, number: int, taken: SymbolicStep) -> None:
         """Record the messages whose sends an event semantically depends on, including its own."""
         earlier = range(1, number)
-        must = {q: disj(both(bit, self._ancestors[u][q]) for u, bit in taken.depends_on.items() if q in self._ancestors[u])
-                for q in earlier}  # fmt: skip
+        parents = [(bit, self._ancestors[u]) for u, bit in taken.depends_on.items()]
+        must = {q: disj(both(bit, ancestors[q]) for bit, ancestors in parents if q in ancestors) for q in earlier}
         came = {q: disj(both(bit, True if r == q else self._predecessors[r].get(q, False))
                         for r, bit in taken.receives.items() if q <= r)
                 for q in earlier}  # fmt: skip

@@ -211,8 +211,8 @@ def remove_repeated(messages: Messages, CI: Tuples) -> Tuples:
     """Remove from each D the destinations that later tuples of the same sender list (R8)."""
     after: Tuples = {}
     for (q, D), bit in CI.items():
-        stays = {d: neg(disj(both(messages.same_sender(q, u), lists_destination(CI, u, d)) for u in messages.slots if q < u))
-                 for d in D}  # fmt: skip
+        later = [u for u in messages.slots if q < u]
+        stays = {d: neg(disj(both(messages.same_sender(q, u), lists_destination(CI, u, d)) for u in later)) for d in D}
         for E in subsets(D):
             after[q, E] = either(after.get((q, E), False), both(bit, equals_set(stays, E)))
     return after

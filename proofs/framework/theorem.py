@@ -128,6 +128,6 @@ class Paper:
         conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: (),
         **more: Any,
     ) -> Theorem:
-        """Return the claim stated at `place` in the paper, such as "Lemma 2"; `more` are further fields of `Theorem`."""
+        """Return the claim at `place` in the paper, such as "Lemma 2". `more` are further fields of `Theorem`."""
         more = {"rests_on": self.rests_on, "assumptions": self.assumptions, **more}
         return Theorem(id, f"{self.citation}, {place}", statement, conditions=conditions, **more)

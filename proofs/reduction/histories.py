@@ -1,7 +1,7 @@
-"""Z3 model for the soundness proof of the histories engine: its closure covers every run of any model with local steps.
+"""Proof that the histories engine is sound: a property that holds throughout its closure holds in every run.
 
-The engine (checker/search/histories/README.md) computes a closure, a set of process states and copies annotated with their
-causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
+The engine (checker/search/histories/README.md) computes a closure, a set of process states and copies annotated with
+their causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
 arbitrary.
 
 Here a `Message` stands for an event, that is, any step that transmits packets. The model is an arbitrary relation in

@@ -1,7 +1,7 @@
-"""Z3 model for proving the histories engine exact with full pasts: compatible states and copies occur together.
+"""Proof that the histories engine is exact with full pasts: every compatible state and copy occur together in a run.
 
-See "When it is exact" in checker/search/histories/README.md; `histories` defines the symbols. Unlike there, two events may be
-the same send in different runs, so the events of a process are ordered only within one past.
+See "When it is exact" in checker/search/histories/README.md; `histories` defines the symbols. Unlike there, two events
+may be the same send in different runs, so the events of a process are ordered only within one past.
 
 The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
 and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver

@@ -66,16 +66,20 @@ def replay_succeeds(steps: Steps) -> Iterable[Condition]:
     yield Condition("no other event is made", end, ForAll([m], S.made(m) == union(m)))
 
 
+def exactness(steps: Steps) -> Iterable[Condition]:
+    """Return the conditions of both parts of the proof."""
+    return [*rule_conditions(steps), *replay_induction(steps).conditions(), *replay_succeeds(steps)]
+
+
 THEOREMS = (
     Theorem("H-EXACT", "checker/search/histories/README.md",
-          "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "
-          "makes just the events that they know",
-          conditions=lambda steps: [*rule_conditions(steps), *replay_induction(steps).conditions(), *replay_succeeds(steps)],
-          witness=lambda: replay_induction(ALL_STEPS).witnesses(), steps=LABELS,
-          assumptions=("an event tells the state of its process and what its copies carry (of direct models: both are "
-                       "functions of the past)",
-                       "channels are unordered or FIFO, and lose and repeat no copy"),
-          on_paper=("minimal", "script", "closure"),
-          formula="the events that the two know can be made one after another, each with just its past, after which "
-                  "the receiver knows what the state knows, and the copy is in transit"),
+            "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "
+            "makes just the events that they know", conditions=exactness,
+            witness=lambda: replay_induction(ALL_STEPS).witnesses(), steps=LABELS,
+            assumptions=("an event tells the state of its process and what its copies carry (of direct models: both "
+                         "are functions of the past)",
+                         "channels are unordered or FIFO, and lose and repeat no copy"),
+            on_paper=("minimal", "script", "closure"),
+            formula="the events that the two know can be made one after another, each with just its past, after which "
+                    "the receiver knows what the state knows, and the copy is in transit"),
 )  # fmt: skip

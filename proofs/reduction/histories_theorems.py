@@ -94,13 +94,14 @@ def coverage(steps: Steps) -> Iterable[Condition]:
 
 THEOREMS = (
     Theorem("H-COVER", "checker/search/histories/README.md",
-          "every run is covered: what no local step of the closure violates is violated in no run",
-          conditions=lambda steps: [*coverage_induction(steps).conditions(), *coverage(steps)],
-          witness=lambda: coverage_induction(ALL_STEPS).witnesses(), steps=LABELS,
-          assumptions=("a step is taken by one process from its own state and at most one copy",
-                       "channels are unordered or FIFO; a copy and its receiver's state decide if it may be overtaken",
-                       "the closure allows the losses and duplicates of the run; how it counts them is not proved"),
-          formula="each process state and copy of a reachable global state is in the closure, and a copy in transit is "
-                  "compatible with the state of its receiver; so a property of states, pairs or steps that nothing in "
-                  "the closure violates holds in every run"),
+            "every run is covered: what no local step of the closure violates is violated in no run",
+            conditions=lambda steps: [*coverage_induction(steps).conditions(), *coverage(steps)],
+            witness=lambda: coverage_induction(ALL_STEPS).witnesses(), steps=LABELS,
+            assumptions=("a step is taken by one process from its own state and at most one copy",
+                         "channels are unordered or FIFO; a copy and its receiver's state decide if it may be "
+                         "overtaken",
+                         "the closure allows the losses and duplicates of the run; how it counts them is not proved"),
+            formula="each process state and copy of a reachable global state is in the closure, and a copy in transit "
+                    "is compatible with the state of its receiver; so a property of states, pairs or steps that "
+                    "nothing in the closure violates holds in every run"),
 )  # fmt: skip

@@ -22,7 +22,7 @@ PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 def step_actions(f, taken):
     p, own = taken.event.process, "take_own" in f.tie.actions
     if isinstance(taken.event, InternalEvent):
-        yield "pass_on", (p, taken.transmitted[0].packet.to)
+        yield "pass_token", (p, taken.transmitted[0].packet.to)
     elif isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
     elif isinstance(taken.taken.packet, Signal):
@@ -61,7 +61,7 @@ def build_mapping(model, system, holds, **more):
     actions = {
         "send": (PROCESS_AND_MESSAGE, system.send),
         "receive": (PROCESS_AND_MESSAGE, system.receive),
-        "pass_on": (TWO_PROCESSES, system.pass_on),
+        "pass_token": (TWO_PROCESSES, system.pass_token),
         "take_token": ((Process,), system.take_token),
     }
     observed = {

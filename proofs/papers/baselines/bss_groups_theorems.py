@@ -100,11 +100,12 @@ def refute_partial_merge() -> list[Condition]:
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
 CHECK_ARGS = ("bss-groups", "--reading", "BSS-3c", "--processes", "3", "--sends", "3", "--dests", "unicast")
 THEOREMS = (
-    Theorem("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,), safety_and_liveness,
-          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=groups.LABELS,
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Theorem("C-BSS-1", SOURCE, "V_g[x] counts the known messages of x in g", (INDUCTION,), clocks_exact, assumptions=ASSUMPTIONS,
-          formula="and T_g[x] those known before the send, and the message itself"),
-    Theorem("C-B-1-BSS-3c", "models/README.md", "BSS, overlapping groups, with the reading BSS-3c preserves "
-          "causal order", assumptions=ASSUMPTIONS, refutation=Refutation(refute_partial_merge, CHECK_ARGS, 5)),
+    Theorem("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,),
+            safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=groups.LABELS,
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+    Theorem("C-BSS-1", SOURCE, "V_g[x] counts the known messages of x in g", (INDUCTION,), clocks_exact,
+            assumptions=ASSUMPTIONS, formula="and T_g[x] those known before the send, and the message itself"),
+    Theorem("C-B-1-BSS-3c", "models/README.md",
+            "BSS, overlapping groups, with the reading BSS-3c preserves causal order", assumptions=ASSUMPTIONS,
+            refutation=Refutation(refute_partial_merge, CHECK_ARGS, 5)),
 )  # fmt: skip

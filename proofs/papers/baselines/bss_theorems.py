@@ -90,11 +90,11 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
 THEOREMS = (
     Theorem("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safety_and_liveness,
-          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=bss.LABELS,
-          witness=waiting_copy("BSS", INDUCTION, bss.rcv),
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+            assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=bss.LABELS,
+            witness=waiting_copy("BSS", INDUCTION, bss.rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Theorem("C-BSS-ONE", SOURCE, "V[k] counts the broadcasts of k in the past, and T those and the message itself",
-          (INDUCTION,), clocks_exact, assumptions=ASSUMPTIONS),
+            (INDUCTION,), clocks_exact, assumptions=ASSUMPTIONS),
     unsafe_reading("BSS", ASSUMPTIONS, "BSS-5b", 4, order_refutation(
         INDUCTION, interpretation_of(A=(3, {1, 2}), B=(1, {2, 3})),
         [send_step(P3, A), deliver_step(P1, A, "d1 others"), send_step(P1, B), deliver_step(P2, B, "d1 others")],

@@ -92,13 +92,14 @@ def predecessors_exact(steps: Steps) -> Iterable[Condition]:
 SOURCE = "Kim, Kim 1996, in the form of models/README.md"
 THEOREMS = (
     Theorem("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safety_and_liveness,
-          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),
-          steps=tuple(label for label in kimkim.LABELS if label != "d1 sender"),
-          witness=waiting_copy("Kim-Kim", INDUCTION, kimkim.rcv),
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+            assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),
+            steps=tuple(label for label in kimkim.LABELS if label != "d1 sender"),
+            witness=waiting_copy("Kim-Kim", INDUCTION, kimkim.rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Theorem("C-KK-1", SOURCE, "DP has the messages of the past that no other message of the past follows", (INDUCTION,),
-          predecessors_exact, assumptions=ASSUMPTIONS),
+            predecessors_exact, assumptions=ASSUMPTIONS),
     Theorem("C-KK-2", SOURCE, "the test of DP suffices: a copy that passes it is the next of its sender", (INDUCTION,),
-          sender_test_redundant, assumptions=ASSUMPTIONS,
-          formula="all that was sent before a copy whose direct predecessors are counted is known at its destination"),
+            sender_test_redundant, assumptions=ASSUMPTIONS,
+            formula="all that was sent before a copy whose direct predecessors are counted is known at its "
+                    "destination"),
 )  # fmt: skip

@@ -130,19 +130,17 @@ SOURCE = "Prakash, Raynal, Singhal 1996, in the form of models/README.md"
 BROADCAST_ARGS = ("prs", "--reading", "PRS-4b", "--processes", "3", "--sends", "3", "--dests", "broadcast",
              "--property", "Minimality")  # fmt: skip
 THEOREMS = (
-    Theorem("C-B-1-PRS", SOURCE, "PRS: safety and liveness", (INDUCTION,), safety_and_liveness,
-          assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), 
-          steps=tuple(label for label in prs.LABELS if label not in ("d3", "d6")),
-          witness=waiting_copy("PRS", INDUCTION, prs.rcv),
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
-    Theorem("C-B-3", SOURCE,
-          "PRS: direct dependencies per destination suffice",
-          (INDUCTION,), barrier_suffices, assumptions=ASSUMPTIONS,
-          formula="CB and CBM have the pair of every required fact, and pairs of known messages to their destination "
-          "only; that the information is optimal for broadcast is not proved"),
+    Theorem("C-B-1-PRS", SOURCE, "PRS: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,
+            on_paper=("minimal", "fairness"), steps=tuple(label for label in prs.LABELS if label not in ("d3", "d6")),
+            witness=waiting_copy("PRS", INDUCTION, prs.rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+    Theorem("C-B-3", SOURCE, "PRS: direct dependencies per destination suffice", (INDUCTION,), barrier_suffices,
+            assumptions=ASSUMPTIONS,
+            formula="CB and CBM have the pair of every required fact, and pairs of known messages to their destination "
+                    "only; that the information is optimal for broadcast is not proved"),
     Theorem("PRS-5", SOURCE, "in broadcast, CB of PRS as it is reconstructed here is exactly the required set",
-          refutation=Refutation(refute_optimality, BROADCAST_ARGS, 4),
-          repaired="CB has the required set, and covered pairs beside it: C-B-3"),
+            refutation=Refutation(refute_optimality, BROADCAST_ARGS, 4),
+            repaired="CB has the required set, and covered pairs beside it: C-B-3"),
     Theorem("C-PRS-1", SOURCE, "what DELIV shows to be delivered, the learned included, is not in CB", (INDUCTION,),
-          delivered_pruned, assumptions=ASSUMPTIONS, steps=("d3", "d6")),
+            delivered_pruned, assumptions=ASSUMPTIONS, steps=("d3", "d6")),
 )  # fmt: skip

@@ -192,10 +192,10 @@ def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
 SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/README.md"
 ASSUMPTIONS = (RELIABLE, "every message goes to all participants (PS-1a)")
 THEOREMS = (
-    Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,
-          on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+    Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness,
+            assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Theorem("C-B-5", SOURCE, "the number of attached ids never exceeds the number of participants", (INDUCTION,),
-          size_bound, bound_is_tight, assumptions=ASSUMPTIONS, on_paper=("injection",), steps=LABELS,
-          formula="a copy names the messages of its past that no other of them follows: one of each sender at most"),
+            size_bound, bound_is_tight, assumptions=ASSUMPTIONS, on_paper=("injection",), steps=LABELS,
+            formula="a copy names the messages of its past that no other of them follows: one of each sender at most"),
 )  # fmt: skip

@@ -96,9 +96,7 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, steps: Steps = ALL_ST
     return lambda s: rst.rcv(s, process, message, steps, **readings)
 
 
-def make_theorem(
-    id: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: object
-) -> Theorem:
+def theorem(id: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: object) -> Theorem:
     """Return a theorem about this paper that depends on the main invariant."""
     source = "Raynal, Schiper, Toueg 1991, in the form of models/README.md"
     return Theorem(id, source, statement, (INDUCTION,), conditions, assumptions=ASSUMPTIONS, **more)  # type: ignore[arg-type]
@@ -110,14 +108,16 @@ TWO = interpretation_of(A=(3, {1}), B=(3, {1, 2}), C=(2, {1}))
 """P2 delivers B without knowing of A, which B's matrix counts, so P2's own count is one too small."""
 
 THEOREMS = (
-    make_theorem("C-B-1-RST", "RST: safety and liveness; each channel is FIFO", safety_and_liveness,
-          witness=waiting_copy("RST", INDUCTION, rst.rcv),
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1",
-          on_paper=("minimal", "fairness"), steps=rst.LABELS),
-    make_theorem("C-RST-1", "SENT[k][l] and ST[k][l] count the messages from k to l in the past, all of them and nothing else",
-          counters_exact),
-    make_theorem("C-RST-2", "RST-2a and RST-2c leave the same matrix: increments on ST, then maximum; or the other way round",
-          update_orders_agree),
+    theorem("C-B-1-RST", "RST: safety and liveness; each channel is FIFO", safety_and_liveness,
+            witness=waiting_copy("RST", INDUCTION, rst.rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1",
+            on_paper=("minimal", "fairness"), steps=rst.LABELS),
+    theorem("C-RST-1",
+            "SENT[k][l] and ST[k][l] count the messages from k to l in the past, all of them and nothing else",
+            counters_exact),
+    theorem("C-RST-2",
+            "RST-2a and RST-2c leave the same matrix: increments on ST, then maximum; or the other way round",
+            update_orders_agree),
     unsafe_reading("RST", ASSUMPTIONS, "RST-1b", 4, order_refutation(
         INDUCTION, TO_ALL,
         [send_step(P3, A), deliver_step(P1, A, recorded="b"), send_step(P1, B), deliver_step(P2, B, recorded="b")],
@@ -129,7 +129,7 @@ THEOREMS = (
         "RST-1c: P2 does not deliver B before A")),
     unsafe_reading("RST", ASSUMPTIONS, "RST-2b", 6, order_refutation(
         INDUCTION, TWO,
-        [send_step(P3, A), send_step(P3, B), deliver_step(P2, B, order="b"), send_step(P2, C), deliver_step(P1, A, order="b"),
-         deliver_step(P1, C, order="b")],
+        [send_step(P3, A), send_step(P3, B), deliver_step(P2, B, order="b"), send_step(P2, C),
+         deliver_step(P1, A, order="b"), deliver_step(P1, C, order="b")],
         "RST-2b: P1 does not deliver C before B")),
 )  # fmt: skip

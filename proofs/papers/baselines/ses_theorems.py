@@ -77,8 +77,8 @@ refute_without_d4 = order_refutation(
 
 THEOREMS = (
     Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
-          (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=ses.LABELS,
-          witness=waiting_copy("SES", INDUCTION, ses.rcv),
-          formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+            (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),
+            steps=ses.LABELS, witness=waiting_copy("SES", INDUCTION, ses.rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     unsafe_reading("SES", ASSUMPTIONS, "SES-1b", 4, refute_without_d4),
 )  # fmt: skip

@@ -158,30 +158,32 @@ def closed_prefix(steps: Steps) -> Iterable[Condition]:
 
 PAPER = "Gambhire, Kshemkalyani 2000, "
 NO_SELF = "no process sends to itself (GK-13a)"
-make_theorem = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
+theorem = Paper("Gambhire, Kshemkalyani 2000", (PASTS,), (NO_SELF,)).claim
 THEOREMS = (
-    make_theorem("C-GK-P1", "Proposition 1",
-          "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with respect "
-          "to messages sent at e, then all messages of the past of e are delivered in semantic order with respect to "
-          "them", proposition_1),
-    make_theorem("C-GK-L1", "Lemma 1",
-          "Definition 5 meets Definition 3: containment, and e_j^l ->s e_i^k implies l <= MCV(e_i^k)[j]", lemma_1,
-          steps=("Definition 5.2",),
-          refutation=Refutation(refute_lemma_1,
-                                ("gk", "--sends", "1", "--dests", "unicast", "--property", "C-GK-L1"), 2),
-          repaired="at sends and internal events (GK-6b); containment at all events"),
-    make_theorem("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
-    make_theorem("C-GK-DS", "between Definitions 4 and 5",
-          "if Deliver(M) is in the MC of an event, so is Send(M); MCV is a maximum of ECVs of past events", closed_prefix,
-          steps=("Definition 5.3",)),
-    make_theorem("C-GK-PR1", "Property 1",
-          "MCV at a send requires MCV of the previous local event and the latest local dependency; at a delivery "
-          "also MCV of the send, which can be piggybacked", property_1, steps=("Definition 5.2", "Definition 5.3"),
-          formula="a process that knows the ECV of its events, which takes that of the send at a delivery, needs no "
-          "more (GK-5c)"),
+    theorem("C-GK-P1", "Proposition 1",
+            "if the messages of the first MCV(e)[j] events of each j are delivered in happens-before order with "
+            "respect to messages sent at e, then all messages of the past of e are delivered in semantic order with "
+            "respect to them", proposition_1),
+    theorem("C-GK-L1", "Lemma 1",
+            "Definition 5 meets Definition 3: containment, and e_j^l ->s e_i^k implies l <= MCV(e_i^k)[j]", lemma_1,
+            steps=("Definition 5.2",),
+            refutation=Refutation(refute_lemma_1, ("gk", "--sends", "1", "--dests", "unicast", "--property", "C-GK-L1"),
+                                  2),
+            repaired="at sends and internal events (GK-6b); containment at all events"),
+    theorem("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
+    theorem("C-GK-DS", "between Definitions 4 and 5",
+            "if Deliver(M) is in the MC of an event, so is Send(M); MCV is a maximum of ECVs of past events",
+            closed_prefix, steps=("Definition 5.3",)),
+    theorem("C-GK-PR1", "Property 1",
+            "MCV at a send requires MCV of the previous local event and the latest local dependency; at a delivery "
+            "also MCV of the send, which can be piggybacked", property_1, steps=("Definition 5.2", "Definition 5.3"),
+            formula="a process that knows the ECV of its events, which takes that of the send at a delivery, needs no "
+                    "more (GK-5c)"),
     Theorem("GK-5b", PAPER + "Property 1, in one reading",
-          "what Property 1 names is enough to compute MCV, without ECV on messages",
-          refutation=Refutation(refute_without_ECV, ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b",
-                                            "--property", "C-GK-PR1"), 3),
-          repaired="with ECV as well: C-GK-PR1"),
+            "what Property 1 names is enough to compute MCV, without ECV on messages",
+            refutation=Refutation(refute_without_ECV,
+                                  ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b", "--property",
+                                   "C-GK-PR1"),
+                                  3),
+            repaired="with ECV as well: C-GK-PR1"),
 )  # fmt: skip

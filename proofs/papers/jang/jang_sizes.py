@@ -25,7 +25,7 @@ from ..ks.ks_safety import S as KS
 from ..ks.ks_sizes import is_place
 from . import jang
 from .jang import left
-from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, make_theorem
+from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, theorem
 
 place = Function("place", Process, Message, Process)
 place_m = Function("place_m", Message, Message, Process)
@@ -104,7 +104,7 @@ def joint_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
 
 
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "C-J-B1",
         "Section 6.1",
         'a component of CI has at most n-1 tuples ("one for each process")',
@@ -115,7 +115,7 @@ THEOREMS: tuple[Theorem, ...] = (
         on_paper=("injection",),
         assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
     ),
-    make_theorem(
+    theorem(
         "C-J-I4",
         "Section 4.3",
         "R6 matters only for multicast",
@@ -123,7 +123,7 @@ THEOREMS: tuple[Theorem, ...] = (
             refute_r6_remark, ("jang", "--sends", "3", "--dests", "unicast", "--property", "C-J-I4"), 4
         ),
     ),
-    make_theorem(
+    theorem(
         "J-14",
         "Sections 4.2 and, of KS, 4.3",
         "in one and the same run, the facts of CI and DC of every copy and of every state equal those of KS",

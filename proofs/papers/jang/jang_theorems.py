@@ -181,12 +181,12 @@ def redundancy_removed(steps: Steps) -> Iterable[Condition]:
     yield Condition("J-R2: types 4 and 5", (*known, receipt.after.pasts.covered(i, m, d)), Not(And(tuples(m), D(m, d))))
 
 
-make_theorem = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim
+theorem = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim
 NEEDED_STEPS = tuple(label for label in jang.LABELS if label != "R8")
 """All steps except R8, which never removes anything."""
 
 THEOREMS = (
-    make_theorem(
+    theorem(
         "C-J-R2",
         "Section 4.3",
         "type 2 is removed by R4, type 4 by S2, types 3 and 5 by R5 and R6",
@@ -195,7 +195,7 @@ THEOREMS = (
         formula="what an event makes redundant is gone after S2, or after R4 to R7; and S2, R4, R5 and R6 keep CI, "
         "CI_m and DC exact without S3, R8 and R9. A fact of type 2 that CI holds already is removed by R6",
     ),
-    make_theorem(
+    theorem(
         "C-J-R3",
         "abstract and Section 4.3",
         'the algorithm sends no redundant information ("minimal amount")',
@@ -204,8 +204,8 @@ THEOREMS = (
         "less; CI_m and DC of a copy share none (J-12)",
         steps=NEEDED_STEPS,
     ),
-    make_theorem("C-J-T1", "Theorem 1", "safety: messages are delivered in causal order", safety, steps=NEEDED_STEPS),
-    make_theorem(
+    theorem("C-J-T1", "Theorem 1", "safety: messages are delivered in causal order", safety, steps=NEEDED_STEPS),
+    theorem(
         "C-J-T2",
         "Theorem 2",
         "liveness: every message is delivered in the end",
@@ -215,25 +215,25 @@ THEOREMS = (
         on_paper=("minimal", "fairness"),
         steps=NEEDED_STEPS,
     ),
-    make_theorem(
+    theorem(
         "C-J-I1",
         "Section 4.1",
         "DLV_i[j] = t means every message of j to i with timestamp <= t has been delivered",
         meaning_of_DLV,
     ),
-    make_theorem(
+    theorem(
         "C-J-I2",
         "Section 4.1",
         "(t,D) in CI_i[j] and k in D: every later message of i to k is delivered at k after (j,t)",
         meaning_of_tuples,
     ),
-    make_theorem(
+    theorem(
         "C-J-I3",
         "Section 4.3",
         "the latest known tuple of each sender is always kept, even when D is empty",
         latest_kept,
     ),
-    make_theorem(
+    theorem(
         "C-J-I5",
         "Section 4.3",
         "if several tuples of one sender name the same destination, R8 leaves it only in the latest",

@@ -204,13 +204,14 @@ ANY_ORDER_ARGS = (
 ASSUMPTIONS = (RELIABLE, "every message goes to one other process (MF-2a)")
 THEOREMS = (
     Theorem("C-KS-SC-ACKS", "Kshemkalyani, Singhal 1998, Section 7.1, transport acknowledgements",
-          "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),
-          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order, also where a message is acknowledged before it is delivered (KS-28b); the first of OUT"
-          " can move until it is acknowledged, the first of IN can be taken"),
+            "unicast with acknowledgements by the transport: causal order with no control information", (INDUCTION,),
+            safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order, also where a message is acknowledged before it is delivered (KS-28b); the first of "
+                    "OUT can move until it is acknowledged, the first of IN can be taken"),
     Theorem("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/README.md",
-          "CO without control information for unicast; at most one unacknowledged message per sender", (INDUCTION,),
-          one_unacknowledged, assumptions=ASSUMPTIONS, steps=("s2",)),
-    Theorem("C-KS-SC-MF-1b", "models/README.md", "with acknowledgements at the arrival, and any order of taking "
-          "messages from IN, causal order is kept", assumptions=ASSUMPTIONS, refutation=Refutation(refute_any_order, ANY_ORDER_ARGS, 6)),
+            "CO without control information for unicast; at most one unacknowledged message per sender", (INDUCTION,),
+            one_unacknowledged, assumptions=ASSUMPTIONS, steps=("s2",)),
+    Theorem("C-KS-SC-MF-1b", "models/README.md",
+            "with acknowledgements at the arrival, and any order of taking messages from IN, causal order is kept",
+            assumptions=ASSUMPTIONS, refutation=Refutation(refute_any_order, ANY_ORDER_ARGS, 6)),
 )  # fmt: skip

@@ -199,8 +199,8 @@ ASSUMPTIONS = (
 )
 THEOREMS = (
     Theorem("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
-          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order; the next request of a process can be served, the next copy to a process delivered"),
+            safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order; the next request of a process can be served, the next copy to a process delivered"),
     Theorem("C-KS-SC-KS-29", "models/README.md", "centralised, over channels that are not FIFO: causal order",
-          assumptions=ASSUMPTIONS[:1] + ASSUMPTIONS[2:], refutation=Refutation(refute_unordered, UNORDERED_ARGS, 3)),
+            assumptions=ASSUMPTIONS[:1] + ASSUMPTIONS[2:], refutation=Refutation(refute_unordered, UNORDERED_ARGS, 3)),
 )  # fmt: skip

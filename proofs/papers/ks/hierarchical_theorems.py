@@ -80,14 +80,13 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 THEOREMS = (
     Theorem("C-KS-SC-HIERARCHICAL", "Kshemkalyani, Singhal 1998, Section 7.1, hierarchical",
-          "hierarchical: representatives that keep causal order among them keep it for all; nothing is carried to and "
-          "from them", (INDUCTION,), safety_and_liveness,
-          assumptions=(
-              "no copy is lost or duplicated",
-              "channels between a process and its representative are FIFO",
-              "no process sends to itself; every message goes up, and on when it is delivered (KS-30a)",
-              "the representatives keep causal order among them, as KS does (C-KS-T4, C-KS-T5)",
-          ),
-          on_paper=("minimal", "fairness"), steps=hierarchical.LABELS,
-          formula="one level of clusters, of any sizes; by using it again among representatives, any number of levels"),
+            "hierarchical: representatives that keep causal order among them keep it for all; nothing is carried to "
+            "and from them", (INDUCTION,), safety_and_liveness,
+            assumptions=("no copy is lost or duplicated",
+                         "channels between a process and its representative are FIFO",
+                         "no process sends to itself; every message goes up, and on when it is delivered (KS-30a)",
+                         "the representatives keep causal order among them, as KS does (C-KS-T4, C-KS-T5)"),
+            on_paper=("minimal", "fairness"), steps=hierarchical.LABELS,
+            formula="one level of clusters, of any sizes; by using it again among representatives, any number of "
+                    "levels"),
 )  # fmt: skip

@@ -172,9 +172,9 @@ SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"
 ASSUMPTIONS = (RELIABLE, "every message goes to all others (KS-24a)")
 THEOREMS = (
     Theorem("C-KS-SC-BROADCAST", SOURCE, "broadcast: causal order with one clock value per sender, O(n)", (INDUCTION,),
-          safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order; a copy whose predecessors are delivered passes RCV(1); O_M is one number a process"),
+            safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order; a copy whose predecessors are delivered passes RCV(1); O_M is one number a process"),
     Theorem("C-KS-SC-VECTORS", SOURCE, "the broadcast case is equivalent to vector timestamps",
-          (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
-          formula="in the same run, LOG is the vector V of BSS, and O_M its timestamp without the message itself"),
+            (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
+            formula="in the same run, LOG is the vector V of BSS, and O_M its timestamp without the message itself"),
 )  # fmt: skip

@@ -179,12 +179,12 @@ def reconstruction_exact(steps: Steps) -> Iterable[Condition]:
 
 THEOREMS = (
     Theorem("C-KS-V4", "Kshemkalyani, Singhal 1998, Section 3.5",
-          "non-duplicate transmission is compatible with the algorithm under FIFO",
-          (INDUCTION, KS_INDUCTION), reconstruction_exact, steps=LABELS,
-          assumptions=("no copy is lost or duplicated; channels are FIFO", NO_SELF),
-          formula="what has not changed since the last copy to the same process is left out, what is gone is said "
-          "(KS-8b): the receiver has O_M; LOG is that of KS, nothing of it is left out"),
+            "non-duplicate transmission is compatible with the algorithm under FIFO", (INDUCTION, KS_INDUCTION),
+            reconstruction_exact, steps=LABELS,
+            assumptions=("no copy is lost or duplicated; channels are FIFO", NO_SELF),
+            formula="what has not changed since the last copy to the same process is left out, what is gone is said "
+                    "(KS-8b): the receiver has O_M; LOG is that of KS, nothing of it is left out"),
     Theorem("KS-8a", "Kshemkalyani, Singhal 1998, Section 3.5, in one reading",
-          "entries that were sent to the same process before may be left out, and nothing said of those that are gone",
-          refutation=REFUTATION, repaired="with what is gone said as well: C-KS-V4"),
+            "entries that were sent to the same process before may be left out, and nothing said of those that are "
+            "gone", refutation=REFUTATION, repaired="with what is gone said as well: C-KS-V4"),
 )  # fmt: skip

@@ -19,7 +19,7 @@ from precede.proofs.framework.steps import Steps
 from precede.proofs.framework.theorem import Theorem
 from . import ks
 from .ks_paths import INVARIANT, carried, stored, y
-from .ks_safety import HYPOTHESES, INDUCTION, S, delivery_lemmas, make_theorem
+from .ks_safety import HYPOTHESES, INDUCTION, S, delivery_lemmas, theorem
 
 OWN_DELIVERIES = SmallInduction(
     "KS, own deliveries",
@@ -64,7 +64,7 @@ def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "C-KS-FP",
         "Section 3.2",
         "distinct fixed points of one fact are concurrent; at an FP2 the delivery is not in "
@@ -72,5 +72,5 @@ THEOREMS: tuple[Theorem, ...] = (
         fixed_points_concurrent,
         rests_on=(INDUCTION, OWN_DELIVERIES),
     ),
-    make_theorem("C-KS-C1", "Corollary 1", "the fact reaches its fixed points", corollary_1),
+    theorem("C-KS-C1", "Corollary 1", "the fact reaches its fixed points", corollary_1),
 )

@@ -34,7 +34,7 @@ from precede.proofs.framework.small_models import SmallInduction
 from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
 from precede.proofs.framework.theorem import Theorem
 from . import ks
-from .ks_safety import make_theorem
+from .ks_safety import theorem
 
 S = ks.some_state()
 
@@ -129,7 +129,7 @@ def same_behaviour(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "C-KS-V1",
         "Section 4.5",
         "hardware multicast: same behaviour, larger control part only on the multicast itself, no further growth",

@@ -35,7 +35,7 @@ from precede.proofs.framework.safety import M, j
 from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
 from . import ks
-from .ks_safety import HYPOTHESES, INDUCTION, S, make_theorem
+from .ks_safety import HYPOTHESES, INDUCTION, S, theorem
 
 y = Const("y", Message)
 INVARIANT = tuple((f"KS: {name}", formula) for name, formula in ks.invariant(S))
@@ -213,28 +213,28 @@ def implicit_entries(steps: Steps) -> Iterable[Condition]:
 
 PATHS = ("paths",)
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "C-KS-IMPL",
         "Section 4.2",
         "if l(i,a2) is in LOG and a1 < a2 then l(i,a1) is (explicitly or implicitly) in LOG",
         implicit_entries,
         formula="a known message that is older than one with an entry, and has none, is required nowhere",
     ),
-    make_theorem(
+    theorem(
         "C-KS-L3",
         "Lemma 3",
         "TS never decreases along any path of the computation graph (LOG on local edges, O_M on message edges)",
         lemma_3,
         on_paper=PATHS,
     ),
-    make_theorem(
+    theorem(
         "C-KS-L5",
         "Lemma 5",
         "along any path from (i,a) the D-field of entry (i,a) only shrinks",
         lemma_5,
         on_paper=PATHS,
     ),
-    make_theorem(
+    theorem(
         "C-KS-L6",
         "Lemma 6",
         "if (k,c), not Deliver_d(M(i,a)), is a first event after (i,a) that fails to pass the fact "
@@ -242,7 +242,7 @@ THEOREMS: tuple[Theorem, ...] = (
         lemma_6,
         formula="of the events before (k,c) only those with an edge into it need to have passed the fact",
     ),
-    make_theorem(
+    theorem(
         "C-KS-T3",
         "Theorem 3",
         "if (j,b) after (i,a) does not pass the fact on some outgoing edge, then "
@@ -251,7 +251,7 @@ THEOREMS: tuple[Theorem, ...] = (
         theorem_3,
         rests_on=(INDUCTION, FIRST_COVERS),
     ),
-    make_theorem(
+    theorem(
         "C-KS-T6",
         "Theorem 6",
         "the fact is on no outgoing edge of (j,b) if Deliver_d(M) is at or before (j,b), or a "

@@ -19,7 +19,7 @@ from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
 from precede.proofs.framework.theorem import Refutation, Theorem
 from . import ks
 from .ks_paths import stored
-from .ks_safety import make_theorem
+from .ks_safety import theorem
 
 PRINTED = Steps(frozenset({"RCV(4) first test"}))
 """RCV(4) as printed. Its first test requires an entry of LOG to be absent from LOG, so it never fires."""
@@ -159,7 +159,7 @@ def check(reading: str, property: str, model: str = "ks") -> tuple[str, ...]:
 
 
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "KS-2a",
         "RCV(4), the printed guard",
         "RCV(4) as printed keeps LOG free of what is redundant",
@@ -168,28 +168,28 @@ THEOREMS: tuple[Theorem, ...] = (
         repaired="the guard of the comment (KS-2b): C-KS-T7; the printed one never holds, so that the first test"
         " deletes nothing",
     ),
-    make_theorem(
+    theorem(
         "KS-6c",
         "SND(2)",
         "one O_M for all destinations, reduced for one after another, keeps causal order",
         refutation=Refutation(refute_shared_copy, check("KS-6c", "CausalOrder"), 3),
         repaired="a copy of LOG for each (KS-6a): C-KS-T4",
     ),
-    make_theorem(
+    theorem(
         "KS-32b",
         "SND(2), RCV(3)",
         "the message's own entry may be part of O_M when it is sent",
         refutation=Refutation(refute_own_entry, check("KS-32b", "NoNeedlessDelay"), 1),
         repaired="RCV(3) inserts it (KS-32a): C-KS-T5",
     ),
-    make_theorem(
+    theorem(
         "C-KS-IMPL-literal",
         "Section 4.2, as printed",
         "if l(i,a2) is in LOG and a1 < a2 then l(i,a1) is in LOG",
         refutation=Refutation(refute_literal_section_4_2, ("ks", "--sends", "3", "--property", "C-KS-IMPL-literal"), 2),
         repaired="explicitly or implicitly: C-KS-IMPL",
     ),
-    make_theorem(
+    theorem(
         "C-KS-V2",
         "Section 4.5",
         "lookahead: redundant facts leave LOG earlier; the steps may be reordered this way",

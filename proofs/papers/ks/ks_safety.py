@@ -1,6 +1,6 @@
 """The main proofs for Kshemkalyani-Singhal (KS): safety, liveness, optimality (Theorems 4, 5, 7) and Lemmas 1, 2, 4, 7.
 
-All follow from the invariant `ks.facts_of_entries`. For every known message, LOG and each copy's O_M list exactly the destinations
+All follow from the invariant `ks.facts`. For every known message, LOG and each copy's O_M list exactly the destinations
 that the Propagation Constraints require. The newest message of every known sender has an entry, so an older message
 without one needs none. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
 """
@@ -116,23 +116,23 @@ def sent_is_not_stored(steps: Steps) -> Iterable[Condition]:
     yield Condition("3.5: LOG", (*HYPOTHESES, told), Not(And(S.entry(sender(x), m), S.D(sender(x), m, d))))
 
 
-make_theorem = Paper("Kshemkalyani, Singhal 1998", (INDUCTION,), (RELIABLE, NO_SELF)).claim
+theorem = Paper("Kshemkalyani, Singhal 1998", (INDUCTION,), (RELIABLE, NO_SELF)).claim
 THEOREMS = (
-    make_theorem("C-KS-T4", "Theorem 4",
-          "if M' is delivered at d and M with destination d was sent causally before it, M is already delivered at d",
-          safety, steps=ks.LABELS),
-    make_theorem("C-KS-T5", "Theorem 5", "every message is delivered at all its destinations", liveness,
-          witness=waiting_copy("T5", INDUCTION, ks.rcv),
-          formula="a copy in transit whose predecessors at its destination are delivered passes RCV(1)",
-          on_paper=("minimal", "fairness"), steps=ks.LABELS),
-    make_theorem("C-KS-T7", "Theorem 7", "stored and carried facts are those of the propagation constraints, nothing else",
-          optimality, steps=ks.LABELS),
-    make_theorem("C-KS-L1", "Lemma 1", "d occurs in the D-field of at most one entry of each sender, in LOG and in O_M",
-          lemma_1),
-    make_theorem("C-KS-L2", "Lemma 2", "TS(i, LOG_j), the newest clock of i in LOG_j, never decreases", lemma_2),
-    make_theorem("C-KS-L4", "Lemma 4", "l(i,a).D only shrinks once it is in LOG_j; a deleted entry is not inserted again",
-          lemma_4),
-    make_theorem("C-KS-L7", "Lemma 7", "an empty entry of i in LOG_j is the newest entry of i there", lemma_7),
-    make_theorem("C-KS-V4-storage", "Section 3.5", "a fact that was sent on every outgoing channel need not be stored",
-          sent_is_not_stored, formula="once j has sent an entry of m to d, LOG_j does not say that d must get m"),
+    theorem("C-KS-T4", "Theorem 4",
+            "if M' is delivered at d and M with destination d was sent causally before it, M is already delivered at d",
+            safety, steps=ks.LABELS),
+    theorem("C-KS-T5", "Theorem 5", "every message is delivered at all its destinations", liveness,
+            witness=waiting_copy("T5", INDUCTION, ks.rcv),
+            formula="a copy in transit whose predecessors at its destination are delivered passes RCV(1)",
+            on_paper=("minimal", "fairness"), steps=ks.LABELS),
+    theorem("C-KS-T7", "Theorem 7", "stored and carried facts are those of the propagation constraints, nothing else",
+            optimality, steps=ks.LABELS),
+    theorem("C-KS-L1", "Lemma 1", "d occurs in the D-field of at most one entry of each sender, in LOG and in O_M",
+            lemma_1),
+    theorem("C-KS-L2", "Lemma 2", "TS(i, LOG_j), the newest clock of i in LOG_j, never decreases", lemma_2),
+    theorem("C-KS-L4", "Lemma 4", "l(i,a).D only shrinks once it is in LOG_j; a deleted entry is not inserted again",
+            lemma_4),
+    theorem("C-KS-L7", "Lemma 7", "an empty entry of i in LOG_j is the newest entry of i there", lemma_7),
+    theorem("C-KS-V4-storage", "Section 3.5", "a fact that was sent on every outgoing channel need not be stored",
+            sent_is_not_stored, formula="once j has sent an entry of m to d, LOG_j does not say that d must get m"),
 )  # fmt: skip

@@ -147,11 +147,11 @@ def numbers_not_needed(steps: Steps) -> Iterable[Condition]:
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, non-FIFO channels"
 THEOREMS = (
     Theorem("C-KS-SC-SEQUENCE", SOURCE, "sequence numbers and a vector of the last in sequence make channels FIFO",
-          (INDUCTION,), channels_are_fifo, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,
-          formula="copies arrive in the order of their channel, and the next one always can (KS-31b), whatever the "
-          "algorithm that delivers them"),
+            (INDUCTION,), channels_are_fifo, assumptions=(RELIABLE,), on_paper=("fairness",), steps=LABELS,
+            formula="copies arrive in the order of their channel, and the next one always can (KS-31b), whatever the "
+                    "algorithm that delivers them"),
     Theorem("C-KS-SC-NONFIFO", SOURCE, "KS guarantees CO where channels are not FIFO, with sequence numbers",
-          (KS_INDUCTION,), numbers_not_needed, assumptions=(RELIABLE, NO_SELF), steps=("RCV(1)",),
-          formula="KS keeps causal order without them, and RCV(1) implies the test of the number: what passes RCV(1) "
-          "is the next of its channel (KS-31c)"),
+            (KS_INDUCTION,), numbers_not_needed, assumptions=(RELIABLE, NO_SELF), steps=("RCV(1)",),
+            formula="KS keeps causal order without them, and RCV(1) implies the test of the number: what passes RCV(1) "
+                    "is the next of its channel (KS-31c)"),
 )  # fmt: skip

@@ -201,15 +201,13 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 THEOREMS = (
     Theorem("C-KS-SC-SERIAL-BROADCAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised broadcast",
-          "serialised broadcast: one pair (sender, timestamp), of the most recent broadcast in the system, suffices",
-          (INDUCTION,), safety_and_liveness,
-          assumptions=(
-              RELIABLE,
-              "every message goes to all others; sends under mutual exclusion, which numbers them and hands the pair "
-              "over (KS-25c)",
-              "an own copy counts when the broadcast that it names does (KS-25own y)",
-          ),
-          on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order, even the order of the broadcasts; a copy of which all earlier broadcasts count at its "
-          "destination passes d1; it names one broadcast at most"),
+            "serialised broadcast: one pair (sender, timestamp), of the most recent broadcast in the system, suffices",
+            (INDUCTION,), safety_and_liveness,
+            assumptions=(RELIABLE,
+                         "every message goes to all others; sends under mutual exclusion, which numbers them and hands "
+                         "the pair over (KS-25c)",
+                         "an own copy counts when the broadcast that it names does (KS-25own y)"),
+            on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order, even the order of the broadcasts; a copy of which all earlier broadcasts count at "
+                    "its destination passes d1; it names one broadcast at most"),
 )  # fmt: skip

@@ -226,18 +226,16 @@ OWN_VECTORS_ARGS = (
 )
 THEOREMS = (
     Theorem("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
-          "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),
-          safety_and_liveness,
-          assumptions=(
-              RELIABLE,
-              "sends under mutual exclusion, which hands the vector over (KS-26b)",
-              "no process sends to itself",
-          ),
-          on_paper=("minimal", "fairness"), steps=LABELS,
-          formula="causal order, even the order of the sends; a copy of which all earlier messages to its destination "
-          "are delivered passes d1; it names one message at most for each process"),
+            "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),
+            safety_and_liveness,
+            assumptions=(RELIABLE,
+                         "sends under mutual exclusion, which hands the vector over (KS-26b)",
+                         "no process sends to itself"),
+            on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="causal order, even the order of the sends; a copy of which all earlier messages to its "
+                    "destination are delivered passes d1; it names one message at most for each process"),
     Theorem("C-KS-SC-KS-26a", "models/README.md",
-          "serialised multicast with the sender's own vector keeps causal order",
-          assumptions=("no copy is lost or duplicated", "sends under mutual exclusion"),
-          refutation=Refutation(refute_own_vectors, OWN_VECTORS_ARGS, 7)),
+            "serialised multicast with the sender's own vector keeps causal order",
+            assumptions=("no copy is lost or duplicated", "sends under mutual exclusion"),
+            refutation=Refutation(refute_own_vectors, OWN_VECTORS_ARGS, 7)),
 )  # fmt: skip

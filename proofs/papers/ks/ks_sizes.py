@@ -18,7 +18,7 @@ from precede.proofs.framework.safety import RELIABLE
 from precede.proofs.framework.steps import Steps
 from precede.proofs.framework.theorem import Refutation, Theorem
 from .ks_readings import check, run_of, snd
-from .ks_safety import HYPOTHESES, NO_SELF, S, make_theorem
+from .ks_safety import HYPOTHESES, NO_SELF, S, theorem
 
 left = Const("left", Process)
 named = Const("named", Message)
@@ -79,7 +79,7 @@ def bound_per_entry(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS: tuple[Theorem, ...] = (
-    make_theorem(
+    theorem(
         "C-KS-S1",
         "Section 6.2",
         "`0 <= nd_i <= n`; at most n entries per sender in O_M and in LOG",
@@ -88,14 +88,14 @@ THEOREMS: tuple[Theorem, ...] = (
         on_paper=("injection",),
         assumptions=(RELIABLE, NO_SELF, "every message has a destination"),
     ),
-    make_theorem(
+    theorem(
         "C-KS-S2",
         "Section 6.2",
         "if some entry of i is empty, the union of i's D-fields has fewer than n elements",
         empty_entry_bound,
         formula="it lacks the destinations of the message with the empty entry, and i itself",
     ),
-    make_theorem(
+    theorem(
         "C-KS-S4",
         "Section 6.2",
         "complement encoding gives `0 <= nd_i <= n/2`",

@@ -174,10 +174,10 @@ SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, synchronous unicast"
 ASSUMPTIONS = ("no copy is lost or duplicated", "every message goes to one other process")
 THEOREMS = (
     Theorem("C-KS-SC-SYNC", SOURCE, "synchronous unicast: causal order with no control information", (INDUCTION,),
-          safety_and_liveness, assumptions=(*ASSUMPTIONS, "a send and its delivery are one step (KS-27a)"), steps=LABELS,
-          formula="causal order; nothing is ever in transit, and no send waits for another"),
+            safety_and_liveness, assumptions=(*ASSUMPTIONS, "a send and its delivery are one step (KS-27a)"),
+            steps=LABELS, formula="causal order; nothing is ever in transit, and no send waits for another"),
     Theorem("C-KS-SC-SYNC-B", SOURCE, "synchronous unicast, where only the next send waits: the same", (INDUCTION_B,),
-          safety_and_liveness_b, assumptions=(*ASSUMPTIONS, "channels need not be FIFO (KS-27b)"), on_paper=("fairness",),
-          steps=LABELS_B,
-          formula="causal order; every copy in transit can be delivered, and what a sender waits for is on its way"),
+            safety_and_liveness_b, assumptions=(*ASSUMPTIONS, "channels need not be FIFO (KS-27b)"),
+            on_paper=("fairness",), steps=LABELS_B,
+            formula="causal order; every copy in transit can be delivered, and what a sender waits for is on its way"),
 )  # fmt: skip

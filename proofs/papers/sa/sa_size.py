@@ -196,28 +196,19 @@ def refute_one_extra() -> list[Condition]:
 
 
 THEOREMS = (
-    Theorem(
-        "C-SA-PIG", "Sanchez, Alvarez 2000, Section 3",
-        "with K = n+1, n+1 nonzero entries force a column with at least two",
-        conditions=pigeonhole, witness=pigeonhole_witness,
-    ),
-    Theorem(
-        "C-SA-SZ", "Sanchez, Alvarez 2000, abstract and Section 3",
-        "message size O(K), n < K <= n^2; codable in linear space",
-        (INDUCTION,), size_bound, assumptions=(RELIABLE, NO_SELF, COUNTED, "K is the same at all moments of a process"),
-        steps=("u1", "u2 reset", "d2 reset", "x1", "x2 reset", "x2 count"),
-        formula="for every K >= n - 1, with extra messages until the limit is met (SA-3b), which ends: M has at most K "
-        "entries after every step, and so has every user message; an extra message has at most n; how they are coded "
-        "is not looked at (SA-19)",
-    ),
-    Theorem(
-        "SA-3a", "Sanchez, Alvarez 2000, Section 3, in one reading",
-        "with one extra message for each detection, M has at most K entries",
-        refutation=Refutation(
-            refute_one_extra,
-            ("sa", "--scenario", str(SCRIPT), "--reading", "SA-3a", "--property", "C-SA-SZ"),
-            12,
-        ),
-        repaired="with extra messages until the limit is met: C-SA-SZ",
-    ),
+    Theorem("C-SA-PIG", "Sanchez, Alvarez 2000, Section 3",
+            "with K = n+1, n+1 nonzero entries force a column with at least two", conditions=pigeonhole,
+            witness=pigeonhole_witness),
+    Theorem("C-SA-SZ", "Sanchez, Alvarez 2000, abstract and Section 3",
+            "message size O(K), n < K <= n^2; codable in linear space", (INDUCTION,), size_bound,
+            assumptions=(RELIABLE, NO_SELF, COUNTED, "K is the same at all moments of a process"),
+            steps=("u1", "u2 reset", "d2 reset", "x1", "x2 reset", "x2 count"),
+            formula="for every K >= n - 1, with extra messages until the limit is met (SA-3b), which ends: M has at "
+                    "most K entries after every step, and so has every user message; an extra message has at most n; "
+                    "how they are coded is not looked at (SA-19)"),
+    Theorem("SA-3a", "Sanchez, Alvarez 2000, Section 3, in one reading",
+            "with one extra message for each detection, M has at most K entries",
+            refutation=Refutation(refute_one_extra,
+                                  ("sa", "--scenario", str(SCRIPT), "--reading", "SA-3a", "--property", "C-SA-SZ"), 12),
+            repaired="with extra messages until the limit is met: C-SA-SZ"),
 )  # fmt: skip

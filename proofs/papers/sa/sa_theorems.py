@@ -208,34 +208,33 @@ def delay_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "SA DLY: a message waits", ground_small((*delay_hypotheses(), Not(sa.ready(S, j, x))))
 
 
-make_theorem = Paper("Sanchez, Alvarez 2000", (INDUCTION,), (RELIABLE, NO_SELF, COUNTED)).claim
+theorem = Paper("Sanchez, Alvarez 2000", (INDUCTION,), (RELIABLE, NO_SELF, COUNTED)).claim
 NEEDED_STEPS = tuple(label for label in sa.LABELS if not label.endswith("reset"))
 """All steps except the resets, which only reduce the size: the constraints that they drop are implied."""
 
 THEOREMS = (
     Theorem("C-SA-P1", "Sanchez, Alvarez 2000, Proposition 1",
-          "M1 >= M2 entrywise implies: the constraints of M1 imply those of M2",
-          conditions=proposition_1),
-    make_theorem("C-SA-L2", "Lemma 2", "for every event of a process, the constraints after it imply those before it",
-          lemma_2, steps=NEEDED_STEPS),
-    make_theorem("C-SA-L3", "Lemma 3",
-          "constraints after delivery of m imply those carried by m (in the future of the delivery), which imply those "
-          "before Send(m)", lemma_3, steps=NEEDED_STEPS),
-    make_theorem("C-SA-T4", "Theorem 4", "safety (CO of user messages)", safety,
-          steps=NEEDED_STEPS),
-    make_theorem("C-SA-P5", "Proposition 5", "if DELIV_j[i] < x, the x-th message i -> j has not been delivered at j",
-          proposition_5),
-    make_theorem("C-SA-ACC", "Theorem 6, proof",
-          'a constraint "first x of k to i" carried by m means that the x-th message k -> i was sent before m',
-          counted_are_sent),
-    make_theorem("C-SA-T6", "Theorem 6", "liveness, user and extra messages", liveness,
-          formula="a message in transit whose predecessors at its destination are delivered is ready; happened-before, "
-          "extra messages included, is a strict order", on_paper=("minimal", "fairness"), steps=NEEDED_STEPS),
+            "M1 >= M2 entrywise implies: the constraints of M1 imply those of M2", conditions=proposition_1),
+    theorem("C-SA-L2", "Lemma 2", "for every event of a process, the constraints after it imply those before it",
+            lemma_2, steps=NEEDED_STEPS),
+    theorem("C-SA-L3", "Lemma 3",
+            "constraints after delivery of m imply those carried by m (in the future of the delivery), which imply "
+            "those before Send(m)", lemma_3, steps=NEEDED_STEPS),
+    theorem("C-SA-T4", "Theorem 4", "safety (CO of user messages)", safety, steps=NEEDED_STEPS),
+    theorem("C-SA-P5", "Proposition 5", "if DELIV_j[i] < x, the x-th message i -> j has not been delivered at j",
+            proposition_5),
+    theorem("C-SA-ACC", "Theorem 6, proof",
+            'a constraint "first x of k to i" carried by m means that the x-th message k -> i was sent before m',
+            counted_are_sent),
+    theorem("C-SA-T6", "Theorem 6", "liveness, user and extra messages", liveness,
+            formula="a message in transit whose predecessors at its destination are delivered is ready; "
+                    "happened-before, extra messages included, is a strict order",
+            on_paper=("minimal", "fairness"), steps=NEEDED_STEPS),
     Theorem("C-SA-COL", "Sanchez, Alvarez 2000, Section 3", "the own column is always zero; in RST it equals DELIV",
-          (INDUCTION, rst_theorems.INDUCTION), own_column, assumptions=(RELIABLE, NO_SELF, COUNTED),
-          steps=("d2 zero",)),
-    make_theorem("C-SA-DLY", "Section 1",
-          "price: a message may wait for an extra although its causal predecessors have been delivered",
-          waits_for_extra, formula="whenever it waits then, it waits for an extra message sent before it",
-          witness=delay_witness),
+            (INDUCTION, rst_theorems.INDUCTION), own_column, assumptions=(RELIABLE, NO_SELF, COUNTED),
+            steps=("d2 zero",)),
+    theorem("C-SA-DLY", "Section 1",
+            "price: a message may wait for an extra although its causal predecessors have been delivered",
+            waits_for_extra, formula="whenever it waits then, it waits for an extra message sent before it",
+            witness=delay_witness),
 )  # fmt: skip

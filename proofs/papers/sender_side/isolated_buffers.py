@@ -111,9 +111,11 @@ def invariant(s: Isolated) -> NamedFormulas:
 INDUCTION = SmallInduction("isolated buffers", S, NUMBERING_AXIOMS, initial, invariant, actions)
 THEOREMS = (
     Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/README.md",
-          "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "
-          "what it has delivered", (INDUCTION, permission.INDUCTION), partial(obeys_both_rules, INDUCTION),
-          assumptions=(UNICAST, "channels are reliable and FIFO", "no queue is ever full (IB-2a)",
-                       "faulty processes withhold signals or acknowledge too early, and otherwise follow the steps"),
-          steps=LABELS),
+            "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "
+            "what it has delivered", (INDUCTION, permission.INDUCTION), partial(obeys_both_rules, INDUCTION),
+            assumptions=(UNICAST,
+                         "channels are reliable and FIFO",
+                         "no queue is ever full (IB-2a)",
+                         "faulty processes withhold signals or acknowledge too early, and otherwise follow the steps"),
+            steps=LABELS),
 )  # fmt: skip

@@ -158,6 +158,6 @@ def obeys_both_rules(algorithm: SmallInduction[State], steps: Steps) -> Iterable
 UNICAST = "every message goes to one other process"
 THEOREMS = (
     Theorem("C-HB-SPS", "Almeida 2026, as public summaries state it",
-          "permission to send and FIFO delivery together imply causal order", (INDUCTION,),
-          assumptions=(UNICAST,), steps=("permission", "FIFO")),
+            "permission to send and FIFO delivery together imply causal order", (INDUCTION,), assumptions=(UNICAST,),
+            steps=("permission", "FIFO")),
 )  # fmt: skip

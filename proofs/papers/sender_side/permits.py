@@ -172,6 +172,6 @@ def _make_theorem(id: str, source: str, name: str, algorithm: Algorithm, reading
 THEOREMS = (
     _make_theorem("C-HB-ORDER", "Almeida 2026", "hybrid buffering", HYBRID, "numbers start at 1 (HB-3a)"),
     _make_theorem("C-CY-ORDER", "Tong, Liittschwager, Kuper 2026", "Cykas", CYKAS,
-           "messages are numbered (CY-1b); a permit waits for all earlier messages (CY-2b, c) and names its message "
-           "(CY-3a, b)"),
+                  "messages are numbered (CY-1b); a permit waits for all earlier messages (CY-2b, c) and names its "
+                  "message (CY-3a, b)"),
 )  # fmt: skip
