@@ -50,7 +50,7 @@ def test_no_dynamic_import_goes_around_the_layers():
     """These import only from their own package, from lower layers, or what a user or a stored kernel names."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
-        "api", "entrance", "support.compat", "support.native.parallel_compiler",
+        "precede.models.catalog", "api", "entrance", "support.compat", "support.native.parallel_compiler",
     }  # fmt: skip
 
 

@@ -25,7 +25,7 @@ def run_python(*arguments):
 def test_every_released_module_can_be_imported():
     names = {name for file in RELEASED.rglob("modules.txt") for name in file.read_text().split()}
     assert len([import_module(name) for name in sorted(names) if not name.endswith("__main__")]) > 800
-    assert read_aliases().keys() <= names
+    assert {name.removesuffix(".__main__") for name in read_aliases()} <= names
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")
@@ -49,8 +49,10 @@ def test_a_moved_module_gives_the_same_objects_and_says_where_it_is(monkeypatch)
     assert warned[0].filename == __file__
     alias, module = sys.modules[old], import_module(new)
     assert alias.Question is module.Problem and alias.ENGINES is module.ENGINES
-    monkeypatch.setattr(alias, "Question", "patched")
-    assert module.Problem == "patched"
+    with monkeypatch.context() as patch:
+        patch.setattr(alias, "Question", "patched")
+        assert module.Problem == "patched"
+    assert module.Problem.__name__ == "Problem"
 
 
 def test_a_renamed_function_of_a_module_that_stayed_warns():
@@ -69,7 +71,7 @@ def test_the_modules_of_released_manuals_and_exported_programs_do_not_warn():
 
 def test_no_module_is_loaded_twice():
     program = (
-        "import sys, precede.proofs.rst_theorems, precede.checker.engine.space, precede.checker.run.judge\n"
+        "import sys, precede.proofs.rst_theorems, precede.checker.calls.contract, precede.checker.run.system\n"
         "files = [vars(module).get('__file__') for name, module in sys.modules.items() if name.startswith('precede')]\n"
         "print(len(set(filter(None, files))) == len(list(filter(None, files))) > 30)"
     )

@@ -58,6 +58,8 @@ class ModuleAlias(ModuleType):
     """A moved module under its old path. Reads and assignments go to the new module."""
 
     def __getattr__(self, name: str) -> Any:
+        if name == "__path__":  # with the new package's folder, Python would load its modules a second time
+            raise AttributeError(name)
         new_module, names = read_aliases()[self.__name__]
         module = import_module(new_module)
         if name == "__all__":
@@ -65,13 +67,22 @@ class ModuleAlias(ModuleType):
         return resolve_name(self.__name__, partial(getattr, module), name)
 
     def __setattr__(self, name: str, value: Any) -> None:
+        if name.startswith("__"):
+            super().__setattr__(name, value)
+        elif not isinstance(value, ModuleAlias):  # `__getattr__` finds submodules
+            vars(self).setdefault("__replaced__", {}).setdefault(name, getattr(self, name, None))
+            setattr(*self._locate(name), value)
+
+    def __delattr__(self, name: str) -> None:
+        """Undo assignments: that is how `mock.patch` and pytest restore an attribute that is not in `vars(module)`."""
+        if name not in vars(self).get("__replaced__", ()):
+            raise AttributeError(name)
+        setattr(*self._locate(name), vars(self)["__replaced__"].pop(name))
+
+    def _locate(self, name: str) -> tuple[ModuleType, str]:
         new_module, names = read_aliases()[self.__name__]
-        if name.startswith("__") or f"{self.__name__}.{name}" in read_aliases():
-            if name.startswith("__") or not hasattr(self, name) or isinstance(getattr(self, name), ModuleType):
-                super().__setattr__(name, value)
-        else:
-            home, _, new_name = names.get(name, name).rpartition(":")
-            setattr(import_module(PREFIX + home if home else new_module), new_name, value)
+        home, _, new_name = names.get(name, name).rpartition(":")
+        return import_module(PREFIX + home if home else new_module), new_name
 
     def __dir__(self) -> list[str]:
         return sorted(self.__all__)

@@ -7,8 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
-from precede.checker.support.native.kernels import inlined, kernel
-from precede.checker.support.native.runtime import prefetch
+from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .causal_pasts import is_deliverable, is_delivered
 from .local_steps import RECEIVING, REQUESTED, SENDING, UNKNOWN, WAITS, WAITS_NEEDLESSLY, is_addressed
 from .tables import CRASHED_ID, find_slot, pair_key
