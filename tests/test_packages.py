@@ -103,8 +103,8 @@ from precede import chek
 def test_mypy_finds_the_mistakes_in_a_users_file(kind, built, tmp_path):
     home, empty = install(built[kind], tmp_path)
     (empty / "mine.py").write_text(USER_FILE)
-    errors = run_command(sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python", "mine.py",
-                    cwd=empty, code=1)  # fmt: skip
+    mypy = sys.executable, "-m", "mypy", "--strict", "--python-executable", home / "bin/python"
+    errors = run_command(*mypy, "mine.py", cwd=empty, code=1)
     assert re.findall(r"^(\S+): error", errors, re.MULTILINE) == [f"mine.py:{line}" for line in range(4, 10)], errors
     run_command(home / "bin/precede", "check", "ks", "--sends", "2", cwd=empty)
 
