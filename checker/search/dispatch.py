@@ -126,8 +126,8 @@ def _confirm_counterexample(
         return found
     if found.name in LIVENESS and (stopped := run.stopped_timers()):
         note = (
-            f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process {stopped[0]} "
-            f"could help, which --timers {program.timers} does not let fire again; allow more"
+            f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process "
+            f"{stopped[0]} could help, which --timers {program.timers} does not let fire again; allow more"
         )
         return PropertyResult(found.name, "incomplete", note=note)
     if program.merge_states:
@@ -167,8 +167,8 @@ def require_symmetric_problem(
         or model_class.joint is not Model.joint
     ):
         raise UsageError(
-            f"{SYMMETRY_OPTION} does not apply to {calls.loaded.name}: it supports only direct models with causal order, "
-            "whose states are identified by their causal pasts"
+            f"{SYMMETRY_OPTION} does not apply to {calls.loaded.name}: it supports only direct models with causal "
+            "order, whose states are identified by their causal pasts"
         )
     for item in properties:
         if isinstance(item, UserProperty):
@@ -280,11 +280,11 @@ class _EngineRunner:
 
     def run_states(self, problem: Problem, max_states: int | None = None) -> Result:
         """Run the state engine, on about `max_states` global states at most if that is given."""
-        search = problem.search
+        search, keep = problem.search, "orbits" if problem.search.symmetry else problem.search.keep
         result = explore(
-            problem.calls, problem.bounds, problem.properties, search=search.order,
-            keep="orbits" if search.symmetry else search.keep, limits=self._remaining_limits(max_states), scenario=problem.scenario,
-            on_progress=self.on_progress, seed=search.seed, walks=search.walks,
+            problem.calls, problem.bounds, problem.properties, search=search.order, keep=keep, seed=search.seed,
+            walks=search.walks, limits=self._remaining_limits(max_states), scenario=problem.scenario,
+            on_progress=self.on_progress,
         )  # fmt: skip
         self._account_for(result)
         if not search.symmetry or search.assume_symmetry:
@@ -488,11 +488,8 @@ class CheckOutcome:
             return None
         from precede.checker.core.trace.recorder import record_trace
 
-        problem = self.problem
-        return record_trace(
-            problem.calls, problem.bounds, violation.witness.schedule, property=violation.name, witness=violation.witness,
-            scenario=problem.scenario,
-        )  # fmt: skip
+        calls, bounds, scenario, run = self.problem.calls, self.problem.bounds, self.problem.scenario, violation.witness
+        return record_trace(calls, bounds, run.schedule, property=violation.name, witness=run, scenario=scenario)
 
     def lines(self) -> Iterator[str | Text]:
         """Yield the verdict with what was covered, then the shortest counterexample step by step."""

@@ -146,10 +146,10 @@ def format_report(result: SeekResult) -> Iterator[str]:
     """Yield the result as lines of text, with the model and the bounds."""
     from precede.checker.core.report import describe_bounds, format_table
 
-    readings = " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())
+    stats, readings = result.statistics, " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())
     command = f": {result.loaded.model.command}" if isinstance(result.loaded.model, Program) else ""
     yield f"{result.loaded.name}{command}{', readings ' + readings if readings else ''}"
-    runs = f"{result.statistics.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
+    runs = f"{stats.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
     if result.violations:
         yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
     elif why := _explain_vacuity(result):
@@ -169,6 +169,6 @@ def format_report(result: SeekResult) -> Iterator[str]:
             rows.append([name, "violated", f"{found.discovery.run:,}", length, left])
     yield from (line.plain for line in format_table(rows, right=(2, 3)))
     yield ""
-    yield f"  {result.statistics.steps:,} steps taken, {result.statistics.corpus_size:,} runs kept, {result.statistics.seconds:.1f} s"
-    if result.statistics.stopped:
-        yield f"  the search ended: {result.statistics.stopped}"
+    yield f"  {stats.steps:,} steps taken, {stats.corpus_size:,} runs kept, {stats.seconds:.1f} s"
+    if stats.stopped:
+        yield f"  the search ended: {stats.stopped}"

@@ -257,9 +257,9 @@ def format_report(small: ShrinkResult) -> Iterator[str]:
     violation, after = small.trace.violation, dict(zip(QUANTITIES, small.after, strict=True))
     assert violation is not None
     before = dict(zip(QUANTITIES, small.before, strict=True))
-    gone = {what: before[what] - after[what] for what in QUANTITIES if before[what] > after[what]}
+    gone = _format_counts({what: before[what] - after[what] for what in QUANTITIES if before[what] > after[what]})
     yield f"{small.trace.model}: {violation.property} is violated: {violation.explanation}"
-    yield f"left: {_format_counts(after)}; gone: {_format_counts(gone) or 'nothing'} ({small.tried:,} smaller runs tried)"
+    yield f"left: {_format_counts(after)}; gone: {gone or 'nothing'} ({small.tried:,} smaller runs tried)"
     if longer := {what: after[what] - before[what] for what in QUANTITIES if before[what] < after[what]}:
         yield f"it has {_format_counts(longer)} more than the run that was given: {ORDER_NOTE}"
     processes, most, steps = (_format_counts({what: after[what]}) for what in ("processes", "sends", "steps"))

@@ -74,10 +74,9 @@ def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullSt
             missing = sorted(needed - now) or sorted(needed - earlier)
             if missing:
                 behind = "in the causal past of" if sent.depends_on is None else "on which depends"
-                text = (
-                    f"process {process} delivers {format_message_id(sent.id)} although {format_message_id(missing[0])}, sent to it {behind} "
-                    f"{format_message_id(sent.id)}, is not delivered there"
-                )
+                early, late = format_message_id(sent.id), format_message_id(missing[0])
+                text = f"process {process} delivers {early} although {late}, sent to it {behind} {early}, "
+                text += "is not delivered there"
                 return Counterexample(schedule, text, process, sent.id, missing[0])
     raise AssertionError("the message delivered too early must be found again")
 

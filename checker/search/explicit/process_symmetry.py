@@ -15,6 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from itertools import permutations
+from math import factorial
 from typing import Any
 
 import numpy as np
@@ -116,8 +117,8 @@ class SymmetrySearch(HashCompactionSearch):
         call, images = np.zeros((2, len(self.permutations.process)), np.uint64)
         if find_asymmetry(
             missing.pairs, int(missing.pair_count[0]), missing.locals, int(missing.local_count[0]), space.pasts,
-            space.locals, space.packets, space.steps, space.known_steps, space.send_steps, space.choices, self.object_hashes,
-            self.permutations, self.outcomes, call, images,
+            space.locals, space.packets, space.steps, space.known_steps, space.send_steps, space.choices,
+            self.object_hashes, self.permutations, self.outcomes, call, images,
         ):  # fmt: skip
             raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, which answers a renamed call differently")
         return True
@@ -177,10 +178,8 @@ class SymmetrySearch(HashCompactionSearch):
             self.name(rows, len(rows), hashes, orbits)
             first = np.unique(hashes, return_index=True)[1]
             if orbits[first].sum() != len(rows):
-                raise UsageError(
-                    f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, since a state at depth {search.depth} is reachable and one of its "
-                    "renamings is not"
-                )
+                since = f"since a state at depth {search.depth} is reachable and one of its renamings is not"
+                raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, {since}")
             if search.states > UNREDUCED_STATES:
                 return
 
@@ -194,9 +193,6 @@ def build_permutations(space: StateSpace) -> Permutations:
 
 def new_object_hashes(space: StateSpace) -> ObjectHashes:
     """Return empty tables for the hashes under all permutations."""
-    renamings, capacity = len(list(permutations(range(space.processes)))), 256
-    return ObjectHashes(
-        np.zeros((capacity, renamings), np.uint64), np.zeros((capacity, renamings), np.uint64),
-        np.zeros((capacity, renamings), np.uint64), np.zeros(capacity, np.int32), np.zeros((capacity, space.processes), np.int32),
-        np.zeros(4, np.int64), np.zeros(1, np.int64),
-    )  # fmt: skip
+    past, event, packet = (np.zeros((256, factorial(space.processes)), np.uint64) for _ in range(3))
+    model, copies = np.zeros(256, np.int32), np.zeros((256, space.processes), np.int32)
+    return ObjectHashes(past, event, packet, model, copies, np.zeros(4, np.int64), np.zeros(1, np.int64))

@@ -160,7 +160,7 @@ class Search:
         width = len(self.initial)
         return ThreadBuffers(
             space.new_missing(rows, self.max_successors),
-            FirstViolations(np.zeros(1, np.int64), np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64)),
+            FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS))),
             Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
             Successors(
                 np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),

@@ -200,8 +200,8 @@ class Closure:
                 space.pasts, space.locals, space.steps, space.per_process,
             )  # fmt: skip
         record_sends(
-            senders, space.choices.shape[1], space.send_steps, first_new, self.index.locals, self.violations, space.steps,
-            space.pasts, space.sends, space.packets, space.local_packets, space.locals,
+            senders, space.choices.shape[1], space.send_steps, first_new, self.index.locals, self.violations,
+            space.steps, space.pasts, space.sends, space.packets, space.local_packets, space.locals,
         )  # fmt: skip
         record_internals(
             others, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends, space.packets,

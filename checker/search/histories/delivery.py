@@ -69,10 +69,8 @@ def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
     for begin in range(0, len(quiescent), BLOCK_SIZE):
         if closure.watch.is_interrupted():
             return PropertyResult("Delivery", "incomplete")
-        if has_deadlock(
-            net, begin, min(begin + BLOCK_SIZE, len(quiescent)), chosen, cells, quiescent, space.known_steps, space.pasts,
-            space.locals, space.bounds.sends,
-        ):  # fmt: skip
+        end, steps, sends = min(begin + BLOCK_SIZE, len(quiescent)), space.known_steps, space.bounds.sends
+        if has_deadlock(net, begin, end, chosen, cells, quiescent, steps, space.pasts, space.locals, sends):
             return _undecided_result("a run may end with a message undelivered")
     return PropertyResult("Delivery", "holds", note=NO_DEADLOCK_NOTE)
 

@@ -116,14 +116,11 @@ def new_index(processes: int) -> Index:
     def size(start: int) -> Array:
         return np.array([start], np.int64)
 
-    n = processes
+    n, hashes, table = processes, np.zeros(capacity, np.uint64), new_hash_index(capacity)
     return Index(
-        Frontiers(
-            ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), np.zeros(capacity, np.uint64), new_hash_index(capacity),
-            size(1),
-        ),
+        Frontiers(ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), hashes, table, size(1)),
         Cells(ints(), ints(), size(1)),
         LocalEntries(ints(), ints(), ints(), ints(), size(0)),
         PacketEntries(ints(), ints(), ints(), size(0)),
         EventEntries(ints(), ints(), ints(), ints(), ints(), ints(), ints(n), size(0)),
-    )  # fmt: skip
+    )

@@ -135,8 +135,8 @@ class TransmissionClosure:
         for chosen in _split_batches(senders, BATCH_SIZE // width):
             self._reserve(len(chosen) * width)
             take_sends(
-                self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets, space.locals,
-                space.packets, space.pasts, space.sends, space.rules, space.script,
+                self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets,
+                space.locals, space.packets, space.pasts, space.sends, space.rules, space.script,
             )  # fmt: skip
         for chosen in _split_batches(others, BATCH_SIZE):
             self._reserve(len(chosen))

@@ -17,6 +17,7 @@ from pathlib import Path
 
 import pytest
 
+import random_problems
 import reference_explorer
 from engine_comparison import compare_engines
 from precede.checker.core.bounds import CHANNELS, SELF_ADDRESSING_MODES
@@ -30,11 +31,10 @@ SEEDS = (*range(1, 8), 16, *REGRESSIONS)
 
 def test_the_reference_imports_no_engine() -> None:
     code = "import random_problems, reference_verdicts, sys; print(*sys.modules)"
-    loaded = subprocess.check_output(
-        [sys.executable, "-c", code], cwd=Path(reference_explorer.__file__).parent, text=True
-    )
-    packages = {name.split(".")[2] for name in loaded.split() if name.startswith("precede.checker.")}
-    assert "bounds" in packages and not packages & {"calls", "run", "engine", "histories", "identity", "scenario"}
+    folders = os.pathsep.join(str(Path(module.__file__).parent) for module in (random_problems, reference_explorer))
+    loaded = subprocess.check_output([sys.executable, "-c", code], env=os.environ | {"PYTHONPATH": folders}, text=True)
+    parts = {part for name in loaded.split() if name.startswith("precede.checker.") for part in name.split(".")[2:]}
+    assert "bounds" in parts and not parts & {"model_calls", "semantics", "search", "identity", "scenario"}
 
 
 @pytest.mark.parametrize("seed", SEEDS)
