@@ -75,8 +75,8 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
     # SPIN prints eight digits, and counts the initial state as a transition
     if (states, transitions) != (float(f"{reference.distinct_states:.8g}"), float(f"{reference.transitions + 1:.8g}")):
         raise EnvironmentProblem(
-            f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede {reference.distinct_states:,} "
-            f"and {reference.transitions:,}, so their times cannot be compared"
+            f"SPIN found {states:,} states and {transitions - 1:,} transitions, but precede "
+            f"{reference.distinct_states:,} and {reference.transitions:,}, so their times cannot be compared"
         )
     version = re.search(r"Spin Version ([\d.]+)", text)
     return Measurement(

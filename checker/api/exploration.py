@@ -58,11 +58,11 @@ def run_exploration(options: ExploreOptions, progress: ProgressLine | None = Non
         show(text)
 
     show("exploring")
+    start = partial(spark_session, "explore", settings=SPARK_SETTINGS, spark=options.spark) if options.spark else None
     result = explore_on_spark(
         problem.calls, problem.bounds, problem.properties, out.absolute(), master=options.master, memory=options.memory,
         limits=Limits(options.max_states, options.time_limit), scenario=problem.scenario, to_the_end=options.to_the_end,
-        start=partial(spark_session, "explore", settings=SPARK_SETTINGS, spark=options.spark) if options.spark else None,
-        on_progress=show, on_waiting=report_waiting,
+        start=start, on_progress=show, on_waiting=report_waiting,
     )  # fmt: skip
     problem = replace(problem, limits=Limits(seconds=options.time_limit))
     result = add_sending_report(problem, downgrade_unfinished_scenario(problem, result, progress), progress)

@@ -93,8 +93,9 @@ system_options = apply_options(
                  help="The groups for --dests groups, such as '1,2;2,3'."),
     click.option("--channel", type=click.Choice(CHANNELS),
                  help="What the channels promise.  [default: the weakest that the model is made for]"),
-    click.option("--self", "self_addressed", type=click.Choice(SELF_ADDRESSING_MODES), default="forbidden", show_default=True,
-                 help="Messages to oneself: forbidden, sent through the network, or delivered within the send."),
+    click.option("--self", "self_addressed", type=click.Choice(SELF_ADDRESSING_MODES), default="forbidden",
+                 help="Messages to oneself: forbidden, sent through the network, or delivered within the send.",
+                 show_default=True),
 )  # fmt: skip
 
 model_options = apply_options(

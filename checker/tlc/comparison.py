@@ -116,8 +116,8 @@ def compare_state_sets(
         else:
             only_tlc.add(tla_state)
     return StateSetComparison(
-        len(mapped) - len(missing), len(missing), len(only_tlc), _pick_examples(missing), _pick_examples(only_tlc), *orbits,
-        strays_ours=frozenset(missing), strays_tlc=frozenset(only_tlc),
+        len(mapped) - len(missing), len(missing), len(only_tlc), _pick_examples(missing), _pick_examples(only_tlc),
+        *orbits, strays_ours=frozenset(missing), strays_tlc=frozenset(only_tlc),
     )  # fmt: skip
 
 

@@ -57,9 +57,8 @@ def property_to_invariants(name: str) -> tuple[str, ...]:
 def require_specification(model: str, properties: Sequence[str | UserProperty], scenario: object | None = None) -> None:
     """Raise UsageError if TLC cannot check the problem: a user's own model or property, or a scenario."""
     if model not in SPEC_MODULES:
-        raise UsageError(
-            f"{model} has no TLA+ specification in tla/, which has {', '.join(SPEC_MODULES)}; use `precede check {model}`"
-        )
+        models = ", ".join(SPEC_MODULES)
+        raise UsageError(f"{model} has no TLA+ specification in tla/, which has {models}; use `precede check {model}`")
     if scenario is not None:
         raise UsageError("--scenario: the TLA+ specifications follow no script; use `precede check` with it")
     known = collect_definitions(SPEC_MODULES[model])

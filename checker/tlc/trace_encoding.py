@@ -28,7 +28,8 @@ RECENT_SETS = 24
 """The number of recent sets that are tried as the base of a difference."""
 SMALL_SET = 4
 
-FLAT_OPERATORS = """{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> "left out", dests |-> "left out"],
+FLAT_OPERATORS = """\
+{0}LeftOut == [sent |-> {{[msg |-> [sender |-> "left out", number |-> "left out", dests |-> "left out"],
                            past |-> EmptyPast]}},
                 delivered |-> {{}}]
 {0}Named(s) == [msg |-> s.msg, past |-> {0}LeftOut]

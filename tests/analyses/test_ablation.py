@@ -21,8 +21,7 @@ from precede.checker.analyses.ablation import (
     exit_code,
 )
 from precede.checker.analyses.ablation_report import describe_purpose
-from precede.checker.analyses.step_removal import find_labelled_steps
-from precede.checker.analyses.step_removal import remove_step as without
+from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
@@ -33,10 +32,10 @@ from precede.checker.search.explicit import Limits
 from precede.checker.support import formats
 
 
-def remove_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, ...]]:
+def load_without_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, ...]]:
     """Return the function `f` of `source` without the step `label`, and notes on statements that had to stay."""
     step = next(s for s in find_labelled_steps(source, "module.py", set()) if s.label == label)
-    found = without(source, "module.py", step)
+    found = remove_step(source, "module.py", step)
     names: dict[str, Any] = {}
     exec(found.code, names)
     return names["f"], found.obstacles
@@ -62,7 +61,7 @@ def remove_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, ...]]:
     ],
 )
 def test_a_removed_statement_has_no_effect(body: str, answer: Any) -> None:
-    f, left = remove_step(f"def f(x):\n    {body}\n")
+    f, left = load_without_step(f"def f(x):\n    {body}\n")
     assert (f(5), left) == (answer, ())
 
 
@@ -90,7 +89,7 @@ WAIT_VARIANTS = {
 
 @pytest.mark.parametrize("way", WAIT_VARIANTS)
 def test_a_removed_wait_never_blocks_however_it_is_written(way: str) -> None:
-    f, left = remove_step(f"def f(x, late=True, step='step'):\n    {WAIT_VARIANTS[way]}\n")
+    f, left = load_without_step(f"def f(x, late=True, step='step'):\n    {WAIT_VARIANTS[way]}\n")
     assert (f(5), left) == ("step", ())
 
 
@@ -102,12 +101,12 @@ def test_a_removed_wait_never_blocks_however_it_is_written(way: str) -> None:
     ],
 )
 def test_removing_a_buffering_condition_delivers_at_once(body: str) -> None:
-    f, _ = remove_step(f"from precede.models import Step\ndef f(x, late=True):\n    {body}\n")
+    f, _ = load_without_step(f"from precede.models import Step\ndef f(x, late=True):\n    {body}\n")
     assert f(5).delivered == (5,)
 
 
 def test_a_function_whose_only_yield_is_taken_out_still_gives_an_iterable() -> None:
-    f, _ = remove_step("def f(x):\n    yield x  # s1\n")
+    f, _ = load_without_step("def f(x):\n    yield x  # s1\n")
     assert list(f(5)) == []
 
 
@@ -120,7 +119,7 @@ def test_a_function_whose_only_yield_is_taken_out_still_gives_an_iterable() -> N
     ],
 )
 def test_a_statement_that_cannot_be_taken_out_stays(body: str, reason: str) -> None:
-    f, left = remove_step(f"def f(x):\n    {body}\n")
+    f, left = load_without_step(f"def f(x):\n    {body}\n")
     assert (f(5), left) == (5, (reason,))
 
 
@@ -128,11 +127,11 @@ def test_names_of_comprehensions_and_inner_functions_are_no_earlier_values() -> 
     source = (
         "def f(x):\n    z = [y for y in range(x)]\n    def g():\n        y = 1\n    y = len(z)  # s1\n    return y\n"
     )
-    assert remove_step(source)[1] == ("y = len(z): y has no value before it",)
+    assert load_without_step(source)[1] == ("y = len(z): y has no value before it",)
 
 
 def test_the_other_statements_and_the_line_numbers_stay() -> None:
-    f, _ = remove_step("def f(x):\n    x = x + 1  # s1\n    x = x * 2  # s2\n    return 1 / x\n")
+    f, _ = load_without_step("def f(x):\n    x = x + 1  # s1\n    x = x * 2  # s2\n    return 1 / x\n")
     assert f(5) == 0.1
     with pytest.raises(ZeroDivisionError) as caught:
         f(0)
@@ -200,9 +199,9 @@ def test_ks_purges_for_the_size_of_its_packets() -> None:
 
 
 def test_of_two_guards_that_do_the_same_each_is_needed_once_the_other_is_gone(tmp_path: Path) -> None:
-    (tmp_path / "twice.py").write_text(USER_MODEL.replace("x > 2: return None  # s2", "x > 1: return None  # s2").replace(
-        "        return Step((me, x), tuple", "        if x > 1: return None  # s3\n        return Step((me, x), tuple"
-    ))  # fmt: skip
+    source = USER_MODEL.replace("x > 2: return None  # s2", "x > 1: return None  # s2")
+    last = "        return Step((me, x), tuple"
+    (tmp_path / "twice.py").write_text(source.replace(last, f"        if x > 1: return None  # s3\n{last}"))
     bounds = Bounds(processes=3, sends=3, dests="unicast")
     ablation = Ablation(
         ModelCalls(load_model(f"{tmp_path / 'twice.py'}:Mine"), bounds), bounds, ("CausalOrder",), Limits()

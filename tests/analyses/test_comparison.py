@@ -6,8 +6,7 @@ import re
 
 import pytest
 
-from precede.checker.analyses.comparison import DELIVERIES, STATE_FACTS, build_product_calls
-from precede.checker.analyses.comparison import compare_models as compare
+from precede.checker.analyses.comparison import DELIVERIES, STATE_FACTS, build_product_calls, compare_models
 from precede.checker.analyses.product_model import Diverged, ProductModel
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
@@ -35,9 +34,9 @@ class Plain(Model):
 """
 
 
-def compare_models(a, b, sends=3, readings=((), ()), **more):
+def compare_named(a, b, sends=3, readings=((), ()), **more):
     bounds = Bounds(3, sends, **more)
-    return compare(load_model(a, readings[0]), load_model(b, readings[1]), bounds)
+    return compare_models(load_model(a, readings[0]), load_model(b, readings[1]), bounds)
 
 
 def schedule_lengths(more):
@@ -50,7 +49,7 @@ def case_counts(more):
 
 def test_ks_and_jang_carry_the_same_facts_on_every_copy():
     """J-14: CI + DC assert what O_M asserts, although jang counts and encodes it differently."""
-    found = compare_models("ks", "jang")
+    found = compare_named("ks", "jang")
     assert found.complete and found.copies == 876 and found.distinct_states == 8757
     facts, stored = found.measures["facts"], found.measures[STATE_FACTS]
     assert (facts.count, facts.equal, case_counts(facts.more)) == (876, 876, {"a": 0, "b": 0})
@@ -65,7 +64,7 @@ def test_ks_and_jang_carry_the_same_facts_on_every_copy():
 
 def test_the_printed_guard_of_ks_stores_a_fact_too_many_after_five_steps():
     """KS-2a: at 3 multicasts no copy is sent from such a state yet."""
-    found = compare_models("ks", "ks", readings=(("KS-2a",), ("KS-2b",)))
+    found = compare_named("ks", "ks", readings=(("KS-2a",), ("KS-2b",)))
     assert schedule_lengths(found.measures[STATE_FACTS].more) == {"a": 5, "b": None}
     assert found.measures[STATE_FACTS].more["a"].explanation.startswith("process ")
     assert "ks (A), not in ks (B)" in found.measures[STATE_FACTS].more["a"].explanation
@@ -74,14 +73,14 @@ def test_the_printed_guard_of_ks_stores_a_fact_too_many_after_five_steps():
 
 
 def test_ks_and_the_oracle_say_the_same_and_the_oracle_carries_more():
-    found = compare_models("ks", "oracle")
+    found = compare_named("ks", "oracle")
     assert found.measures["facts"].equal == found.copies == 876
     assert schedule_lengths(found.measures["bytes"].more) == {"a": 1, "b": 3}
     assert found.measures["bytes"].means[1] > found.measures["bytes"].means[0]
 
 
 def test_in_unicast_prs_carries_a_fact_that_ks_has_dropped_after_seven_steps():
-    found = compare_models("prs", "ks", sends=4, dests="unicast")
+    found = compare_named("prs", "ks", sends=4, dests="unicast")
     facts = found.measures["facts"]
     assert (facts.equal, case_counts(facts.more), schedule_lengths(facts.more)) == (
         900,
@@ -92,7 +91,7 @@ def test_in_unicast_prs_carries_a_fact_that_ks_has_dropped_after_seven_steps():
 
 
 def test_null_delivers_a_packet_that_rst_delays():
-    found = compare_models("rst", "null")
+    found = compare_named("rst", "null")
     assert (
         schedule_lengths(found.exclusive_deliveries) == {"a": None, "b": 3}
         and found.exclusive_deliveries["a"].cases == 0
@@ -107,7 +106,7 @@ def test_null_delivers_a_packet_that_rst_delays():
 
 
 def test_swapping_the_models_swaps_the_differences():
-    one, other = compare_models("rst", "null", sends=2), compare_models("null", "rst", sends=2)
+    one, other = compare_named("rst", "null", sends=2), compare_named("null", "rst", sends=2)
     assert case_counts(one.exclusive_deliveries) == {
         side: d.cases for side, d in zip("ba", other.exclusive_deliveries.values(), strict=True)
     }
@@ -132,13 +131,13 @@ def test_the_joint_runs_are_those_that_both_allow():
         copies |= {transit[:2] for transit in run.in_transit.values()}
         parted |= {local[:2] for local in run.locals.values() if isinstance(local.state, Diverged)}
         waiting += [(*schedule, event) for event in run.enabled()]
-    found = compare_models("rst", "null", sends=2)
+    found = compare_named("rst", "null", sends=2)
     assert (found.copies, found.distinct_states) == (len(copies), len(seen))
     assert found.exclusive_deliveries["b"].cases == len(parted) > 0
 
 
 def test_with_fifo_channels_deliveries_are_found_but_not_counted():
-    found = compare_models("rst", "null", channel="fifo")
+    found = compare_named("rst", "null", channel="fifo")
     assert found.exclusive_deliveries["b"].cases is None and schedule_lengths(found.exclusive_deliveries)["b"] > 3
     assert found.measures["bytes"].equal == 0
 
@@ -146,24 +145,24 @@ def test_with_fifo_channels_deliveries_are_found_but_not_counted():
 @pytest.mark.parametrize(("a", "b"), [("sa", "ks"), ("ks", "centralised"), ("rst", "gk")])
 def test_what_cannot_be_run_side_by_side_is_refused(a, b):
     with pytest.raises(UsageError, match="step by step"):
-        compare_models(a, b)
+        compare_named(a, b)
 
 
 @pytest.mark.parametrize("more", [{"losses": 1}, {"channel": "rendezvous"}, {"self_addressed": "at-send"}])
 def test_faults_and_joint_steps_are_refused(more):
     with pytest.raises(UsageError, match="no faults"):
-        compare_models("ks", "jang", **more)
+        compare_named("ks", "jang", **more)
 
 
 def test_a_model_without_facts_and_sizes_is_compared_by_its_deliveries(tmp_path):
     file = tmp_path / "plain.py"
     file.write_text(MODEL_WITHOUT_SIZES)
-    found = compare_models(f"{file}:Plain", "null", sends=2)
+    found = compare_named(f"{file}:Plain", "null", sends=2)
     assert set(found.measures.values()) == {None} and found.complete and found.first_difference() is None
 
 
 def test_a_stopped_comparison_is_incomplete():
-    found = compare(load_model("ks"), load_model("jang"), Bounds(3, 4), limits=Limits(states=100))
+    found = compare_models(load_model("ks"), load_model("jang"), Bounds(3, 4), limits=Limits(states=100))
     assert not found.complete and "100 states" in found.stopped
 
 

@@ -78,8 +78,8 @@ def test_growth_uses_the_destinations_and_channel_of_the_model(answers, model, d
 
 
 def test_a_run_that_compiled_kernels_is_measured_again(monkeypatch):
-    compiled, measured = iter([{"a"}, {"a", "b"}]), iter([benchmark.ChildResult({"complete": True}, 150.0, 1),
-                                                         benchmark.ChildResult({"complete": True}, 0.5, 1)])  # fmt: skip
+    compiled = iter([{"a"}, {"a", "b"}])
+    measured = (benchmark.ChildResult({"complete": True}, seconds, 1) for seconds in (150.0, 0.5))
     monkeypatch.setattr("precede.checker.support.native.kernels.list_cached_kernels", lambda: next(compiled))
     monkeypatch.setattr(benchmark, "_run_timed", lambda command: next(measured))
     assert benchmark.run_child(["check"]).seconds == 0.5

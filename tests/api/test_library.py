@@ -18,9 +18,9 @@ from precede.checker.core.loading.user_code import redirect_stdout_to_stderr
 from precede.checker.support.files import write_text
 
 CHECKER = Path(__file__).parents[2] / "checker"
-PROGRAMS = ("cli/", "building/", "demo.py", "entrance/__main__.py", "programs/examples/", "/readers/matching.py")
+PROGRAMS = ("cli/", "entrance/__main__.py", "programs/examples/", "/readers/regex_process.py")
 """Parts of the paths of programs: the last is a child process that answers on its standard output."""
-FORBIDDEN = {"print", "exit", "quit", "SystemExit", "sys.exit", "sys.stdout.write", "sys.stderr.write", "console"}
+FORBIDDEN = {"print", "exit", "quit", "SystemExit", "sys.exit", "sys.stdout.write", "sys.stderr.write", "make_console"}
 
 
 def find_offences(tree):

@@ -181,7 +181,7 @@ def test_help_loads_nothing_heavy():
     code = "import sys, precede.checker.cli as c; c.run(['--help']); print(*sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True)
     assert {"numba", "numpy", "networkx", "rich", "z3", "pyspark"} & set(done.stdout.split()) == set()
-    assert not re.search(r"precede\.checker\.(engine|histories|symbolic|verdicts|page)\b", done.stdout)
+    assert not re.search(r"precede\.checker\.(search|prover|papers|output)\b", done.stdout)
 
 
 def test_the_version_is_that_of_the_distribution():

@@ -117,7 +117,8 @@ def test_a_terminal_without_unicode_gets_escapes(mine):
 @pytest.mark.parametrize("arguments", [(), ("trace",)])
 def test_without_a_command_the_help_is_printed_as_it_is(capsys, arguments):
     assert run(arguments) == 2
-    assert capsys.readouterr().err.startswith("Usage: precede") and "bug" not in capsys.readouterr().err
+    err = capsys.readouterr().err
+    assert err.startswith("Usage: precede") and "a bug in precede" not in err
 
 
 @pytest.mark.parametrize(("closed", "arguments", "code"), [(1, "list", 0), (1, "nonsense", 2), (2, "nonsense", 2)])
@@ -147,12 +148,12 @@ class InterruptedResult:
     transitions: int | None = 4
 
 
-@pytest.mark.parametrize("tool", ["answer", "run_tlc"])
+@pytest.mark.parametrize("tool", ["check_problem", "run_tlc"])
 def test_an_interrupt_ends_the_whole_demonstration(capsys, tmp_path, monkeypatch, tool):
     monkeypatch.setattr(
         demo_steps,
         tool,
-        lambda *_, **__: CheckOutcome(None, InterruptedResult()) if tool == "answer" else InterruptedResult(),
+        lambda *_, **__: CheckOutcome(None, InterruptedResult()) if tool == "check_problem" else InterruptedResult(),
     )
     monkeypatch.setattr(demo_steps, "MODELS", ("rst",))
     assert run(["demo", "--into", str(tmp_path)]) == 130

@@ -124,7 +124,7 @@ def test_ctrl_c_ends_java_and_the_run_is_incomplete(java, tmp_path):
 def test_a_request_to_terminate_ends_java_too(java, tmp_path):
     java(format_messages(STARTED), f"echo $$ > '{tmp_path}/pid'; exec sleep 60")
     ask = (
-        "from precede.checker.tlc import child, run_tlc; from precede.checker.core.bounds import Bounds; "
+        "from precede.checker.tlc import run_tlc; from precede.checker.core.bounds import Bounds; "
         f"print(run_tlc('rst', {READINGS}, Bounds(processes=2, sends=1), ()).stopped)"
     )
     child = subprocess.Popen([sys.executable, "-c", ask], stdout=subprocess.PIPE, text=True)
