@@ -99,8 +99,8 @@ class Bounds:
         if self.dests == "multicast" and self.processes > MAX_MULTICAST_PROCESSES:
             raise ConfigurationError(
                 f"--processes {self.processes} --dests multicast: trying every set of destinations is possible for "
-                f"at most {MAX_MULTICAST_PROCESSES} processes; choose --dests unicast or broadcast, or list the sends in a "
-                "--scenario"
+                f"at most {MAX_MULTICAST_PROCESSES} processes; choose --dests unicast or broadcast, or list the sends "
+                "in a --scenario"
             )
         sizes = (1,) if self.dests == "unicast" else range(1, len(others) + 1)
         return tuple(frozenset(c) for size in sizes for c in combinations(others, size))

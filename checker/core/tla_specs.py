@@ -215,10 +215,8 @@ def _require_reading(model: str, reading_id: str, letter: str) -> None:
             f"{reading_id}{field.default}; {USE_CHECK_HINT}"
         )
     if letters is not None and letter not in letters:
-        raise UsageError(
-            f"--reading {reading_id}{letter}: {module}.tla has {_format_choices([reading_id + known for known in letters])}; "
-            f"{USE_CHECK_HINT}"
-        )
+        choices = _format_choices([reading_id + known for known in letters])
+        raise UsageError(f"--reading {reading_id}{letter}: {module}.tla has {choices}; {USE_CHECK_HINT}")
 
 
 def _format_choices(names: Sequence[str]) -> str:

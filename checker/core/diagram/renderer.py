@@ -38,9 +38,12 @@ from .style import (
     role_of,
     violation_position,
 )
-from .svg import FONT, average_char_width, element, escape_text, group, line, shorten_name, text
+from .svg import FONT, Attributes, average_char_width, element, escape_text, group, halo, line, shorten_name, text
 
 PROCESS_LINE_COLOUR = "#8896a4"
+HEADING_LINE_HEIGHT = 19
+MAX_STEPS_DRAWN = 300
+MAX_HEADING_LENGTH = 500
 
 
 def _draw_background(trace: Trace, layout: Layout) -> list[str]:
@@ -56,7 +59,7 @@ def _draw_background(trace: Trace, layout: Layout) -> list[str]:
         found.append(text(layout.x(i), first - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
     for p, y in enumerate(layout.rows, 1):
         for x1, x2, is_down in _process_line_segments(trace, layout, p):
-            dashes: dict[str, str | float] = {"stroke_dasharray": "1 7"} if is_down else {}
+            dashes: Attributes = {"stroke_dasharray": "1 7"} if is_down else {}
             found.append(line(x1, y, x2, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, **dashes))
         found.append(
             line(layout.end, y, layout.right, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, stroke_dasharray="2 4")
@@ -86,23 +89,16 @@ def _draw_loop(trace: Trace, layout: Layout, first: float, last: float) -> list[
     if trace.loop is None:
         return []
     x1, x2, y = layout.x(trace.loop - 0.5), layout.end, layout.below + LOOP_HEIGHT / 2
-    style: dict[str, str | float] = {"stroke": TEXT_COLOUR, "stroke_width": 1.6}
+    style: Attributes = {"stroke": TEXT_COLOUR, "stroke_width": 1.6}
+    caption = f"{describe_loop(trace).lower()} for ever"
     return [
         element("rect", x=x1, y=first, width=x2 - x1, height=last - first, fill="#fdf3d7"),
         line(x2, last, x2, y, **style),
         line(x2, y, x1, y, **style),
         line(x1, y, x1, last, **style),
         arrow_head(x1, y, x1, last, ORDINARY, 0, hollow=False),
-        text(
-            x2 - 6, y - 5, f"{describe_loop(trace).lower()} for ever", font_size=12, font_weight="600", fill=TEXT_COLOUR,
-            text_anchor="end", stroke="#ffffff", stroke_width=3.5, stroke_linejoin="round", paint_order="stroke",
-        ),
-    ]  # fmt: skip
-
-
-HEADING_LINE_HEIGHT = 19
-MAX_STEPS_DRAWN = 300
-MAX_HEADING_LENGTH = 500
+        text(x2 - 6, y - 5, caption, font_size=12, font_weight="600", fill=TEXT_COLOUR, text_anchor="end", **halo(3.5)),
+    ]
 
 
 def draw_diagram(trace: Trace) -> str:
@@ -229,14 +225,10 @@ def _draw_mark(trace: Trace, layout: Layout, mark: StepMark, label: Label) -> li
     if mark.text:
         named = [role, *roles] if mark.shape in ("send", "arrival") else [*roles, ORDINARY]
         parts.append(_draw_label(label, next((r for r in named if r is not ORDINARY), ORDINARY)))
-    caption_baseline = y - 11 - (NAME_LINE_HEIGHT if mark.text else 0)
+    baseline = y - 11 - (NAME_LINE_HEIGHT if mark.text else 0)
+    style: Attributes = {"font_size": CAPTION_FONT_SIZE, "fill": MUTED_COLOUR, "text_anchor": "middle", **halo(3)}
     for number, words in enumerate(reversed(wrap_caption(mark.caption, layout.column))):
-        parts.append(
-            text(
-                x, caption_baseline - CAPTION_LINE_HEIGHT * number, words, font_size=CAPTION_FONT_SIZE, fill=MUTED_COLOUR, text_anchor="middle",
-                stroke="#ffffff", stroke_width=3, stroke_linejoin="round", paint_order="stroke",
-            )
-        )  # fmt: skip
+        parts.append(text(x, baseline - CAPTION_LINE_HEIGHT * number, words, **style))
     return parts
 
 
@@ -255,22 +247,12 @@ def _send_style(trace: Trace, step: TraceStep) -> Role:
 
 
 def _draw_label(label: Label, role: Role) -> str:
-    return text(
-        label.x,
-        label.y,
-        label.text,
-        font_size=LABEL_FONT_SIZE,
-        font_weight="400" if role is ORDINARY else "700",
-        fill=ink_colour(role),
-        stroke="#ffffff",
-        stroke_width=3.5,
-        stroke_linejoin="round",
-        paint_order="stroke",
-    )
+    weight, ink = "400" if role is ORDINARY else "700", ink_colour(role)
+    return text(label.x, label.y, label.text, font_size=LABEL_FONT_SIZE, font_weight=weight, fill=ink, **halo(3.5))
 
 
-def _stroke_attributes(role: Role, dashed: bool) -> dict[str, str | float]:
-    style: dict[str, str | float] = {"stroke": role.colour, "stroke_width": role.width}
+def _stroke_attributes(role: Role, dashed: bool) -> Attributes:
+    style: Attributes = {"stroke": role.colour, "stroke_width": role.width}
     if role.dashes or dashed:
         style["stroke_dasharray"] = role.dashes or "3 4"
     return style

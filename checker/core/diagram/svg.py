@@ -11,16 +11,13 @@ from ..trace.values import printable
 
 FONT = "Inter, Helvetica, Arial, 'Liberation Sans', 'DejaVu Sans', sans-serif"
 MAX_NAME_LENGTH = 17
+Attributes = dict[str, str | float]
 
 
 def element(tag: str, *children: str, **attributes: str | float) -> str:
     """Build an element from finished `children`. An underscore in an attribute name stands for a hyphen."""
-    attribute_text = "".join(
-        f" {key.rstrip('_').replace('_', '-')}={_quote_attribute(value)}" for key, value in attributes.items()
-    )
-    if not children:
-        return f"<{tag}{attribute_text}/>"
-    return f"<{tag}{attribute_text}>{''.join(children)}</{tag}>"
+    pairs = "".join(f" {key.rstrip('_').replace('_', '-')}={_quote(value)}" for key, value in attributes.items())
+    return f"<{tag}{pairs}>{''.join(children)}</{tag}>" if children else f"<{tag}{pairs}/>"
 
 
 def group(title: str, *children: str, **attributes: str | float) -> str:
@@ -36,6 +33,11 @@ def text(x: float, y: float, content: str, **attributes: str | float) -> str:
 def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) -> str:
     """Build a straight line."""
     return element("line", x1=x1, y1=y1, x2=x2, y2=y2, **attributes)
+
+
+def halo(width: float) -> Attributes:
+    """Return the attributes of a white outline, which keeps text legible on top of lines."""
+    return {"stroke": "#ffffff", "stroke_width": width, "stroke_linejoin": "round", "paint_order": "stroke"}
 
 
 def escape_text(content: str) -> str:
@@ -59,5 +61,5 @@ def average_char_width(size: float) -> float:
     return 0.53 * size
 
 
-def _quote_attribute(value: str | float) -> str:
+def _quote(value: str | float) -> str:
     return quoteattr(value) if isinstance(value, str) else f'"{round(value, 1):g}"'

@@ -261,9 +261,7 @@ class ModelCalls(ContractChecker):
         if type(result) is not tuple or result:
             self._check_immutable(method, result)
         if before is not None and [*map(freeze, arguments)] != before:
-            raise self._contract_error(
-                f"{method} changes the state or packet that it is given: return new values instead"
-            )
+            raise self._error(f"{method} changes the state or packet that it is given: return new values instead")
         call = Call(method, validate, arguments, result)
         if traits & HAS_SETS:
             result = self._test_set_orders(call)
@@ -384,9 +382,7 @@ class ModelCalls(ContractChecker):
         frames = traceback.extract_tb(error.__traceback__)
         files = self._source_files()
         location = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
-        return self._contract_error(
-            f"{method} raised {format_exception(error)} ({location.filename}, line {location.lineno})"
-        )
+        return self._error(f"{method} raised {format_exception(error)} ({location.filename}, line {location.lineno})")
 
     def _source_files(self) -> set[str]:
         """Return the source files of the model's class and its base classes."""
@@ -405,7 +401,7 @@ class ModelCalls(ContractChecker):
         for what, values in (("state", states), ("control information", controls)):
             found = next((words for value in values if (words := find_defect(value))), None)
             if found:
-                raise self._contract_error(f"{method} returns {what} that holds {found}")
+                raise self._error(f"{method} returns {what} that holds {found}")
 
 
 def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:

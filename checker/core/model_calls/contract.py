@@ -25,14 +25,14 @@ class ContractChecker:
     bounds: Bounds
     _name: str
 
-    def _contract_error(self, what: str) -> ModelError:
+    def _error(self, what: str) -> ModelError:
         return ModelError(f"{self._name}.{what}")
 
     def _validate_start(self, result: Any, process: int, processes: int) -> State:
         if result is None:
-            raise self._contract_error("start returns None: return the initial state")
+            raise self._error("start returns None: return the initial state")
         if isinstance(result, Step):
-            raise self._contract_error("start returns a Step: return the initial state alone")
+            raise self._error("start returns a Step: return the initial state alone")
         self._require_hashable("start", result)
         state: State = result
         return state
@@ -43,17 +43,15 @@ class ContractChecker:
         if isinstance(result, Step):
             return (result,)
         if not isinstance(result, tuple):
-            raise self._contract_error(
-                f"{method} returns {_describe_value(result)}: return a Step, several of them, or None"
-            )
+            raise self._error(f"{method} returns {_describe(result)}: return a Step, several of them, or None")
         if len(result) > MAX_ALTERNATIVES:
-            raise self._contract_error(
+            raise self._error(
                 f"{method} gives more than {MAX_ALTERNATIVES} alternatives: yield each distinct result once"
             )
         for step in result:
             if not isinstance(step, Step):
-                raise self._contract_error(
-                    f"{method} gives {_describe_value(step)} where a Step is expected: write Step(state, packets, delivered)"
+                raise self._error(
+                    f"{method} gives {_describe(step)} where a Step is expected: write Step(state, packets, delivered)"
                 )
         return result
 
@@ -66,7 +64,7 @@ class ContractChecker:
             else:
                 self._check_transmitted("send", step, message.sender)
             if step.delivered != () and (self.model.direct or step.delivered != (message,)):
-                raise self._contract_error(
+                raise self._error(
                     "send delivers a message: messages are delivered by receive (--self at-send does so for the sender)"
                 )
         return self._deduplicate_steps("send", steps)
@@ -75,30 +73,24 @@ class ContractChecker:
         number = step.depends_on
         if self.model.semantic:
             if not isinstance(number, int) or not 0 <= number < 2**30:
-                raise self._contract_error(
+                raise self._error(
                     f"{method} gives a step whose depends_on is {number!r}: give the number of an earlier event, or 0"
                 )
         elif number is not None:
-            raise self._contract_error(
-                f"{method} gives a step with depends_on, but the model does not say semantic = True"
-            )
+            raise self._error(f"{method} gives a step with depends_on, but the model does not say semantic = True")
 
     def _check_transmitted(self, method: str, step: Step, me: int) -> None:
         """Check the packets and deliveries of a model that is not `direct`."""
         if not isinstance(step.packets, tuple) or not isinstance(step.delivered, tuple):
-            raise self._contract_error(f"{method} gives a step whose packets or delivered is not a tuple")
+            raise self._error(f"{method} gives a step whose packets or delivered is not a tuple")
         for packet in step.packets:
             if not isinstance(packet, (Packet, Signal)):
-                raise self._contract_error(f"{method} transmits {_describe_value(packet)}: give Packets and Signals")
+                raise self._error(f"{method} transmits {_describe(packet)}: give Packets and Signals")
             if packet.sender != me or packet.to not in range(1, self.bounds.processes + 1):
-                raise self._contract_error(
-                    f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}"
-                )
+                raise self._error(f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}")
         for message in step.delivered:
             if not isinstance(message, Message) or not self._may_deliver(message, me):
-                raise self._contract_error(
-                    f"{method} delivers {_describe_value(message)}, which is not a message addressed to {me}"
-                )
+                raise self._error(f"{method} delivers {_describe(message)}, which is not a message addressed to {me}")
 
     def _may_deliver(self, message: Message, me: int) -> bool:
         """Allow destinations, and a restarted sender that mistakes its old message; Integrity reports the latter."""
@@ -106,38 +98,32 @@ class ContractChecker:
 
     def _check_direct_packets(self, packets: Any, message: Message) -> None:
         if not isinstance(packets, tuple) or not all(isinstance(packet, Packet) for packet in packets):
-            raise self._contract_error(
-                f"send transmits {_describe_value(packets)}: give a tuple of Packet(sender, to, message, control), or say "
+            raise self._error(
+                f"send transmits {_describe(packets)}: give a tuple of Packet(sender, to, message, control), or say "
                 "direct = False for signals"
             )
         for packet in packets:
             if packet.to not in message.dests:
                 processes = self.bounds.processes
                 if packet.to not in range(1, processes + 1):
-                    raise self._contract_error(
-                        f"send transmits to process {packet.to!r}: the processes are 1 to {processes}"
-                    )
-                raise self._contract_error(
+                    raise self._error(f"send transmits to process {packet.to!r}: the processes are 1 to {processes}")
+                raise self._error(
                     f"send transmits to {packet.to}, which is not a destination of the message "
                     f"({_format_processes(message.dests)}): a model that passes messages on must set direct = False"
                 )
             if packet.sender != message.sender:
-                raise self._contract_error(
+                raise self._error(
                     f"send transmits a packet with sender {packet.sender!r}: the sender must be {message.sender}"
                 )
             if packet.message != message:
-                raise self._contract_error(
-                    f"send transmits another message, {packet.message!r}: pass on the one it is given"
-                )
+                raise self._error(f"send transmits another message, {packet.message!r}: pass on the one it is given")
         receivers = [packet.to for packet in packets]
         for d in sorted(message.dests):
             copies = receivers.count(d)
             if copies != 1:
                 many = "no packet" if copies == 0 else f"{copies} packets"
                 hint = "" if copies else "; a model that transmits later, or through others, must set direct = False"
-                raise self._contract_error(
-                    f"send transmits {many} to destination {d}: give one packet per destination{hint}"
-                )
+                raise self._error(f"send transmits {many} to destination {d}: give one packet per destination{hint}")
 
     def _validate_receive(self, result: Any, state: State, packet: Packet) -> tuple[Step, ...]:
         if result is None:
@@ -149,14 +135,12 @@ class ContractChecker:
                 self._check_transmitted("receive", step, packet.to)
                 continue
             if step.delivered != (packet.message,):
-                raise self._contract_error(
+                raise self._error(
                     f"receive delivers {step.delivered!r}: deliver (packet.message,), or return None while the "
                     "packet has to wait; a model that buffers messages must set direct = False"
                 )
             if step.packets != ():
-                raise self._contract_error(
-                    "receive transmits packets: a model with packets of its own must set direct = False"
-                )
+                raise self._error("receive transmits packets: a model with packets of its own must set direct = False")
         return self._deduplicate_steps("receive", steps)
 
     def _validate_signal(self, result: Any, state: State, signal: Signal) -> tuple[Step, ...]:
@@ -171,7 +155,7 @@ class ContractChecker:
             self._check_dependency("internal", step)
             self._check_transmitted("internal", step, process)
             if self.model.direct and (step.packets or step.delivered or step.depends_on is None):
-                raise self._contract_error(
+                raise self._error(
                     "internal gives a step, but a direct model may use internal steps only as events of semantic "
                     "order: set direct = False"
                 )
@@ -179,12 +163,10 @@ class ContractChecker:
 
     def _validate_joint(self, result: Any, states: tuple[State, ...]) -> tuple[Joint, ...]:
         if not isinstance(result, tuple) or not all(isinstance(joint, Joint) for joint in result):
-            raise self._contract_error(
-                f"joint returns {_describe_value(result)}: give Joint(name, states), several or none"
-            )
+            raise self._error(f"joint returns {_describe(result)}: give Joint(name, states), several or none")
         for joint in result:
             if not isinstance(joint.states, tuple) or len(joint.states) != len(states):
-                raise self._contract_error("joint must give exactly one new state for each process")
+                raise self._error("joint must give exactly one new state for each process")
             self._require_hashable("joint", joint)
         return deduplicate(result)
 
@@ -203,7 +185,7 @@ class ContractChecker:
         except BaseException as error:
             raise_if_stop(error)
             reason = find_defect(value) or f"something that cannot be hashed ({format_exception(error)})"
-            raise self._contract_error(f"{method} returns a value that holds {reason}") from None
+            raise self._error(f"{method} returns a value that holds {reason}") from None
 
     def _validate_facts(self, result: Any, _: Any) -> frozenset[Fact]:
         processes = range(1, self.bounds.processes + 1)
@@ -211,17 +193,15 @@ class ContractChecker:
             facts = frozenset(result)
             wrong = [f for f in facts if not (f[0][0] in processes and isinstance(f[0][1], int) and f[1] in processes)]
         except (TypeError, IndexError, KeyError, ValueError):
-            raise self._contract_error(
-                f"facts are {_describe_value(result)}: give a frozenset of ((sender, number), destination)"
+            raise self._error(
+                f"facts are {_describe(result)}: give a frozenset of ((sender, number), destination)"
             ) from None
         if wrong:
-            raise self._contract_error(
-                f"facts hold {wrong[0]!r}: give ((sender, number), destination), processes 1 to n"
-            )
+            raise self._error(f"facts hold {wrong[0]!r}: give ((sender, number), destination), processes 1 to n")
         return facts
 
 
-def _describe_value(value: Any) -> str:
+def _describe(value: Any) -> str:
     text = repr(value)
     return f"{type_with_article(value)} ({text if len(text) <= 60 else text[:57] + '...'})"
 

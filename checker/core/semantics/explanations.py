@@ -105,8 +105,9 @@ def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Cou
         text = f"the algorithm takes steps for ever, but {_describe_refused_send(run, *loop.refused[0])}"
         return Counterexample(schedule, text, loop.refused[0][0], loop=stem)
     if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
-        text += f" process {disagreement.lacks} never delivers {format_message_id(disagreement.message[:2])}, which process {disagreement.has} has delivered"
-        return Counterexample(schedule, text, disagreement.lacks, disagreement.message[:2], loop=stem)
+        has, lacks, message = disagreement.has, disagreement.lacks, disagreement.message[:2]
+        text += f" process {lacks} never delivers {format_message_id(message)}, which process {has} has delivered"
+        return Counterexample(schedule, text, lacks, message, loop=stem)
     left = run.undelivered()
     listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in left)
     return Counterexample(schedule, f"{text} these are never delivered: {listed}", left[0][1], left[0][0], loop=stem)
@@ -127,24 +128,21 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
         p, q, first, second = inverted.one, inverted.other, inverted.first[:2], inverted.second[:2]
         if schedule and getattr(schedule[-1], "process", None) == p:
             p, q, first, second = q, p, second, first
-        text = f"process {p} delivers {format_message_id(first)} before {format_message_id(second)}, but process {q} delivers {format_message_id(second)}"
-        return Counterexample(schedule, f"{text} before {format_message_id(first)}", q, first)
+        a, b = format_message_id(first), format_message_id(second)
+        text = f"process {p} delivers {a} before {b}, but process {q} delivers {b} before {a}"
+        return Counterexample(schedule, text, q, first)
     if property == "SendProgress" and (refused := refused_sends(run)):
-        return Counterexample(
-            schedule, f"the system is quiescent, and {_describe_refused_send(run, *refused[0])}", refused[0][0]
-        )
+        text = f"the system is quiescent, and {_describe_refused_send(run, *refused[0])}"
+        return Counterexample(schedule, text, refused[0][0])
     if property == "Agreement" and (disagreement := find_disagreement(run.deliveries, run.down)):
-        text = f"process {disagreement.has} has delivered {format_message_id(disagreement.message[:2])}, but process {disagreement.lacks} has not"
-        return Counterexample(
-            schedule, f"nothing can happen any more; {text}", disagreement.lacks, disagreement.message[:2]
-        )
+        has, lacks, message = disagreement.has, disagreement.lacks, disagreement.message[:2]
+        text = f"process {has} has delivered {format_message_id(message)}, but process {lacks} has not"
+        return Counterexample(schedule, f"nothing can happen any more; {text}", lacks, message)
     if property == "Integrity" and (stray := explain_stray_delivery(schedule, list(run.pasts.values()))):
         return stray
     if property == "Integrity" and last is not None and run.calls.program:
-        twice, p = next((m, p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
-        return Counterexample(
-            schedule, f"process {p} delivers {format_message_id(twice[:2])} a second time", p, twice[:2]
-        )
+        twice, p = next((m[:2], p) for m, p in last.deliveries if run.deliveries[p - 1].count(m) > 1)
+        return Counterexample(schedule, f"process {p} delivers {format_message_id(twice)} a second time", p, twice)
     if property == "Integrity":
         process = getattr(schedule[-1], "process", None)
         text = f"process {process} delivers a message that it has delivered before"
@@ -161,17 +159,16 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
         return Counterexample(schedule, text, left[0][1], left[0][0])
     if property == "Minimality":
         return _explain_minimality(run, schedule)
-    return Counterexample(
-        schedule, f"{property} does not hold", getattr(schedule[-1], "process", None) if schedule else None
-    )
+    acting = getattr(schedule[-1], "process", None) if schedule else None
+    return Counterexample(schedule, f"{property} does not hold", acting)
 
 
 def explain_stray_delivery(schedule: Schedule, pasts: list[Past]) -> Counterexample | None:
     """Explain the delivery of a message outside its destinations, if the causal past of a process has one."""
     for p, past in enumerate(pasts, 1):
         if strays := past.delivered_at(p) - past.to(p):
-            text = f"process {p} delivers {format_message_id(min(strays))}, which it sent before its restart, and only to others"
-            return Counterexample(schedule, text, p, min(strays))
+            text = f"process {p} delivers {format_message_id(min(strays))}, which it sent before its restart"
+            return Counterexample(schedule, f"{text}, and only to others", p, min(strays))
     return None
 
 
@@ -190,7 +187,8 @@ def _explain_early_delivery(run: Run, schedule: Schedule, last: StepTaken | None
         if missing:
             first = min(missing)
             behind = "in the causal past of" if sent.depends_on is None else "on which depends"
-            text = f"process {p} delivers {format_message_id(sent.id)} although {format_message_id(first)}, sent to it {behind} {format_message_id(sent.id)}"
+            early = format_message_id(sent.id)
+            text = f"process {p} delivers {early} although {format_message_id(first)}, sent to it {behind} {early}"
             return Counterexample(schedule, f"{text}, is not delivered there", p, sent.id, first)
     raise AssertionError("the last step delivers no message too early")
 

@@ -166,7 +166,8 @@ def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed:
     if is_same and not trace.steps:
         text = "the same initial states; the trace has no steps, so nothing else was compared"
     elif is_same:
-        text = f"the same: all {pluralize(len(trace.steps), 'step')} give the recorded packets, deliveries, waits and states"
+        steps = pluralize(len(trace.steps), "step")
+        text = f"the same: all {steps} give the recorded packets, deliveries, waits and states"
     else:
         label = f"step {found.step} ({trace.steps[found.step - 1].label})" if found.step else "the start"
         text = f"different from {label} on: {found.difference}"

@@ -16,7 +16,8 @@ def describe_step_difference(recorded: TraceStep, replayed: TraceStep) -> str | 
     if replayed.called != recorded.called:
         return f"the step is called {printable(replayed.called)!r}, in the trace {printable(recorded.called)!r}"
     if [_packet_key(p) for p in replayed.packets] != [_packet_key(p) for p in recorded.packets]:
-        return f"the packets go to {_format_destinations(replayed.packets)}, in the trace to {_format_destinations(recorded.packets)}"
+        new, old = _format_destinations(replayed.packets), _format_destinations(recorded.packets)
+        return f"the packets go to {new}, in the trace to {old}"
     for then, now in zip(recorded.packets, replayed.packets, strict=True):
         what = describe_packet(now)
         if not is_same_value(now.control, then.control):
@@ -25,14 +26,16 @@ def describe_step_difference(recorded: TraceStep, replayed: TraceStep) -> str | 
             sizes = f"{now.units} units and {now.bytes} bytes, in the trace {then.units} and {then.bytes}"
             return f"the {what} has {sizes}"
     if replayed.delivered != recorded.delivered:
-        return f"it delivers {_format_deliveries(replayed.delivered, replayed)}, in the trace {_format_deliveries(recorded.delivered, recorded)}"
+        new, old = _format_deliveries(replayed.delivered, replayed), _format_deliveries(recorded.delivered, recorded)
+        return f"it delivers {new}, in the trace {old}"
     if [state.process for state in replayed.states] != [state.process for state in recorded.states]:
         return "other processes take part than in the trace"
     for before, after in zip(recorded.states, replayed.states, strict=True):
         if not is_same_value(after.state, before.state):
             return f"the state of process {after.process}: {describe_state_difference(before.state, after.state)}"
     if replayed.waiting != recorded.waiting:
-        return f"the waiting packets are {format_waiting(replayed.waiting)}, in the trace {format_waiting(recorded.waiting)}"
+        new, old = format_waiting(replayed.waiting), format_waiting(recorded.waiting)
+        return f"the waiting packets are {new}, in the trace {old}"
     if replayed.held != recorded.held:
         return f"it leaves held {_format_deliveries(replayed.held)}, in the trace {_format_deliveries(recorded.held)}"
     return None
