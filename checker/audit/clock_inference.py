@@ -221,22 +221,16 @@ def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: I
         if event.own > 1:
             inference.counts["first events missing"] += 1
         return
-    step = event.own - before.own
+    step, host = event.own - before.own, shorten(event.host)
     if step == 0:
         inference.counts["clocks that do not tick"] += 1
         if event.clock == before.clock:
             inference.counts["equal clocks"] += 1
     elif step > 1:
-        report(
-            "gap", f"the log lacks {step - 1:,} events of {shorten(event.host)} before this one, its {event.own:,}th"
-        )
-    lost = [q for q, k in before.clock.items() if event.clock.get(q, 0) < k]
-    if lost:
-        report(
-            "clock-decreases",
-            f"{shorten(event.host)} knew event {before.clock[lost[0]]:,} of {shorten(lost[0])} in line {before.line:,} and "
-            f"now {event.clock.get(lost[0], 0):,}",
-        )
+        report("gap", f"the log lacks {step - 1:,} events of {host} before this one, its {event.own:,}th")
+    if lost := [q for q, k in before.clock.items() if event.clock.get(q, 0) < k]:
+        knew = f"{host} knew event {before.clock[lost[0]]:,} of {shorten(lost[0])} in line {before.line:,}"
+        report("clock-decreases", f"{knew} and now {event.clock.get(lost[0], 0):,}")
 
 
 def _find_sources(

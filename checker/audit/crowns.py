@@ -185,8 +185,8 @@ def _compute_precedence(execution: Execution, paired: Pairing, events: Array) ->
     local[messages] = np.arange(len(messages))
     sender, number = np.zeros(len(messages), np.int32), np.zeros(len(messages), np.int32)
     reach = SendPrecedence(messages, sender, number, np.zeros((len(messages), n), np.int32))
-    _propagate_clocks(events, execution.process, execution.message, paired.role, local, reach, np.zeros_like(reach.known),
-            np.zeros((n, n), np.int32))  # fmt: skip
+    carried, clocks = np.zeros_like(reach.known), np.zeros((n, n), np.int32)
+    _propagate_clocks(events, execution.process, execution.message, paired.role, local, reach, carried, clocks)
     return reach
 
 

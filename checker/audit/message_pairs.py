@@ -49,8 +49,8 @@ def pair_messages(execution: Execution) -> Pairing:
     to, message_of, deliveries = np.zeros(copies, np.int32), np.zeros(copies, np.int32), np.zeros(messages, np.int32)
     copy, delivered, arrived = np.full(events, -1), np.full(copies, -1), np.full(copies, -1)
     _match_deliveries(
-        e.kind, e.process, e.message, e.known, e.dest_start, _sort_destinations(e.dest_start, e.dest), role, copy, fault, send,
-        start, end, deliveries, to, delivered, arrived, message_of,
+        e.kind, e.process, e.message, e.known, e.dest_start, _sort_destinations(e.dest_start, e.dest), role, copy,
+        fault, send, start, end, deliveries, to, delivered, arrived, message_of,
     )  # fmt: skip
     paired = Pairing(
         role, copy, fault, position, send, start[:messages], end, deliveries, to, delivered, arrived, message_of

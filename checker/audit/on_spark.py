@@ -87,15 +87,11 @@ def _write_events(events: DataFrame, folder: StoragePath) -> list[StoragePath]:
     observation = Observation()
     events.observe(observation, F.count("*").alias("events")).write.parquet(_to_uri(folder))
     files = list_entries(folder, "[!._]*.parquet")
-    written, arrived = (
-        observation.get["events"],
-        sum(parquet.read_metadata(arrow_source(file)).num_rows for file in files),
-    )
+    written = observation.get["events"]
+    arrived = sum(parquet.read_metadata(arrow_source(file)).num_rows for file in files)
     if written != arrived:
-        raise EnvironmentProblem(
-            f"{folder.parent}: of the {written:,} events that Spark's workers wrote, {arrived:,} are there: {SHARED_FOLDER_HINT} "
-            "(--out names it)"
-        )
+        loss = f"of the {written:,} events that Spark's workers wrote, {arrived:,} are there"
+        raise EnvironmentProblem(f"{folder.parent}: {loss}: {SHARED_FOLDER_HINT} (--out names it)")
     return files
 
 

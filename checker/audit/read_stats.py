@@ -115,10 +115,8 @@ class ReadStats:
         elif not self.events + self.broken:
             yield f"{name}: no event was read from this file; leave it out if it is no log"
         if self.unknown:
-            yield (
-                f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; say what they mean "
-                "with --send, --receive, --deliver or --other"
-            )
+            advice = "say what they mean with --send, --receive, --deliver or --other"
+            yield f"{name}: unknown words for what happens to a message: {format_word_lines(self.unknown)}; {advice}"
         yield from (f"{name}: {doubt}" for doubt in layout.doubts)
 
     def as_json(self, file: str) -> dict[str, Any]:

@@ -99,10 +99,8 @@ def _check_limit(estimates: list[tuple[str, Estimate]], limit: float, below: boo
     ]  # fmt: skip
     verdict = VIOLATED if VIOLATED in verdicts else UNDECIDED if UNDECIDED in verdicts else HOLDS
     where, worst = max(estimates, key=lambda named: sign * named[1].mean)
-    return (
-        verdict,
-        f"{'largest' if below else 'smallest'}: {worst.format(3)} ({where}){_single_seed_note(e for _, e in estimates)}",
-    )
+    note = _single_seed_note(e for _, e in estimates)
+    return verdict, f"{'largest' if below else 'smallest'}: {worst.format(3)} ({where}){note}"
 
 
 def _single_seed_note(estimates: Iterable[Estimate]) -> str:
@@ -159,7 +157,7 @@ def _dependents_per_destination(row: Row) -> float | None:
     return row["units"] / row["copies_per_send"] if row["copies_per_send"] else None
 
 
-def _check_more_than_destinations(rows: ResultRows) -> tuple[str, str]:
+def _check_dependent_count(rows: ResultRows) -> tuple[str, str]:
     return _check_limit(_jang_means(rows, _dependents_per_destination), 1.0, below=False)
 
 
@@ -169,7 +167,7 @@ def _check_dependent_size(rows: ResultRows) -> tuple[str, str]:
     return verdict, f"RST 4, PRS 6 bytes; Jang {figures}"
 
 
-def _check_prs_break_even(rows: ResultRows) -> tuple[str, str]:
+def _check_break_even(rows: ResultRows) -> tuple[str, str]:
     texts, verdicts, alone = [], [], ""
     for load in _available_loads(rows):
         sizes = rows.values("processes")
@@ -234,11 +232,11 @@ CLAIMS = (
     Claim("C-J-F2", "there is at least one dependent of each sender",
           "distinct senders on a copy by n: the interval is above 0.999", _check_every_sender),
     Claim("C-J-F2 (number)", "there are more dependents than destination processes",
-          "dependents of a copy by destinations of its message: the interval is above 1", _check_more_than_destinations),
+          "dependents of a copy by destinations of its message: the interval is above 1", _check_dependent_count),
     Claim("C-J-F3", "a dependent of RST is the smallest, of Jang the largest",
           "bytes by dependents of Jang: the interval is above 6, which is PRS's", _check_dependent_size),
     Claim("C-J-F4", "PRS's dependents approach (4/6) n^2",
-          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _check_prs_break_even),
+          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _check_break_even),
     Claim("C-J-F5", "Jang's bytes are below RST's and PRS's",
           "bytes of a copy, Jang's by RST's and by PRS's: the interval is below 1", _jang_is_lowest("bytes")),
     Claim("C-J-F6", "in unicast PRS has more bytes than RST beyond n = 25",

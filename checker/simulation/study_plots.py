@@ -40,7 +40,7 @@ def draw_figures(
     return written
 
 
-def _build_line(rows: ResultRows, column: str, metric: Metric, name: str) -> Line:
+def _line(rows: ResultRows, column: str, metric: Metric, name: str) -> Line:
     """Return a line that plots `metric` against the values of `column`."""
     return Line(name, _estimate_points([(float(v), rows.where(**{column: v})) for v in rows.values(column)], metric))
 
@@ -57,21 +57,26 @@ def _estimate_points(rows_by_x: Sequence[tuple[float, ResultRows]], metric: Metr
 
 
 PROCESSES_LABEL = "processes n"
-ALGORITHM_TITLES = {"rst": "RST", "prs": "PRS", "jang": "Jang", "ks": "KS", "ses": "SES", "gk": "GK", "sa": "SA"}
+TITLES = {"rst": "RST", "prs": "PRS", "jang": "Jang", "ks": "KS", "ses": "SES", "gk": "GK", "sa": "SA"}
+
+
+def _suffix(group: str) -> str:
+    """Return a group's name as the end of a file name."""
+    return "-" + "".join(c if c.isalnum() else "-" for c in group)
 
 
 def _jang_plots(rows: ResultRows) -> list[Plot]:
     plots = []
     for group in rows.values("group"):
         here = rows.where(group=group)
-        name = "" if group == "base" else "-" + "".join(c if c.isalnum() else "-" for c in group)
+        name = "" if group == "base" else _suffix(group)
         for number, metric, label in (
             (2, "units", "control information, dependents per copy"),
             (3, "bytes", "control information, bytes per copy"),
         ):
             panels = [
                 Panel(f"{load}{'' if group == 'base' else ', ' + group}", PROCESSES_LABEL, label, [
-                    _build_line(here.where(load=load, algorithm=a), "processes", metric, ALGORITHM_TITLES[a])
+                    _line(here.where(load=load, algorithm=a), "processes", metric, TITLES[a])
                     for a in ("rst", "prs", "jang")
                 ])
                 for load in LOADS
@@ -85,7 +90,7 @@ def _prs_plots(rows: ResultRows) -> list[Plot]:
     label = "PRS's bytes / RST's"
     panels = [
         Panel(title, PROCESSES_LABEL, label, [
-            _build_line(rows.where(load=load, group=" ".join(form)), "processes", bytes_fraction, " ".join(form[:2]))
+            _line(rows.where(load=load, group=" ".join(form)), "processes", bytes_fraction, " ".join(form[:2]))
             for form in PRS_VARIANTS if form[-1] == carried
         ])
         for title, load, carried in (
@@ -114,19 +119,14 @@ def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
             )
         return found
 
-    others = [
-        _build_line(rows.where(algorithm=a), "processes", bytes_with_signals, ALGORITHM_TITLES[a])
-        for a in ("ks", "jang", "rst")
-    ]
-    tag = "-" + "".join(c if c.isalnum() else "-" for c in group)
-    return [
-        Plot(f"sa-extra-messages{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "extra messages per send",
-                                                 lines("signals_per_send"))], group),
-        Plot(f"sa-bytes{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "control bytes per send, extras included",
-                                        [*lines(bytes_with_signals), *others])], group),
-        Plot(f"sa-lost-time{tag}", [Panel(f"unicast, {group}", PROCESSES_LABEL, "wait for extra messages only, ms per copy",
-                                            lines(false_wait_ms))], group),
-    ]  # fmt: skip
+    others = [_line(rows.where(algorithm=a), "processes", bytes_with_signals, TITLES[a]) for a in ("ks", "jang", "rst")]
+    plots = (
+        ("sa-extra-messages", "extra messages per send", lines("signals_per_send")),
+        ("sa-bytes", "control bytes per send, extras included", [*lines(bytes_with_signals), *others]),
+        ("sa-lost-time", "wait for extra messages only, ms per copy", lines(false_wait_ms)),
+    )
+    title = f"unicast, {group}"
+    return [Plot(name + _suffix(group), [Panel(title, PROCESSES_LABEL, y, drawn)], group) for name, y, drawn in plots]
 
 
 def _gk_plots(rows: ResultRows) -> list[Plot]:
@@ -138,17 +138,16 @@ def _gk_plots(rows: ResultRows) -> list[Plot]:
         ("false-waits", "copies that wait falsely, as a share of all", "falsely_buffered"),
     )
     for group in rows.values("group"):
-        tag = "-" + "".join(c if c.isalnum() else "-" for c in group)
         for name, label, metric in kinds:
             panels = []
             for load in LOADS:
                 here = rows.where(group=group, load=load)
                 lines = [
-                    _build_line(here.where(algorithm=a, processes=n), "dependence", metric, f"{ALGORITHM_TITLES[a]}, n = {n}")
+                    _line(here.where(algorithm=a, processes=n), "dependence", metric, f"{TITLES[a]}, n = {n}")
                     for n in (5, 10, 30) for a in ("gk", "rst")
                 ]  # fmt: skip
                 panels.append(Panel(f"{load}, {group}", share, label, lines))
-            plots.append(Plot(f"gk-{name}{tag}", panels, group))
+            plots.append(Plot(f"gk-{name}{_suffix(group)}", panels, group))
     return plots
 
 
@@ -161,7 +160,7 @@ def _ks_plots(rows: ResultRows) -> list[Plot]:
     for name, label, metric in kinds:
         panels = [
             Panel(load, PROCESSES_LABEL, label, [
-                _build_line(rows.where(group=group, load=load, algorithm=a), "processes", metric, f"{ALGORITHM_TITLES[a]}, {group}")
+                _line(rows.where(group=group, load=load, algorithm=a), "processes", metric, f"{TITLES[a]}, {group}")
                 for a in ("ks", "jang") for group in DELAY_GROUPS
             ])
             for load in LOADS

@@ -117,7 +117,7 @@ def summarise_spark_error(error: BaseException) -> str:
         text = str(error)
     except Exception:  # some errors fetch their message from Java, which may be gone
         text = getattr(error, "_desc", None) or type(error).__name__
-    own = re.search(r"precede\.checker\.errors\.\w+: (.*)", text)
+    own = re.search(r"precede\.checker\.support\.errors\.\w+: (.*)", text)
     if own:
         return own[1]
     if python := NO_PYTHON.search(text):

@@ -93,9 +93,9 @@ def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, c
 def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     out = tmp_path / "out"
     code = (
-        "import time; from precede.checker.audit import running; running.BATCH = 1; real = running.audit\n"
+        "import time; from precede.checker.audit import runner; runner.BATCH = 1; real = runner.audit\n"
         "def slow(*given):\n    time.sleep(0.3)\n    return real(*given)\n"
-        "running.audit = slow\nfrom precede.checker.cli import main; main()"
+        "runner.audit = slow\nfrom precede.checker.cli import main; main()"
     )
     child = subprocess.Popen([sys.executable, "-c", code, "audit", *map(str, logs), "--out", str(out)])
     for _ in range(1200):

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from test_study_claims import rows
+from test_study_claims import paper_rows
 
 from precede.checker.cli import run
 from precede.checker.simulation import job, study_plots
@@ -67,7 +67,7 @@ def test_placeholder_zeros_of_an_earlier_version_are_read_as_null() -> None:
 
 
 def test_a_claim_whose_figure_no_run_has_measured_says_so() -> None:
-    found = rows()
+    found = paper_rows()
     for row in found.rows:
         row["copies_per_send"] = None
     (number,) = (j for j in evaluate_claims(found) if j.claim == "C-J-F2 (number)")
@@ -75,7 +75,7 @@ def test_a_claim_whose_figure_no_run_has_measured_says_so() -> None:
 
 
 def test_a_table_distinguishes_unmeasured_zero_and_missing_points() -> None:
-    found = rows()
+    found = paper_rows()
     for row in found.rows:
         row["units"] = None if row["algorithm"] == "prs" else 0.0
     first = build_tables("jang", found.where(load="unicast"))[0].rows[1]
@@ -83,13 +83,13 @@ def test_a_table_distinguishes_unmeasured_zero_and_missing_points() -> None:
 
 
 def test_one_seed_decides_no_claim() -> None:
-    found = evaluate_claims(rows().where(seed=1))
+    found = evaluate_claims(paper_rows().where(seed=1))
     assert {j.verdict for j in found} == {UNDECIDED}
     assert all("one seed has no interval" in j.figures for j in found)
 
 
 def test_a_claim_is_not_decided_on_a_part_of_its_points() -> None:
-    found = rows()
+    found = paper_rows()
     part = ResultRows([row for row in found.rows if row["processes"] <= 20])
     assert "undecided" not in {j.verdict for j in evaluate_claims(found)}
     assert {j.verdict for j in evaluate_claims(part, missing=54)} == {UNDECIDED}
@@ -142,7 +142,7 @@ def test_a_study_says_that_it_is_smaller_than_asked_for(study: str) -> None:
 
 
 def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) -> None:
-    found = rows()
+    found = paper_rows()
     study_plots.draw_figures("jang", found, tmp_path / "whole")
     study_plots.draw_figures("jang", found.where(seed=1), tmp_path / "part", {"base": 60})
     whole, part = ((tmp_path / name / "figure-2.svg").read_text() for name in ("whole", "part"))
@@ -155,7 +155,7 @@ def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytes
     seen: list[dict[str, Any]] = []
     monkeypatch.setattr("precede.checker.simulation.plotting.style_of", lambda name, names: seen.append(
         {name: style_of(name, names)["color"]}) or style_of(name, names))  # fmt: skip
-    found = rows().rows
+    found = paper_rows().rows
     some = ResultRows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])
     study_plots.draw_figures("jang", some, tmp_path)
     colours = {name: {style[name] for style in seen if name in style} for name in ("RST", "PRS", "Jang")}

@@ -78,6 +78,7 @@ def test_a_second_writer_is_refused_and_leaves_the_files_of_the_first(tmp_path: 
             " exited caused by one of the running tasks) Reason: Command exited with code 137\nDriver stacktrace:\n",
             "a worker died at the same task again and again (Command exited with code 137): it may need more memory",
         ),
+        (f"Traceback:\n{EnvironmentProblem.__module__}.EnvironmentProblem: a file is damaged\n", "a file is damaged"),
         ("org.apache.spark.SparkException: Python worker exited unexpectedly (crashed)\n\tat x", "a worker died"),
         (
             "[FAILED_READ_FILE.FILE_NOT_EXIST] Encountered error while reading file file:///out/states/level=3/part-0.x."

@@ -1,4 +1,4 @@
-"""The journal of an exploration (the table `journal`) records which local steps were computed, and in which order.
+"""The journal of an exploration (the table `asked`) records which local steps were computed, and in which order.
 
 A resumed exploration repeats these model calls. This gives every local state and packet its old number, without
 trusting the other tables in the folder.
@@ -21,8 +21,8 @@ from .folder import ExplorationFolder
 from .tables import arrow_schema
 
 ENTRY_KINDS = {0: "pairs", 1: "locals", 2: "others", 3: "joints", 6: "local", 7: "packet"}
-"""Maps the `kind` codes of the table `journal` (defined in `worker`) to names: the receive steps of (local state, packet)
-pairs, the sends and other steps of local states, joint steps, and newly reached local states and packets."""
+"""The names of the `kind` codes (see `worker`): the receive steps of (local state, packet) pairs, the sends and other
+steps of local states, joint steps, and newly reached local states and packets."""
 
 STEP_KINDS = ("pairs", "locals", "others", "joints")
 DAMAGED_MESSAGE = "damaged, or of another version of the model; explore into a new folder"
@@ -44,7 +44,7 @@ class Journal:
 
 
 def journal_columns(journal: Journal, processes: int) -> list[Any]:
-    """Convert the journal to the columns of the table `journal`."""
+    """Convert the journal to the columns of the table `asked`."""
     numbers: list[Array] = [np.zeros((4, 0), np.int32)]
     lists: list[Array] = [np.zeros(0, np.int32)]
     lengths: list[Array] = [np.zeros(1, np.int32)]
@@ -122,11 +122,11 @@ def check_reached(batch: JournalBatch, space: StateSpace, where: str) -> None:
 def to_missing_steps(batch: JournalBatch, processes: int) -> MissingSteps:
     """Convert a batch to the request for missing steps that `StateSpace.compute_missing` takes."""
 
-    def with_count(name: str, shape: tuple[int, ...]) -> tuple[Array, Array]:
+    def with_count(name: str, *shape: int) -> tuple[Array, Array]:
         found = batch.get(name, np.zeros((0, *shape), np.int32))
         return np.ascontiguousarray(found, np.int32), np.array([len(found)], np.int64)
 
     return MissingSteps(
-        *with_count("pairs", (2,)), *with_count("locals", ()), *with_count("others", ()), *with_count("joints", (processes,)),
+        *with_count("pairs", 2), *with_count("locals"), *with_count("others"), *with_count("joints", processes),
         np.zeros(0, np.int32), np.zeros(1, np.int64), np.array([0], np.int64),
     )  # fmt: skip

@@ -33,9 +33,8 @@ def count_stored_states(path: StoragePath) -> int:
 def check_written(folder: ExplorationFolder, written: WriteCounts, count: int, transitions: int | None) -> None:
     """Raise EnvironmentProblem unless the driver found all written states, and they account for all transitions."""
     if written.rows != count:
-        raise EnvironmentProblem(
-            f"{folder.path}: of the {written.rows:,} states that Spark's workers wrote, {count:,} are there: {SHARED_FOLDER_HINT}"
-        )
+        loss = f"of the {written.rows:,} states that Spark's workers wrote, {count:,} are there"
+        raise EnvironmentProblem(f"{folder.path}: {loss}: {SHARED_FOLDER_HINT}")
     if transitions is not None and written.ways != transitions:
         raise EnvironmentProblem(
             f"{folder.path}: {transitions:,} steps lead to the next states, and Spark's workers wrote the results of "
@@ -46,10 +45,8 @@ def check_written(folder: ExplorationFolder, written: WriteCounts, count: int, t
 def check_read(folder: ExplorationFolder, level: int, size: int, read: int) -> None:
     """Raise EnvironmentProblem unless all `size` states of a level were read."""
     if read != size:
-        raise EnvironmentProblem(
-            f"{folder.level_path('states', level)}: {read:,} of {size:,} states were read; either the folder was changed, "
-            "or a worker sees another one of this name"
-        )
+        why = "either the folder was changed, or a worker sees another one of this name"
+        raise EnvironmentProblem(f"{folder.level_path('states', level)}: {read:,} of {size:,} states were read; {why}")
 
 
 def verify_levels(folder: ExplorationFolder, records: list[LevelRecord], graded: bool) -> list[LevelRecord]:

@@ -51,13 +51,13 @@ class LocalTableWriter:
     def write(self, folder: ExplorationFolder, journal: Journal) -> None:
         """Stage all tables except the states, to be committed with the level."""
         for table, columns in (
-            ("locals", self._local_state_columns()), ("model_states", self._model_state_columns()), ("packets", self._packet_columns()),
-            ("steps", self._step_columns(journal)), ("asked", journal_columns(journal, self.space.processes)),
+            ("locals", self._local_state_columns()), ("model_states", self._model_state_columns()),
+            ("packets", self._packet_columns()), ("steps", self._step_columns(journal)),
+            ("asked", journal_columns(journal, self.space.processes)),
         ):  # fmt: skip
-            schema = arrow_schema(table)
-            data = pa.table([_to_arrow(c, f.type) for c, f in zip(columns, schema, strict=True)], schema=schema)
+            data = _build_table(table, columns)
             if len(data):
-                repeating = [field.name for field in schema if field.name in DICTIONARY_COLUMNS]
+                repeating = [name for name in data.column_names if name in DICTIONARY_COLUMNS]
                 file = folder.make_staging_dir(table) / "part-0.parquet"
                 write_table(data, file, use_dictionary=repeating, compression="zstd", write_statistics=False)
         self.mark_all_written()
@@ -107,8 +107,8 @@ class LocalTableWriter:
         messages = pc.binary_join_element_wise(*parts, ".")
         return [
             np.arange(begin, end, dtype=np.int32), lanes[:, 0], lanes[:, 1],
-            per_packet((c.sender for c in copies), pa.int32()), per_packet((c.to for c in copies), pa.int32()), messages,
-            per_packet((value_to_json(c.control) for c in copies), pa.string()),
+            per_packet((c.sender for c in copies), pa.int32()), per_packet((c.to for c in copies), pa.int32()),
+            messages, per_packet((value_to_json(c.control) for c in copies), pa.string()),
             per_packet((packet_size(model, "units", c) for c in copies), pa.int32()),
             per_packet((packet_size(model, "bytes", c) for c in copies), pa.int32()),
             per_packet(facts, pa.int32()), self._violation_names(space.packets.flags[begin:end]),
@@ -157,19 +157,23 @@ class LocalTableWriter:
         kinds = pa.repeat(event, len(step))
         if event == "fault":
             kinds = np.where(space.locals.model[before[index]] == CRASHED_ID, "restart", "crash")
-        dests = None
+        dests = pa.nulls(len(step), pa.list_(pa.int32()))
         if choices is not None:
             sets = pa.array([sorted(dests) for dests in space.sets], pa.list_(pa.int32()))
             dests = sets.take(pa.array(choices[index]))
+        transmitted = space.local_packets.items[items].astype(np.int32)
+        flags = np.where(has_step, space.steps.flags[safe], (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)
         columns = [
             before[index], kinds, packets[index] if packets is not None else pa.nulls(len(step), pa.int32()),
-            dests if dests is not None else pa.nulls(len(step), pa.list_(pa.int32())), alternative, outcome,
-            pa.array(space.steps.next[safe], mask=~has_step),
-            pa.ListArray.from_arrays(offsets, space.local_packets.items[items].astype(np.int32), mask=pa.array(~has_step)),
-            self._violation_names(np.where(has_step, space.steps.flags[safe], (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)),
+            dests, alternative, outcome, pa.array(space.steps.next[safe], mask=~has_step),
+            pa.ListArray.from_arrays(offsets, transmitted, mask=pa.array(~has_step)), self._violation_names(flags),
         ]  # fmt: skip
-        schema = arrow_schema("steps")
-        return pa.table([_to_arrow(c, f.type) for c, f in zip(columns, schema, strict=True)], schema=schema)
+        return _build_table("steps", columns)
+
+
+def _build_table(name: str, columns: list[Any]) -> pa.Table:
+    schema = arrow_schema(name)
+    return pa.table([_to_arrow(c, f.type) for c, f in zip(columns, schema, strict=True)], schema=schema)
 
 
 def _to_arrow(values: Any, type: pa.DataType) -> Any:

@@ -78,10 +78,10 @@ class SparkSearch(Search):
     """Explores one level at a time, and commits each to the folder before it starts the next."""
 
     def __init__(
-        self, space: StateSpace, decoder: Decoder, judge: PropertyMonitor, watch: LimitMonitor, wanted: list[int], folder: ExplorationFolder,
-        bits: dict[str, int], few: int = MAX_DRIVER_STATES,
+        self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int],
+        folder: ExplorationFolder, bits: dict[str, int], few: int = MAX_DRIVER_STATES,
     ) -> None:  # fmt: skip
-        super().__init__(space, decoder, judge, watch, wanted)
+        super().__init__(space, decoder, monitor, watch, wanted)
         self.folder = folder
         self.max_driver_states = max(1, few)  # the driver takes the first level, and compiles the kernels for all
         self.workers = (self.new_buffers(1), self.new_buffers(1))
