@@ -1,4 +1,4 @@
-"""Tasks that produce evidence with Z3 (`prove`, `bounded`, `check_minimality`), TLC (`tlc --all`) or simulation (`study`)."""
+"""Tasks that produce evidence with Z3 (`prove`, `bounded`, `minimal`), TLC (`tlc --all`) or simulation (`study`)."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.problem import Problem
 from precede.checker.core.report import describe_bounds
@@ -150,8 +150,10 @@ class MinimalityTask:
         from precede.checker.prover.minimality import check_minimality
 
         started = time.perf_counter()
-        found = check_minimality(self.calls, self.bounds, more=self.more, sample=self.sample, seed=self.seed, time_limit=None,
-                        on_progress=context.show_progress, on_text=context.show_text)  # fmt: skip
+        options: dict[str, Any] = {"more": self.more, "sample": self.sample, "seed": self.seed, "time_limit": None}
+        found = check_minimality(
+            self.calls, self.bounds, **options, on_progress=context.show_progress, on_text=context.show_text
+        )
         document = found.as_json()
         verdict = document["verdict"] if document["complete"] or document["verdict"] == "violated" else "incomplete"
         text = "; ".join(document[k]["explanation"] for k in ("missing", "redundant") if document[k]["explanation"])

@@ -1,4 +1,4 @@
-"""Tasks that produce evidence by comparing two algorithms (`compare_models`, `behaviour`) or measuring packets (`sizes`)."""
+"""Tasks that produce evidence by comparing two algorithms (`compare`, `behaviour`) or measuring packets (`sizes`)."""
 
 from __future__ import annotations
 

@@ -192,10 +192,11 @@ def readings_section(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Ite
     yield ""
     yield "Each is the model with this one reading changed from its defaults; `precede readings ID` says more."
     yield ""
-    cells = (
-        [row.id, row.about, format_reading(row), format_row_verdict(row), describe_method(row, parse_task), escape_markdown(describe_assumptions(row))]
-        for row in rows if not row.is_claim
-    )  # fmt: skip
+    cells = []
+    for row in rows:
+        if not row.is_claim:
+            method, assumed = describe_method(row, parse_task), escape_markdown(describe_assumptions(row))
+            cells.append([row.id, row.about, format_reading(row), format_row_verdict(row), method, assumed])
     yield from markdown_table(["reading", "model", "what is read", "verdict", "method and bound", "assumed"], cells)
 
 

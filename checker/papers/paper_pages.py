@@ -118,7 +118,8 @@ def _overview_page(overview: Overview, rows: Sequence[RegistryRow]) -> Iterator[
     yield "## Results\n"
     for paper in overview.papers:
         status = "reconstructed; " if paper.reconstructed_from else ""
-        yield f"**[{paper.authors}, {paper.year}]({paper.file})** ({status}{_format_verdict_counts(filter(paper.includes, rows))})\n"
+        counts = _count_verdicts(filter(paper.includes, rows))
+        yield f"**[{paper.authors}, {paper.year}]({paper.file})** ({status}{counts})\n"
         yield _bullet_list(paper.summary)
     yield f"The codes link to the evidence. [Other algorithms]({OTHERS_FILE}) have a page of their own.\n"
     yield "## What we read, and how we checked it\n"
@@ -219,15 +220,15 @@ def _others_page(rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterato
     yield (
         "We know these algorithms only from abstracts, summaries and public code. So each verdict is about "
         "[our model](TOP/models/README.md#pseudo-code), and a failure says nothing against the original paper. "
-        f"The questions from [X-1] on concern several algorithms, including those of [the papers that we read]({OVERVIEW_FILE})"
-        ". [The manual](TOP/models/README.md#readings) explains the other abbreviations.\n"
+        "The questions from [X-1] on concern several algorithms, including those of [the papers that we read]"
+        f"({OVERVIEW_FILE}). [The manual](TOP/models/README.md#readings) explains the other abbreviations.\n"
     )
     yield from _claim_and_reading_tables(rows, parse_task)
 
 
 def _claim_and_reading_tables(rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     yield "## All claims\n"
-    yield f"There are {_format_verdict_counts(rows)}. The command in a row decides it again and prints all its evidence.\n"
+    yield f"There are {_count_verdicts(rows)}. The command in a row decides it again and prints all its evidence.\n"
     yield f"{TERMS}\n"
     if senses := [f"*{sense}*: {text}" for sense, text in QUALIFIERS.items() if any(r.sense == sense for r in rows)]:
         yield _bullet_list(senses)
@@ -244,7 +245,7 @@ def _manual_section(model: str) -> list[str]:
     return section.split("\n\n", 2)
 
 
-def _format_verdict_counts(rows: Iterable[RegistryRow]) -> str:
+def _count_verdicts(rows: Iterable[RegistryRow]) -> str:
     counts = Counter(row.verdict for row in rows if row.is_claim)
     parts = ", ".join(f"{counts[verdict]} {verdict}" for verdict in VERDICTS if counts[verdict])
     return f"{counts.total()} claims: {parts.replace('holds up to', 'checked up to a bound')}"

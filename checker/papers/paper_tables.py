@@ -31,16 +31,16 @@ RECONSTRUCTED_PREFIXES = ("HB-", "CY-", "IB-")
 
 def anchor_id(row: RegistryRow) -> str:
     """Return the id under which a page lists the row: a claim's own id, or a reading's question (KS-2 for KS-2a)."""
-    problem = AMBIGUITY_ID.match(row.id)
-    return problem[0] if problem else row.id
+    question = AMBIGUITY_ID.match(row.id)
+    return question[0] if question else row.id
 
 
 def claims_table(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield a table of the claims, each with an anchor: theorems first, then lemmas, corollaries and propositions."""
-    cells = (
-        [f'<a id="{row.id.lower()}"></a>{_statement_cell(row, escape_markdown(row.statement))}', _verdict_cell(row, parse_task)]
-        for row in sorted(rows, key=_claim_sort_key) if row.is_claim
-    )  # fmt: skip
+    cells = []
+    for row in sorted((row for row in rows if row.is_claim), key=_claim_sort_key):
+        statement = _statement_cell(row, escape_markdown(row.statement))
+        cells.append([f'<a id="{row.id.lower()}"></a>{statement}', _verdict_cell(row, parse_task)])
     yield from markdown_table(["claim and assumptions", "verdict and evidence"], cells)
 
 

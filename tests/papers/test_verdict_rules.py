@@ -93,7 +93,8 @@ def test_a_row_can_name_the_properties_that_decide_it():
 def test_every_aspect_has_its_own_verdict():
     answers = [
         check_result("CausalOrder", "holds"), proof_result("C-KS-T4", "proved"), check_result("Delivery", "incomplete"),
-        check_result("Minimality", "violated"), Observation("C-KS-S4", "check", "holds"), comparison_result("bytes", "differs"),
+        check_result("Minimality", "violated"), Observation("C-KS-S4", "check", "holds"),
+        comparison_result("bytes", "differs"),
     ]  # fmt: skip
     assert derive_aspect_verdicts(answers) == {
         "causal order": "proved", "delivery": "open", "exactness": "refuted", "false waits": None,

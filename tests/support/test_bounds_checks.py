@@ -26,7 +26,7 @@ import json, sys
 from precede.checker import cli
 from precede.checker.cli.build_kernels import __main__ as building
 codes = [cli.run([*line.split(), "--json", f"{number}.json"]) for number, line in enumerate(sys.argv[1:])]
-print(json.dumps({"codes": codes, "loaded": len(building.used(0))}))
+print(json.dumps({"codes": codes, "loaded": len(building.collect_used_kernels(0))}))
 """
 
 

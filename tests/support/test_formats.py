@@ -152,7 +152,7 @@ def test_the_benchmark_writes_its_format():
 def test_formats_are_named_in_one_file_only():
     """An exception is the file of `--keep`, which only the command that wrote it reads."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
-    assert named == {"parts.py", "keeping.py", "accounts.py"}  # the last names the format of a log
+    assert named == {"common.py", "result_cache.py", "read_stats.py", "log_audit.py"}  # the last two: a log's format
 
 
 def test_the_manual_names_every_field_of_results_and_traces():

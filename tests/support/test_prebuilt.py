@@ -140,7 +140,7 @@ def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
 
 def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     source, original = Path(compiler.__file__).read_text(), source_digest._compiler_source()
-    monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "origins.py"))
+    monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "source_digest.py"))
     reworded = source.replace('\n    """', '\n    # New.\n    """New. ').replace('\n"""', '\n"""New. ')
     for text, is_equal in ((reworded, True), (source.replace('"internal"', '"private"'), False)):
         assert text != source

@@ -32,7 +32,7 @@ class Lesson:
     intro: str
     run: list[str]
     ask_after: int
-    problem: str
+    question: str
     answers: list[list[str]]
     right: int
     moral: str

@@ -33,6 +33,8 @@ def render_audit_page(audited: AuditOutcome) -> str:
         traces = [parse_trace(json.loads(text)) for text in audited.traces.get(execution["execution"], ())]
         details += list(_render_execution(execution, traces, runs))
     documents = [build_document(run, run.violation.explanation if run.violation else "", ahead=0) for run in runs]
+    rows = [list(map(_escape, report.format_summary_row(execution))) for execution in executions]
+    cut = [f"The first {MAX_LISTED} of {audited.executions:,} executions."] if audited.executions > MAX_LISTED else []
     mood = {VIOLATED: "violated", INCOMPLETE: "incomplete"}.get(audited.exit_code, "holds")
     script, style = bundle_script("audit.js") if runs else "", "".join(map(read_asset, (*STYLES, "audit.css")))
     policy = (
@@ -42,8 +44,8 @@ def render_audit_page(audited: AuditOutcome) -> str:
     return render_html(f"precede audit: {mood}", policy, style, [
         f'<div class="audit"><section class="card audit-{mood}"><h1>{_escape(report.format_headline(audited))}</h1>',
         _render_paragraphs(f"incomplete: {doubt}" for doubt in report.further_doubts(audited)[:MAX_LISTED]),
-        _render_table(report.COLUMNS, [list(map(_escape, report.format_summary_row(execution))) for execution in executions]),
-        _render_paragraphs([f"The first {MAX_LISTED} of {audited.executions:,} executions."] * (audited.executions > MAX_LISTED)),
+        _render_table(report.COLUMNS, rows),
+        _render_paragraphs(cut),
         '</section><section class="card"><h2>What was read</h2>',
         _render_paragraphs(report.format_read_stats(audited, MAX_LISTED)),
         "</section>",

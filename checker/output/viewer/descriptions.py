@@ -49,7 +49,7 @@ class ChosenReading:
     """A non-default reading: its id with letter, the question that the paper leaves open, and the answer."""
 
     id: str
-    problem: str
+    question: str
     answer: str
 
 

@@ -70,7 +70,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
         "about": heading_lines(replace(trace, violation=None)),
         "isOfProgram": trace.program is not None,
         "isOfLog": trace.is_of_log,
-        "chosen": [[one.id, one.problem, one.answer] for one in non_default_readings(trace)],
+        "chosen": [[one.id, one.question, one.answer] for one in non_default_readings(trace)],
         "processes": trace.bounds.processes,
         "names": {
             "processes": trace.names.processes,

@@ -37,9 +37,7 @@ def render_thumbnail(trace: Trace) -> str:
     ]
     for hold in hold_intervals(trace):
         way = f"M{picture.x(hold.since)} {picture.y(hold.process)}H{picture.x(hold.until or len(trace.steps))}"
-        parts.append(
-            f'<g class="{picture.colour_class(hold.message, hold.process)}"><path d="{way}" class="waits"/></g>'
-        )
+        parts.append(f'<g class="{picture.colour(hold.message, hold.process)}"><path d="{way}" class="waits"/></g>')
     parts += [
         f'<text x="{picture.x(i)}" y="{picture.y(step.process) + 5}" text-anchor="middle" class="process">crash</text>'
         for i, step in enumerate(trace.steps)
@@ -47,7 +45,7 @@ def render_thumbnail(trace: Trace) -> str:
     ]
     parts += map(picture.render_arrow, picture.flights)
     parts += [
-        f'<rect x="{picture.x(i) - 4}" y="{picture.y(at) - 4}" width="8" height="8" class="{picture.colour_class(m, at)}"/>'
+        f'<rect x="{picture.x(i) - 4}" y="{picture.y(at) - 4}" width="8" height="8" class="{picture.colour(m, at)}"/>'
         for i, step in enumerate(trace.steps[picture.first :], picture.first)
         for m, at in step.delivered
     ]
@@ -69,7 +67,7 @@ class _Thumbnail:
     def y(self, process: int) -> int:
         return round(TOP + (process - 1) * (HEIGHT - 2 * TOP) / max(1, self.trace.bounds.processes - 1))
 
-    def colour_class(self, message: tuple[int, int] | None, to: int) -> str:
+    def colour(self, message: tuple[int, int] | None, to: int) -> str:
         return f"ink-{COLOUR_CLASSES[role_of(self.trace, message, to).id]}"
 
     def render_arrow(self, flight: Arrow) -> str:
@@ -81,7 +79,7 @@ class _Thumbnail:
         parts = f'<path d="M{x1} {y1}{way}{x2} {y2}" class="{kind}"/><circle cx="{x1}" cy="{y1}" r="4"/>'
         if flight.waits:
             parts += f'<path d="M{x2} {y2}H{self.x(end)}" class="waits"/>'
-        ink, step = self.colour_class(flight.message, flight.to), self.trace.steps[flight.sent]
+        ink, step = self.colour(flight.message, flight.to), self.trace.steps[flight.sent]
         if step.is_send and step.id == flight.message and (len(self.flights) <= MAX_LABELLED or ink != "ink-plain"):
             name = html.escape(printable(self.trace.names.message(flight.message))[:12])
             y = y1 + 19 if flight.sender == self.trace.bounds.processes else y1 - 9
@@ -180,7 +178,7 @@ def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
 
 def _render_card(run: Exhibit, headline: str = "") -> str:
     trace, violation = run.trace, run.trace.violation
-    readings = " ".join(f"{one.problem} Here: {one.answer}." for one in non_default_readings(trace))
+    readings = " ".join(f"{one.question} Here: {one.answer}." for one in non_default_readings(trace))
     title = headline or run.shows or readings or run.name
     more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
     more.append(f"{trace.title} ({trace.model}). Run {run.name}.")

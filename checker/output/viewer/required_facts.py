@@ -101,9 +101,11 @@ class FactExplainer:
             return f"its delivery at {at}, in step {self._delivered_in.get(fact, '?')}, lies in the past here"
         by = next((other for other in self._covers.get(fact, ()) if other in known), None)
         if by is not None:
-            return f"{format_message_id(by)}, {self._describe_send(by, at)} with {format_message_id(message)} in its past, stands for it"
+            covering = f"{format_message_id(by)}, {self._describe_send(by, at)}"
+            return f"{covering} with {format_message_id(message)} in its past, stands for it"
         if own is not None:
-            return f"{format_message_id(own.id)} itself goes to {at} and stands for it; only the copy to {at} has to say it"
+            name = format_message_id(own.id)
+            return f"{name} itself goes to {at} and stands for it; only the copy to {at} has to say it"
         return f"{at} is no destination of it"
 
 

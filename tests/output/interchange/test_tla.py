@@ -159,7 +159,8 @@ def test_the_operators_on_flat_pasts_fit_into_every_specification(tmp_path):
     write_specification(tmp_path, "ks", "")
     modules = [f"Kept{module}" for module in SPEC_MODULES.values()]
     for module in modules:
-        text = f"---- MODULE {module} ----\nEXTENDS {module[4:]}\nTraceSends == {{}}\n{FLAT_OPERATORS.format('Trace')}\n====\n"
+        operators = FLAT_OPERATORS.format("Trace")
+        text = f"---- MODULE {module} ----\nEXTENDS {module[4:]}\nTraceSends == {{}}\n{operators}\n====\n"
         (tmp_path / f"{module}.tla").write_text(text)
     command = [find_java(), "-cp", str(find_jar()), "tla2sany.SANY", *(f"{module}.tla" for module in modules)]
     found = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120)

@@ -33,7 +33,7 @@ def test_on_a_phone_each_lesson_pauses_until_its_question_is_answered(browser, c
         for number, lesson in enumerate(read_course()[0], 1):
             browser.get(find(browser, "a.primary")[0].get_attribute("href"))
             click(browser, "[aria-label^='last state']")
-            assert current_step(browser) == lesson.ask_after and text(browser, ".question") == lesson.problem
+            assert current_step(browser) == lesson.ask_after and text(browser, ".question") == lesson.question
             click(browser, ".lesson-card .options button")
             assert text(browser, ".reply .chip") == ("Right" if lesson.right == 0 else "Not quite")
             click(browser, "[aria-label^='last state']")

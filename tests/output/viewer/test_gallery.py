@@ -41,7 +41,7 @@ def test_a_trace_is_matched_with_its_registry_row():
 
 def test_a_non_default_reading_is_listed_with_its_question():
     trace = read_trace(next(file for file in bundled_trace_files() if file.stem == "C-B-1-RST-1b"))
-    assert [(one.id, one.problem) for one in non_default_readings(trace)] == [
+    assert [(one.id, one.question) for one in non_default_readings(trace)] == [
         ("RST-1b", "which copies of a multicast does the receiver record (d4)?")
     ]
     assert non_default_readings(random_trace("rst", Bounds(3, 2), 4)) == []
