@@ -190,7 +190,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     yield "## The algorithm\n"
     yield (
         f"{assumer} assumes {paper.assumes}. The [model](TOP/models/{module}), the "
-        f"[TLA+ specification](TOP/tla/{paper.specification}) and the [proof](TOP/proofs/{paper.proof or module}) "
+        f"[TLA+ specification](TOP/tla/{paper.specification}) and the [proof](TOP/proofs/papers/{paper.proof}) "
         "share the labels below ([notation](TOP/models/README.md#pseudo-code)). "
         f"`precede step {paper.model} --open` lets you run the algorithm by hand.\n"
     )

@@ -55,8 +55,7 @@ class PaperText:
 
     The ids of its readings start with `prefix`, and those of its claims with "C-" and `prefix`. `summary` is its three
     lines on the first page. `results`, `readings` and `questions` are the sections of its own page, `file`.
-    `reconstructed_from` names our sources if we did not read the paper. `proof` is a file of proofs/, by default the
-    one named like the model.
+    `reconstructed_from` names our sources if we did not read the paper. `proof` is a path in proofs/papers/.
     """
 
     file: str
@@ -65,6 +64,7 @@ class PaperText:
     prefix: str
     model: str
     specification: str
+    proof: str
     assumes: str
     summary: Sequence[str]
     results: str
@@ -73,7 +73,6 @@ class PaperText:
     refutations: Sequence[Refutation]
     inquiries: Sequence[Inquiry] = ()
     reconstructed_from: str = ""
-    proof: str = ""
 
     def includes(self, row: RegistryRow) -> bool:
         """Return whether the row is a claim or a reading of this paper."""

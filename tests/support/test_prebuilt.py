@@ -6,6 +6,7 @@ import ast
 import inspect
 import os
 import pkgutil
+import re
 import runpy
 import subprocess
 import sys
@@ -141,7 +142,7 @@ def test_docstrings_and_comments_do_not_change_a_digest(tmp_path: Path) -> None:
 def test_only_the_code_of_the_compiler_is_in_a_digest(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     source, original = Path(compiler.__file__).read_text(), source_digest._compiler_source()
     monkeypatch.setattr(source_digest, "__file__", str(tmp_path / "source_digest.py"))
-    reworded = source.replace('\n    """', '\n    # New.\n    """New. ').replace('\n"""', '\n"""New. ')
+    reworded = re.sub(r'\n( *)"""(?=\w)', r'\n\1# New.\n\1"""New. ', source)
     for text, is_equal in ((reworded, True), (source.replace('"internal"', '"private"'), False)):
         assert text != source
         (tmp_path / Path(compiler.__file__).name).write_text(text)
