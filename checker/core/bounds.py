@@ -57,9 +57,7 @@ class Bounds:
             raise UsageError(
                 "--dests groups and --groups go together: --groups 1,2;2,3 names the members of each group"
             )
-        if any(not 1 <= p <= self.processes for group in self.groups for p in group) or any(
-            len(group) < 2 for group in self.groups
-        ):
+        if any(len(group) < 2 or not all(1 <= p <= self.processes for p in group) for group in self.groups):
             raise ConfigurationError(
                 f"--groups: every group needs at least two members, numbered 1 to {self.processes}"
             )
@@ -71,7 +69,6 @@ class Bounds:
             raise ConfigurationError(f"--sends-per-process {self.sends_per_process}: at least 1 is needed")
         if self.processes > MAX_PROCESSES:
             raise ConfigurationError(f"--processes {self.processes}: at most {MAX_PROCESSES} are supported")
-
         if self.sends > MAX_SENDS:
             raise ConfigurationError(f"{self.sends} sends: at most {MAX_SENDS:,} are supported")
 

@@ -40,13 +40,9 @@ class Shape:
     __slots__ = ("build", "is_mutable", "kind", "split")
 
     def __init__(
-        self,
-        value_type: type,
-        split: Callable[[Any], Sequence[Any]],
-        build: Callable[[Any], Any],
-        is_mutable: bool = False,
+        self, kind: type, split: Callable[[Any], Sequence[Any]], build: Callable[[Any], Any], is_mutable: bool = False
     ) -> None:
-        self.kind, self.split, self.build, self.is_mutable = value_type, split, build, is_mutable
+        self.kind, self.split, self.build, self.is_mutable = kind, split, build, is_mutable
 
     def __repr__(self) -> str:
         return f"<{self.kind.__qualname__}>"
@@ -221,9 +217,8 @@ def _derive_shape(value_type: type) -> Shape:
     slots, has_dict = slots_of(value_type), bool(value_type.__dictoffset__)
     if not slots and not has_dict:
         return Shape(value_type, contents, create, is_mutable)
-    cached = {
-        name for cls in value_type.__mro__ for name, member in vars(cls).items() if isinstance(member, cached_property)
-    }
+    members = (item for cls in value_type.__mro__ for item in vars(cls).items())
+    cached = {name for name, member in members if isinstance(member, cached_property)}
 
     def split(value: Any) -> Sequence[Any]:
         attributes = value.__dict__ if has_dict else {}

@@ -57,9 +57,8 @@ def holds_tagged_message(value: Any) -> bool:
     """Return whether nested tuples, frozensets and dataclasses hold a tagged message."""
     if is_dataclass(value) and not isinstance(value, type | Model):
         value = tuple(getattr(value, field.name, None) for field in fields(value))
-    return isinstance(value, _TaggedMessage) or (
-        isinstance(value, tuple | frozenset) and any(map(holds_tagged_message, value))
-    )
+    is_container = isinstance(value, tuple | frozenset)
+    return isinstance(value, _TaggedMessage) or (is_container and any(map(holds_tagged_message, value)))
 
 
 def can_refer_to(message: Message, sent: Sent, process: int) -> bool:

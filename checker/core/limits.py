@@ -8,7 +8,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from types import FrameType, TracebackType
+from types import FrameType
 from typing import Any
 
 from precede.checker.support.clock import paused_for, search_time
@@ -97,18 +97,15 @@ class LimitMonitor:
                 if not _pending_signals or signal.getsignal(number) not in (signal.SIG_IGN, None):
                     self._old_handlers[number] = signal.signal(number, self._on_interrupt)
             for alarm in available_signals("SIGALRM"):
-                if (
-                    not _pending_signals or not is_alarm_set()
-                ):  # a caller's alarm, such as that of pytest-timeout, must ring
+                # An alarm of the caller, such as that of pytest-timeout, must ring.
+                if not _pending_signals or not is_alarm_set():
                     self._old_handlers[alarm] = signal.signal(alarm, self._on_alarm)
                     self._has_alarm = True
             if self._has_alarm and self.limits.seconds is not None:
                 set_alarm(max(0.0, self._seconds_left()) + GRACE_SECONDS)
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *raised: object) -> None:
         if self._has_alarm:
             set_alarm(0)
         for number, handler in self._old_handlers.items():
@@ -123,7 +120,7 @@ class LimitMonitor:
         if self._has_alarm:
             set_alarm(GRACE_SECONDS)
         if sys.stderr is not None and sys.stderr.isatty():
-            notify("\nstopping after the call that is running; Ctrl-C again breaks it off")
+            notify("\nstopping after the call that is running; Ctrl-C again aborts it")
 
     def _on_alarm(self, number: int, frame: FrameType | None) -> None:
         if self.finished:
@@ -132,13 +129,13 @@ class LimitMonitor:
         is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._running_call)
         if not paused_for() and self.is_interrupted() and is_stuck:
             raise Aborted
-        goes_on = self.reason is None and not paused_for()
-        left = self._seconds_left() if self.limits.seconds and goes_on else 0.0
+        is_running = self.reason is None and not paused_for()
+        left = self._seconds_left() if self.limits.seconds and is_running else 0.0
         set_alarm(max(0.0, left) + GRACE_SECONDS)
 
-    def record(self, broken: Aborted) -> None:
+    def record(self, aborted: Aborted) -> None:
         """Add to the reason which activity was aborted."""
-        self.reason = (self.reason or INTERRUPTED) + f"; {broken}"
+        self.reason = (self.reason or INTERRUPTED) + f"; {aborted}"
 
     @property
     def seconds(self) -> float:
@@ -162,11 +159,8 @@ class LimitMonitor:
         if self.is_interrupted():
             return True
         if self.limits.states is not None and states >= self.limits.states:
-            self.reason = Stopped(
-                f"the limit of {counted(self.limits.states, 'state')} was reached", StopReason.STATE_LIMIT
-            )
-        elif self.limits.memory_bytes is not None and current_memory() > self.limits.memory_bytes:
-            self.reason = Stopped(
-                f"the memory limit of {self.limits.memory_bytes:,} bytes was reached", StopReason.MEMORY
-            )
+            limit = counted(self.limits.states, "state")
+            self.reason = Stopped(f"the limit of {limit} was reached", StopReason.STATE_LIMIT)
+        elif (memory := self.limits.memory_bytes) is not None and current_memory() > memory:
+            self.reason = Stopped(f"the memory limit of {memory:,} bytes was reached", StopReason.MEMORY)
         return self.reason is not None

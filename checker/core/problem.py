@@ -120,9 +120,8 @@ def build_problem(
                     f"{option} and --scenario exclude each other: the scenario says who sends what to whom"
                 )
         script = load_scenario(scenario)
-    selected = select_properties(
-        properties, loaded.model, loaded.name, faulty=any((duplicates, losses, crashes, restarts))
-    )
+    faulty = any((duplicates, losses, crashes, restarts))
+    selected = select_properties(properties, loaded.model, loaded.name, faulty=faulty)
     if "TotalOrder" in selected and script is None:
         sends = TOTAL_ORDER_SENDS if sends is None else sends
         processes = TOTAL_ORDER_PROCESSES if processes is None and self_addressed == "forbidden" else processes
@@ -150,6 +149,6 @@ def build_problem(
     if set(problem.properties) == {"Minimality"} and not problem.calls.has_facts():
         raise UsageError(
             "--property Minimality: the model does not say what its control information asserts (state_facts, "
-            "packet_facts), so there is nothing to judge"
+            "packet_facts), so there is nothing to check"
         )
     return problem

@@ -53,7 +53,7 @@ _MODEL_VALUES = frozenset({"state", "states", "packet", "before", "event", "afte
 class UserProperty:
     """A property given as a Python predicate on a process state, a packet, a step or a global state.
 
-    `evaluate` takes the parameters named in `needs` as keywords; it returns a bool or raises PropertyError.
+    The predicate `judge` takes the parameters named in `needs` as keywords; it returns a bool or raises PropertyError.
     """
 
     name: str
@@ -88,7 +88,7 @@ def require_local(properties: Sequence[str | UserProperty], who: str) -> None:
     for item in filter(is_global, properties):
         why = "needs global states" if item == "SendProgress" else "compares processes"
         raise UsageError(
-            f"{who} cannot judge {property_name(item)}, which {why}: plain `precede check` can; or "
+            f"{who} cannot check {property_name(item)}, which {why}: plain `precede check` can; or "
             "name other properties with --property"
         )
 
@@ -173,10 +173,7 @@ def _adapt_to_program(item: str | UserProperty) -> str | UserProperty:
         return item
     if item.words is None:
         raise UsageError(f"--property {item.name} is a claim about a built-in model, not about a program")
-    evaluate = item.judge
-    return replace(
-        item, judge=lambda **values: evaluate(**{name: decode_program_value(value) for name, value in values.items()})
-    )
+    return replace(item, judge=lambda **values: item.judge(**{k: decode_program_value(v) for k, v in values.items()}))
 
 
 def decode_program_value(value: Any) -> Any:
@@ -197,17 +194,11 @@ def decode_program_value(value: Any) -> Any:
 
 
 def _claimed_properties(model: Model) -> tuple[str, ...]:
-    claims = type(model).claims
-    name = type(model).__name__
+    claims, where = type(model).claims, f"{type(model).__name__}.claims"
     if not isinstance(claims, tuple) or not claims:
-        raise SpecificationError(
-            f"{name}.claims is {claims!r}: give a tuple of names, such as ('CausalOrder', 'Delivery')"
-        )
-    unknown = [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]
-    if unknown:
-        raise SpecificationError(
-            f"{name}.claims names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}"
-        )
+        raise SpecificationError(f"{where} is {claims!r}: give a tuple of names, such as ('CausalOrder', 'Delivery')")
+    if unknown := [claim for claim in claims if claim not in BUILT_IN_PROPERTIES]:
+        raise SpecificationError(f"{where} names {unknown[0]!r}: the properties are {', '.join(BUILT_IN_PROPERTIES)}")
     return claims
 
 
@@ -245,35 +236,29 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
     kind, needs = _infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
-    return UserProperty(
-        spec,
-        kind,
-        needs,
-        _test_set_orders(spec, _wrap_with_error_checks(spec, function)),
-        words=description,
-        function=function,
-    )
+    predicate = _test_set_orders(spec, _wrap_with_error_checks(spec, function))
+    return UserProperty(spec, kind, needs, predicate, words=description, function=function)
 
 
-def _test_set_orders(spec: str, judge: Callable[..., bool]) -> Callable[..., bool]:
+def _test_set_orders(spec: str, predicate: Callable[..., bool]) -> Callable[..., bool]:
     """Wrap a property so that it raises PropertyError if it depends on the order of a set in a state or packet."""
     numbers = count(1)
 
     def repeat(values: dict[str, Any], order: SetOrder) -> bool | None:
         try:
-            return judge(**{name: order.apply(v) if name in _MODEL_VALUES else v for name, v in values.items()})
+            return predicate(**{name: order.apply(v) if name in _MODEL_VALUES else v for name, v in values.items()})
         except PropertyError:
             return None
 
     def tested(**values: Any) -> bool:
-        answer = judge(**values)
+        holds = predicate(**values)
         if all(REVERSED.apply(v) is v for name, v in values.items() if name in _MODEL_VALUES):
-            return answer
-        if any(repeat(values, order) != answer for order in orders_to_try(next(numbers))) and (
-            repeat(values, UNCHANGED) == answer or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
+            return holds
+        if any(repeat(values, order) != holds for order in orders_to_try(next(numbers))) and (
+            repeat(values, UNCHANGED) == holds or repeat(values, REBUILT[0]) != repeat(values, REBUILT[1])
         ):
             raise PropertyError(f"property {spec} {DEPENDS_ON_ORDER}")
-        return answer
+        return holds
 
     return tested
 
@@ -290,10 +275,9 @@ def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset
     known = {name for names in PARAMETERS_BY_KIND.values() for name in names}
     unknown = sorted(fixed | {p.name for p in parameters if p.default is p.empty and p.name not in known})
     forms = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in PARAMETERS_BY_KIND.items())
+    advice = f"choose all parameters from one of these lists ({forms})"
     if unknown:
-        raise SpecificationError(
-            f"{spec} asks for {unknown[0]!r}: choose all parameters from one of these lists ({forms})"
-        )
+        raise SpecificationError(f"{spec} asks for {unknown[0]!r}: {advice}")
     needs = frozenset(p.name for p in parameters if p.name in known)
     kind = "packet" if "packet" in needs else "state"
     if needs & {"before", "event", "after"}:
@@ -302,7 +286,7 @@ def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset
         kind = "global"
     if not needs or not needs <= set(PARAMETERS_BY_KIND[kind]):
         mixed = f"mixes {', '.join(sorted(needs))}" if needs else "asks for nothing"
-        raise SpecificationError(f"{spec} {mixed}: choose all parameters from one of these lists ({forms})")
+        raise SpecificationError(f"{spec} {mixed}: {advice}")
     return kind, needs
 
 
@@ -319,9 +303,8 @@ def _wrap_with_error_checks(spec: str, function: Callable[..., Any]) -> Callable
             line = error_line(error, file)
             raise PropertyError(f"property {spec} raised {format_exception(error)} ({file}, line {line})") from error
         if not isinstance(result, bool):
-            raise PropertyError(
-                f"property {spec} returned {type_with_article(result)}: let every path return True or False"
-            )
+            returned = type_with_article(result)
+            raise PropertyError(f"property {spec} returned {returned}: let every path return True or False")
         return result
 
     return evaluate

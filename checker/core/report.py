@@ -64,13 +64,9 @@ def format_table(
 
     `widths` gives minimum column widths, which align rows that are printed in separate calls.
     """
-    cells = [
-        [cell if isinstance(cell, Text) else Text(cell, style=STYLES.get(cell, "")) for cell in row] for row in rows
-    ]
+    cells = [[c if isinstance(c, Text) else Text(c, style=STYLES.get(c, "")) for c in row] for row in rows]
     columns = list(zip(*cells, strict=True))
-    widths = [
-        max(least, *map(len, column)) for least, column in zip(widths or [0] * len(columns), columns, strict=True)
-    ]
+    widths = [max(w, *map(len, column)) for w, column in zip(widths or [0] * len(columns), columns, strict=True)]
     lines = []
     for row in cells:
         line = Text(" " * indent)
@@ -122,7 +118,7 @@ def format_verdict(result: Result) -> str:
         names = [p.name for p in result.properties if p.verdict == "violated"]
         return f"violated: {', '.join(names)}; in runs of {runs}"
     if result.verdict == "not applicable":
-        return f"not applicable: no property of the model could be judged in runs of {runs}"
+        return f"not applicable: no property of the model could be checked in runs of {runs}"
     if result.complete and any(p.empty for p in result.properties):
         return f"incomplete: {explain_incomplete(result)}; in runs of {runs}"
     return f"incomplete: {explain_incomplete(result)}; no violation found so far in runs of {runs}"
@@ -196,9 +192,8 @@ def coverage_lines(result: Result) -> list[Text]:
     covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
     lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s")]
     if never := [count.label for count in result.labels or () if not count.fired]:
-        lines.append(
-            Text(f"steps of the model never executed{'' if result.complete else ' so far'}: {', '.join(never)}")
-        )
+        so_far = "" if result.complete else " so far"
+        lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(never)}"))
     return lines
 
 
@@ -233,11 +228,8 @@ def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
     never = [count.label for count in labels if not count.fired]
     so_far = "" if complete else " so far"
     ending = f"never executed{so_far}: {', '.join(never)}" if never else "every labelled step was executed"
-    return [
-        Text("labelled steps of the model, over all distinct calls"),
-        *format_table(rows, right=[1, 2, 3]),
-        Text(f"  {ending}"),
-    ]
+    heading = Text("labelled steps of the model, over all distinct calls")
+    return [heading, *format_table(rows, right=[1, 2, 3]), Text(f"  {ending}")]
 
 
 def _format_count(count: int | None) -> str:

@@ -212,6 +212,8 @@ class Result:
     """Whether the model may have refused a send in the runs covered. Not in JSON."""
     sending: SendingReport | None = None
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
+    symmetry: str | None = None
+    """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -221,9 +223,6 @@ class Result:
     def warnings(self) -> list[str]:
         """The reasons why the verdict may mean less than it seems to."""
         return self.sending.warnings if self.sending else []
-
-    symmetry: str | None = None
-    """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
 
     @property
     def verdict(self) -> str:

@@ -68,12 +68,10 @@ DEFINITION = re.compile(r"^(\w+)(?:\([^=]*?\))?[ \t]*==", re.MULTILINE)
 EXTENDS_CLAUSE = re.compile(r"^[ \t]*EXTENDS\s+(\w+(?:\s*,\s*\w+)*)", re.MULTILINE)
 USE_CHECK_HINT = "use `precede check`"
 
-NUMBERED = re.compile(r"(?:/\\|ASSUME|==)[ \t]*(?P<when>[^\n]*?=>)?[ \t]*Procs\s*=\s*1\.\.")
-"""An assumption that the processes are numbers, and when."""
-
-WHEN = re.compile(r'\s*(\w+)\s*(?:=\s*"(\w+)"|\\in\s*\{([^}]*)\})\s*=>')
-CHOSEN = re.compile(r"CHOOSE \w+ \\in Procs\b")
-REDUCED = "--symmetry"
+NUMBERED_PROCESSES = re.compile(r"(?:/\\|ASSUME|==)[ \t]*(?P<when>[^\n]*?=>)?[ \t]*Procs\s*=\s*1\.\.")
+"""An assumption that the processes are the numbers 1 to n, with the optional condition `when`."""
+READING_CONDITION = re.compile(r'\s*(\w+)\s*(?:=\s*"(\w+)"|\\in\s*\{([^}]*)\})\s*=>')
+CHOOSE_PROCESS = re.compile(r"CHOOSE \w+ \\in Procs\b")
 
 
 def get_model_class(model: str) -> type[Model]:
@@ -138,10 +136,8 @@ def readings_to_constants(model: str, readings: Mapping[str, str]) -> dict[str, 
 def settings_to_constants(model: str, settings: Mapping[str, Any] | None) -> dict[str, Any]:
     """Return the values of the model's parameters for which the specification has a constant of the same name."""
     constants = parse_constants(SPEC_MODULES[model])
-    values = {name: field.default for name, (field, _) in get_model_class(model).parameters().items()} | dict(
-        settings or {}
-    )
-    return {name: value for name, value in values.items() if name in constants}
+    defaults = {name: field.default for name, (field, _) in get_model_class(model).parameters().items()}
+    return {name: value for name, value in {**defaults, **(settings or {})}.items() if name in constants}
 
 
 def require_expressible(
@@ -160,9 +156,7 @@ def require_expressible(
             raise UsageError(f"{option} {count}: the TLA+ specifications have no faults; {USE_CHECK_HINT}")
     module = SPEC_MODULES[model]
     if bounds.channel == "rendezvous" and '"rendezvous"' not in read_module(module):
-        channels = [
-            channel for channel in parse_allowed_values(WORKLOAD_MODULE)["Channel"] if channel != bounds.channel
-        ]
+        channels = [c for c in parse_allowed_values(WORKLOAD_MODULE)["Channel"] if c != bounds.channel]
         raise UsageError(f"--channel {bounds.channel}: {module}.tla has {_format_choices(channels)}; {USE_CHECK_HINT}")
     for name in settings or ():
         if name not in parse_constants(module):
@@ -176,30 +170,29 @@ def require_symmetry(
     settings: Mapping[str, Any] | None = None,
     temporal: Sequence[str] = (),
 ) -> None:
-    """Raise UsageError where the names of processes matter, or TLC would not see what is asked."""
+    """Raise UsageError if symmetry reduction is unsound: processes are distinguished, or liveness is checked."""
     if temporal:
-        raise UsageError(f"{REDUCED} and --temporal exclude each other: TLC may miss violations of liveness then")
+        raise UsageError("--symmetry and --temporal exclude each other: TLC may miss violations of liveness then")
     if bounds.dests == "groups":
-        raise UsageError(f"{REDUCED}: groups tell processes apart")
-    named = [
-        name for name, value in settings_to_constants(model, settings).items() if not isinstance(value, int) and value
-    ]
-    if named:
-        raise UsageError(f"{REDUCED}: {named[0]} tells processes apart")
+        raise UsageError("--symmetry: groups tell processes apart")
+    for name, value in settings_to_constants(model, settings).items():
+        if value and not isinstance(value, int):
+            raise UsageError(f"--symmetry: {name} tells processes apart")
     letters = {id.replace("-", "_"): str(field.default) for id, (field, _) in get_model_class(model).readings().items()}
     letters |= {id.replace("-", "_"): letter for id, letter in readings.items()}
     for module in list_extended_modules(SPEC_MODULES[model]):
         source = read_module(module)
-        if CHOSEN.search(source):
-            raise UsageError(f"{REDUCED}: {module}.tla chooses one of the processes")
-        for found in NUMBERED.finditer(source):
-            if _applies(found["when"], letters):
+        if CHOOSE_PROCESS.search(source):
+            raise UsageError(f"--symmetry: {module}.tla chooses one of the processes")
+        for found in NUMBERED_PROCESSES.finditer(source):
+            if _condition_holds(found["when"], letters):
                 why = "" if found["when"] is None else f" where {found['when'].removesuffix('=>').strip()}"
-                raise UsageError(f"{REDUCED}: in {module}.tla the processes are the numbers 1 to n{why}")
+                raise UsageError(f"--symmetry: in {module}.tla the processes are the numbers 1 to n{why}")
 
 
-def _applies(when: str | None, letters: Mapping[str, str]) -> bool:
-    condition = None if when is None else WHEN.fullmatch(when)
+def _condition_holds(when: str | None, letters: Mapping[str, str]) -> bool:
+    """Return whether the chosen readings meet the condition `when`; True if it is missing or not about a reading."""
+    condition = None if when is None else READING_CONDITION.fullmatch(when)
     if condition is None or condition[1] not in letters:
         return True
     return letters[condition[1]] in re.findall(r"\w+", condition[2] or condition[3])

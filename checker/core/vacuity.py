@@ -36,31 +36,23 @@ REQUIRED_EVENTS_BY_KIND = {"state": "steps", "packet": "sends", "step": "steps",
 
 
 def downgrade_vacuous(
-    results: Iterable[PropertyResult],
-    properties: Iterable[str | UserProperty],
-    counts: EventCounts,
-    model: Model,
+    results: Iterable[PropertyResult], properties: Iterable[str | UserProperty], counts: EventCounts, model: Model
 ) -> tuple[PropertyResult, ...]:
     """Return the verdicts with each vacuous `holds` changed to `incomplete`, and the reason in its note.
 
     `properties` are the checked properties, in the order of `results`; `counts` counts the events explored.
     """
-    return tuple(
-        _downgrade_if_vacuous(result, item, counts, model) for result, item in zip(results, properties, strict=True)
-    )
+    return tuple(_downgrade(result, item, counts, model) for result, item in zip(results, properties, strict=True))
 
 
-def _downgrade_if_vacuous(
-    result: PropertyResult, item: str | UserProperty, counts: EventCounts, model: Model
-) -> PropertyResult:
+def _downgrade(result: PropertyResult, item: str | UserProperty, counts: EventCounts, model: Model) -> PropertyResult:
     needed = REQUIRED_EVENTS[item] if isinstance(item, str) else REQUIRED_EVENTS_BY_KIND[item.kind]
     if not isinstance(item, str) and "deliveries" in item.needs:
         needed = "deliveries"
     if result.verdict != "holds" or getattr(counts, needed):
         return result
-    return replace(
-        result, verdict="incomplete", note=f"nothing was judged: {explain_vacuity(counts, model)}", empty=True
-    )
+    note = f"nothing was judged: {explain_vacuity(counts, model)}"
+    return replace(result, verdict="incomplete", note=note, empty=True)
 
 
 def explain_vacuity(counts: EventCounts, model: Model) -> str:

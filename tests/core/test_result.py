@@ -44,4 +44,4 @@ def test_a_model_without_facts_has_no_verdict_on_minimality_alone():
 @pytest.mark.parametrize("command", ["check", "tlc"])
 def test_the_command_line_refuses_a_check_with_no_applicable_property(command, capsys):
     assert run([command, "rst", "--property", "Minimality"]) == 2
-    assert "nothing to judge" in capsys.readouterr().err
+    assert "nothing to check" in capsys.readouterr().err

@@ -104,7 +104,7 @@ def test_a_bound_too_small_to_compare_orders_is_reported():
 
 @pytest.mark.parametrize("options", [{"engine": "histories"}, {"symmetry": True}], ids=str)
 def test_searches_that_cannot_compare_processes_refuse(options):
-    with pytest.raises(UsageError, match="cannot judge TotalOrder"):
+    with pytest.raises(UsageError, match="cannot check TotalOrder"):
         check("rst", property="TotalOrder", **options)
 
 

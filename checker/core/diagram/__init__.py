@@ -1,7 +1,7 @@
 """Draws a trace as a space-time diagram in SVG.
 
-`renderer` assembles the picture. `step_marks` decides which marks a step gets, `layout` positions everything, and
-`labels` places the names. `marks`, `style` and `legend` define the symbols, and `svg` builds the elements.
+`layout` positions everything, `marks` and `style` define the symbols, `svg` builds the elements, and `renderer`
+assembles the picture.
 """
 
 from .renderer import draw_diagram

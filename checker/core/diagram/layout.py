@@ -1,6 +1,7 @@
 """Computes the geometry of a space-time diagram, in pixels: a column for each step, and a row for each process.
 
-A packet is an arrow. A wait is a *bar* below its process's line; overlapping bars are stacked in *lanes*.
+A packet is an arrow. A wait is a *bar* below its process's line; overlapping bars are stacked in *lanes*. A step has a
+*mark* (a symbol) on the line of each process that takes part, and a *label* beside the mark names its message.
 """
 
 from __future__ import annotations
@@ -10,10 +11,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from ..causal_past import MessageId
-from ..trace.data import Trace
+from ..semantics.event_text import DisplayNames
+from ..trace.data import Trace, TraceStep
 from ..trace.lifetimes import hold_intervals, packet_lifetimes
 from ..trace.values import printable
-from .step_marks import StepMark, find_marks
+from .style import RING_RADIUS, violation_position
 from .svg import average_char_width, shorten_name, text_width
 
 MARGIN = 28
@@ -36,6 +38,7 @@ MIN_WIDTH = 760
 SQUARE_SPACING = 13
 """The width of each delivery square, when a step delivers several messages."""
 MAX_SQUARES = 4
+MAX_NAMES = 2
 LOOP_HEIGHT = 34
 """The height of the arrow that marks a loop, below the processes."""
 LOST_ARROW_FRACTION = 0.6
@@ -176,13 +179,9 @@ def compute_layout(trace: Trace) -> Layout:
     bars = tuple(_assign_lanes(find_bars(trace)))
     marks = find_marks(trace)
     lanes = {p: max((bar.lane + 1 for bar in bars if bar.process == p), default=0) for p in processes}
-    slots = max((f.slot + 1 for f in arrows if f.is_in_transit), default=0)
-    left = max(
-        [
-            MIN_NAME_COLUMN_WIDTH,
-            *(text_width(shorten_name(name), LABEL_FONT_SIZE) + 12 for name in trace.names.processes),
-        ]
-    )
+    slots = max((a.slot + 1 for a in arrows if a.is_in_transit), default=0)
+    name_widths = (text_width(shorten_name(name), LABEL_FONT_SIZE) + 12 for name in trace.names.processes)
+    left = max([MIN_NAME_COLUMN_WIDTH, *name_widths])
     available = (MIN_WIDTH - 2 * MARGIN - left) / (len(trace.steps) + slots + 1)
     column = max(_min_column_width(marks), min(available, MAX_COLUMN_WIDTH))
     rows: list[float] = []
@@ -190,44 +189,34 @@ def compute_layout(trace: Trace) -> Layout:
     for p in processes:
         rows.append(y)
         y += ROW_HEIGHT + max(0, lanes[p] - 1) * LANE_HEIGHT
-    return Layout(
-        column=column,
-        left=MARGIN + left,
-        steps=len(trace.steps),
-        slots=slots,
-        rows=tuple(rows),
-        below=rows[-1] + FIRST_LANE_OFFSET + max(1, lanes[processes[-1]]) * LANE_HEIGHT + 14,
-        loop=trace.loop,
-        arrows=arrows,
-        bars=bars,
-        marks=marks,
-    )
+    below = rows[-1] + FIRST_LANE_OFFSET + max(1, lanes[processes[-1]]) * LANE_HEIGHT + 14
+    return Layout(column, MARGIN + left, len(trace.steps), slots, tuple(rows), below, trace.loop, arrows, bars, marks)
 
 
 def find_arrows(trace: Trace) -> list[Arrow]:
     """Return the arrows of all packets, in the order of the packets' numbers."""
     return [
         Arrow(
-            number=j.packet.number,
-            message=j.packet.message,
-            sender=j.packet.sender,
-            to=j.packet.to,
-            sent=j.sent,
-            waits_after=j.waits_after,
-            received=None if j.is_lost else j.ended,
-            lost=j.ended if j.is_lost else None,
-            copied_from=j.copied_from,
+            number=life.packet.number,
+            message=life.packet.message,
+            sender=life.packet.sender,
+            to=life.packet.to,
+            sent=life.sent,
+            waits_after=life.waits_after,
+            received=None if life.is_lost else life.ended,
+            lost=life.ended if life.is_lost else None,
+            copied_from=life.copied_from,
         )
-        for j in packet_lifetimes(trace)
+        for life in packet_lifetimes(trace)
     ]
 
 
 def find_bars(trace: Trace) -> list[Bar]:
     """Return a bar for each waiting packet and each held message; lanes are assigned later."""
     waits = [
-        Bar(j.packet.message, j.packet.to, j.waits_after + 0.5, j.ended, False, j.packet.number, j.is_lost)
-        for j in packet_lifetimes(trace)
-        if j.waits_after is not None
+        Bar(t.packet.message, t.packet.to, t.waits_after + 0.5, t.ended, False, t.packet.number, t.is_lost)
+        for t in packet_lifetimes(trace)
+        if t.waits_after is not None
     ]
     return waits + [Bar(hold.message, hold.process, hold.since, hold.until, True) for hold in hold_intervals(trace)]
 
@@ -241,18 +230,18 @@ def wrap_caption(caption: str, column: float) -> list[str]:
 def _caption_height(marks: Sequence[StepMark], column: float) -> float:
     """Return the height that the captions of process 1 need above its line, in addition to that of a name."""
     heights = [
-        (len(wrap_caption(h.caption, column)) - 1) * CAPTION_LINE_HEIGHT + (NAME_LINE_HEIGHT if h.text else 0)
-        for h in marks
-        if h.process == 1 and h.caption
+        (len(wrap_caption(m.caption, column)) - 1) * CAPTION_LINE_HEIGHT + (NAME_LINE_HEIGHT if m.text else 0)
+        for m in marks
+        if m.process == 1 and m.caption
     ]
     return max(heights, default=0)
 
 
 def _min_column_width(marks: Sequence[StepMark]) -> float:
     """Return the width that fits a name on either side of a mark, the delivery squares, and the captions."""
-    longest = max((text_width(h.text, LABEL_FONT_SIZE) for h in marks), default=0)
-    squares = max((min(len(h.delivered), MAX_SQUARES) for h in marks), default=0)
-    caption = MIN_CAPTION_COLUMN_WIDTH if any(h.caption for h in marks) else MIN_COLUMN_WIDTH
+    longest = max((text_width(m.text, LABEL_FONT_SIZE) for m in marks), default=0)
+    squares = max((min(len(m.delivered), MAX_SQUARES) for m in marks), default=0)
+    caption = MIN_CAPTION_COLUMN_WIDTH if any(m.caption for m in marks) else MIN_COLUMN_WIDTH
     return max(caption, 2 * longest + 22, 2 * SQUARE_SPACING * squares)
 
 
@@ -277,3 +266,147 @@ def _assign_slots(arrows: list[Arrow]) -> list[Arrow]:
         placed.append(replace(arrow, slot=slot))
         taken[arrow.to] = slot + arrow.is_in_transit
     return placed
+
+
+@dataclass(frozen=True)
+class StepMark:
+    """The mark of step `step` (from 0) at one process.
+
+    `shape` is send, delivery, arrival, signal, internal, joint, crash or restart; or none for a lost or duplicated
+    packet, which involves no process. `text` names the message beside the mark; `caption` is the model's name for the
+    step.
+    """
+
+    step: int
+    process: int
+    shape: str
+    delivered: tuple[MessageId, ...] = ()
+    text: str = ""
+    caption: str = ""
+
+
+def find_marks(trace: Trace) -> tuple[StepMark, ...]:
+    """Return the marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
+    return tuple(found for i, step in enumerate(trace.steps) for found in _marks_of_step(i, step, trace.names))
+
+
+def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMark]:
+    here = step.process or 1
+    delivered = _delivered_at(step, here)
+    if step.kind in ("duplicate", "lose"):
+        return [StepMark(i, here, "none")]
+    if step.kind in ("crash", "restart"):
+        return [StepMark(i, here, step.kind)]
+    if step.kind == "joint":
+        return [StepMark(i, p, "joint", caption=step.called if p == 1 else "") for p in step.processes]
+    if step.kind == "internal":
+        return [StepMark(i, here, "internal", delivered, _format_names(delivered, names), step.called)]
+    if step.kind == "receive":
+        return [_receipt_mark(i, step, here, step.id, names)]
+    assert step.id is not None
+    met = [p for p in step.packets if p.met and p.to != here]
+    receipts = [_receipt_mark(i, step, p.to, p.message, names) for p in met]
+    return [StepMark(i, here, "send", delivered, shorten_name(names.message(step.id))), *receipts]
+
+
+def _receipt_mark(i: int, step: TraceStep, process: int, message: MessageId | None, names: DisplayNames) -> StepMark:
+    """Return the mark for the receipt of a packet. A held message is named on its bar, not at this mark."""
+    delivered = _delivered_at(step, process)
+    shape = "delivery" if delivered else "signal" if message is None else "arrival"
+    name = "" if message is None or (message, process) in step.held else shorten_name(names.message(message))
+    return StepMark(i, process, shape, delivered, _format_names(delivered, names) or name)
+
+
+def _delivered_at(step: TraceStep, process: int) -> tuple[MessageId, ...]:
+    return tuple(message for message, at in step.delivered if at == process)
+
+
+def _format_names(messages: tuple[MessageId, ...], names: DisplayNames) -> str:
+    shown = [shorten_name(names.message(message)) for message in messages[:MAX_NAMES]]
+    return ",".join(shown) + ("..." if len(messages) > MAX_NAMES else "")
+
+
+Box = tuple[float, float, float, float]
+"""Left, upper, right and lower edge."""
+Segment = tuple[float, float, float, float]
+"""From (x1, y1) to (x2, y2)."""
+
+
+@dataclass(frozen=True)
+class Label:
+    """A positioned name: `x` is its left end, and `y` its baseline."""
+
+    text: str
+    x: float
+    y: float
+
+    @property
+    def box(self) -> Box:
+        """The bounding box."""
+        return self.x, self.y - LABEL_FONT_SIZE + 2, self.x + text_width(self.text, LABEL_FONT_SIZE), self.y + 2
+
+
+@dataclass(frozen=True)
+class PlacedLabels:
+    """The label of each step mark, and the label of each packet still in transit at the end, by packet number."""
+
+    marks: tuple[Label, ...]
+    in_transit: dict[int, Label]
+
+
+def place_labels(trace: Trace, layout: Layout) -> PlacedLabels:
+    """Place every name where it crosses the fewest arrows and bars.
+
+    Two names cannot overlap: every step has a column of its own, wide enough for a name on either side.
+    """
+    arrows = [(*layout.arrow_start(a), *layout.arrow_end(a)) for a in layout.arrows]
+    bars = [(x1, y, x2, y + LANE_HEIGHT) for x1, x2, y in map(layout.bar_edges, layout.bars)]
+    marks = tuple(_least_obstructed(_mark_candidates(mark, trace, layout), arrows, bars) for mark in layout.marks)
+    in_transit: dict[int, Label] = {}
+    for a in layout.arrows:
+        if a.is_in_transit and a.message is not None:
+            name = shorten_name(trace.names.message(a.message))
+            right = _positions_around(name, *layout.arrow_end(a), 4, to_the_left=False)[:2]
+            in_transit[a.number] = _least_obstructed(right, arrows, bars)
+    return PlacedLabels(marks, in_transit)
+
+
+def _mark_candidates(mark: StepMark, trace: Trace, layout: Layout) -> list[Label]:
+    at = (mark.step, mark.process)
+    distance = RING_RADIUS + 2 if at == violation_position(trace) else 7
+    spots = _positions_around(mark.text, layout.x(at[0]), layout.y(at[1]), distance, to_the_left=mark.shape == "send")
+    return spots[:1] if mark.caption else spots
+
+
+def _positions_around(text: str, x: float, y: float, distance: float, to_the_left: bool) -> list[Label]:
+    """Return the four positions around a mark, the preferred one first: above, and away from the mark's arrow."""
+    width = text_width(text, LABEL_FONT_SIZE)
+    above, below = y - distance - 2, y + distance + LABEL_FONT_SIZE - 3
+    left, right = x - distance - width, x + distance
+    sides = (left, right) if to_the_left else (right, left)
+    return [Label(text, side, height) for side in sides for height in (above, below)]
+
+
+def _least_obstructed(candidates: list[Label], arrows: list[Segment], bars: list[Box]) -> Label:
+    def cost(label: Label) -> int:
+        crossed_bars = sum(_boxes_overlap(label.box, bar) for bar in bars)
+        return 5 * crossed_bars + sum(_crosses_box(arrow, label.box) for arrow in arrows)
+
+    return min(candidates, key=cost)
+
+
+def _boxes_overlap(a: Box, b: Box) -> bool:
+    return a[0] < b[2] and b[0] < a[2] and a[1] < b[3] and b[1] < a[3]
+
+
+def _crosses_box(segment: Segment, box: Box) -> bool:
+    """Return whether a segment meets a box: clip it to the box's x range, then compare the y ranges."""
+    x1, y1, x2, y2 = segment if segment[0] <= segment[2] else (*segment[2:], *segment[:2])
+    left, right = max(x1, box[0]), min(x2, box[2])
+    if left > right:
+        return False
+    if x1 == x2:
+        return min(y1, y2) <= box[3] and max(y1, y2) >= box[1]
+    slope = (y2 - y1) / (x2 - x1)
+    heights = (y1 + (left - x1) * slope, y1 + (right - x1) * slope)
+    return min(heights) <= box[3] and max(heights) >= box[1]

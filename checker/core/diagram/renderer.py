@@ -8,7 +8,6 @@ from precede.checker.support.errors import UsageError
 from ..trace.data import Trace, TraceStep
 from ..trace.text import describe_loop, heading_lines
 from ..trace.values import diff_values, format_record
-from .labels import Label, PlacedLabels, place_labels
 from .layout import (
     CAPTION_FONT_SIZE,
     CAPTION_LINE_HEIGHT,
@@ -20,13 +19,15 @@ from .layout import (
     TOP_Y,
     Arrow,
     Bar,
+    Label,
     Layout,
+    PlacedLabels,
+    StepMark,
     compute_layout,
+    place_labels,
     wrap_caption,
-)  # fmt: skip
-from .legend import draw_legend
-from .marks import MARKS, delivery_squares, duplicate_mark, ink_colour, lost_mark, violation_mark, wait_bar
-from .step_marks import StepMark
+)
+from .marks import MARKS, delivery_squares, draw_legend, duplicate_mark, ink_colour, lost_mark, violation_mark, wait_bar
 from .style import (
     MUTED_COLOUR,
     ORDINARY,
@@ -48,11 +49,9 @@ MAX_HEADING_LENGTH = 500
 
 def _draw_background(trace: Trace, layout: Layout) -> list[str]:
     """Draw the process lines, a numbered grid line for each step, a lasso's loop, and the end of the run."""
-    first, last = TOP_Y, layout.below - 16
-    found = [text(layout.end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
-    found.append(
-        element("rect", x=layout.end, y=first, width=layout.right - layout.end, height=last - first, fill="#f5f7fa")
-    )
+    first, last, end = TOP_Y, layout.below - 16, layout.end
+    found = [text(end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
+    found.append(element("rect", x=end, y=first, width=layout.right - end, height=last - first, fill="#f5f7fa"))
     found += _draw_loop(trace, layout, first, last)
     for i in range(len(trace.steps)):
         found.append(line(layout.x(i), first, layout.x(i), last, stroke="#eef1f4"))
@@ -62,7 +61,7 @@ def _draw_background(trace: Trace, layout: Layout) -> list[str]:
             dashes: Attributes = {"stroke_dasharray": "1 7"} if is_down else {}
             found.append(line(x1, y, x2, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, **dashes))
         found.append(
-            line(layout.end, y, layout.right, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, stroke_dasharray="2 4")
+            line(end, y, layout.right, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, stroke_dasharray="2 4")
         )
         name = shorten_name(trace.names.process(p))
         found.append(text(MARGIN, y + 4.5, name, font_size=LABEL_FONT_SIZE, font_weight="600", fill=TEXT_COLOUR))
@@ -152,12 +151,12 @@ def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
 
 def _draw_body(trace: Trace, layout: Layout) -> list[str]:
     """Return all elements between heading and legend, from the background to the foreground."""
-    order = sorted(layout.arrows, key=lambda f: (_z_order(role_of(trace, f.message, f.to)), f.sent, f.to))
+    order = sorted(layout.arrows, key=lambda a: (_z_order(role_of(trace, a.message, a.to)), a.sent, a.to))
     labels = place_labels(trace, layout)
     return [
         *_draw_background(trace, layout),
         *(_draw_bar(trace, layout, bar) for bar in layout.bars),
-        *(_draw_arrow(trace, layout, f, labels) for f in order),
+        *(_draw_arrow(trace, layout, a, labels) for a in order),
         *(_draw_step(trace, layout, i, labels) for i in range(len(trace.steps))),
         *_draw_violation_ring(trace, layout),
     ]
@@ -192,9 +191,8 @@ def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels
 def _draw_bar(trace: Trace, layout: Layout, bar: Bar) -> str:
     role = role_of(trace, bar.message, bar.process)
     title = _arrow_tooltip(trace, layout.arrow_of(bar.number)) if not bar.is_held else _held_tooltip(trace, bar)
-    parts = wait_bar(
-        *layout.bar_edges(bar), layout.y(bar.process), bar, role, shorten_name(trace.names.message(bar.message))
-    )
+    name = shorten_name(trace.names.message(bar.message))
+    parts = wait_bar(*layout.bar_edges(bar), layout.y(bar.process), bar, role, name)
     return group(title, *parts, class_="held" if bar.is_held else "wait")
 
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from ..causal_past import MessageId
 from ..trace.data import Trace
-from .svg import element
+from .svg import element, format_points
 
 TEXT_COLOUR = "#1f2933"
 MUTED_COLOUR = "#5b6875"
@@ -86,7 +86,5 @@ def arrow_head(x1: float, y1: float, x2: float, y2: float, role: Role, gap: floa
     base = (tip[0] - size * ux, tip[1] - size * uy)
     half = size * 0.42
     corners = [tip, (base[0] - half * uy, base[1] + half * ux), (base[0] + half * uy, base[1] - half * ux)]
-    points = " ".join(f"{round(x, 1):g},{round(y, 1):g}" for x, y in corners)
-    return element(
-        "polygon", points=points, fill="#ffffff" if hollow else role.colour, stroke=role.colour, stroke_width=1.2
-    )
+    fill = "#ffffff" if hollow else role.colour
+    return element("polygon", points=format_points(*corners), fill=fill, stroke=role.colour, stroke_width=1.2)

@@ -35,6 +35,11 @@ def line(x1: float, y1: float, x2: float, y2: float, **attributes: str | float) 
     return element("line", x1=x1, y1=y1, x2=x2, y2=y2, **attributes)
 
 
+def format_points(*corners: tuple[float, float]) -> str:
+    """Format the corners of a polygon."""
+    return " ".join(f"{round(x, 1):g},{round(y, 1):g}" for x, y in corners)
+
+
 def halo(width: float) -> Attributes:
     """Return the attributes of a white outline, which keeps text legible on top of lines."""
     return {"stroke": "#ffffff", "stroke_width": width, "stroke_linejoin": "round", "paint_order": "stroke"}

@@ -65,7 +65,7 @@ def load_model(
         return LoadedModel(PROGRAM_MODEL_NAME, spec, {}, built_in=False)
     spec = str(spec) if isinstance(spec, Path) else spec
     if not isinstance(spec, str):
-        return _load_class_or_instance(spec, readings, settings)
+        return _load_object(spec, readings, settings)
     base, _, wrapper = spec.partition("@")
     built_in = base in CATALOG and (not wrapper or wrapper in WRAPPERS)
     if built_in:
@@ -93,14 +93,11 @@ def load_model(
     return LoadedModel(spec, model, letters, built_in, values, labels)
 
 
-def _load_class_or_instance(
-    model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]
-) -> LoadedModel:
+def _load_object(model: type[Model] | Model, readings: Sequence[str], settings: Sequence[str]) -> LoadedModel:
+    """Load a model that is given as a class or an instance."""
     cls = model if isinstance(model, type) else type(model)
     if not issubclass(cls, Model):
-        raise UsageError(
-            f"{cls.__name__} is not a subclass of precede.models.Model: write `class {cls.__name__}(Model)`"
-        )
+        raise UsageError(_not_a_model_message(cls.__name__))
     name = _class_spec(cls)
     _check_class(cls, name)
     if not isinstance(model, type):
@@ -118,6 +115,10 @@ def _class_spec(cls: type[Model]) -> str:
     """Return "path/to/file.py:Class" for a class, or only its name if it cannot be loaded from a file."""
     file = getattr(sys.modules.get(cls.__module__), "__file__", None)
     return f"{file}:{cls.__name__}" if file and cls.__qualname__ == cls.__name__ else cls.__name__
+
+
+def _not_a_model_message(name: str) -> str:
+    return f"{name} is not a subclass of precede.models.Model: write `class {name}(Model)`"
 
 
 def _unknown_model_message(spec: str) -> str:
@@ -159,44 +160,37 @@ def _find_model_class(module: ModuleType, path: str, name: str) -> type[Model]:
         hint = f" Did you mean {near[0]}?" if near else ""
         raise UsageError(f"{path} has no class {name!r}; its classes: {format_names(models or classes)}.{hint}")
     if not isinstance(cls, type) or not issubclass(cls, Model):
-        raise SpecificationError(
-            f"{path}: {name} is not a subclass of precede.models.Model: write `class {name}(Model)`"
-        )
+        raise SpecificationError(f"{path}: {_not_a_model_message(name)}")
     _check_class(cls, path)
     return cls
 
 
 def _check_class(cls: type[Model], path: str) -> None:
     """Raise SpecificationError if a field or a method of a user's class does not fit the model interface."""
-    undecorated = [n for n, v in vars(cls).items() if isinstance(v, Field)]
-    if undecorated:
-        raise SpecificationError(
-            f"{path}: {cls.__name__}.{undecorated[0]} is a field: put @dataclass(frozen=True) above the class"
-        )
+    where = f"{path}: {cls.__name__}"
+    if undecorated := [n for n, v in vars(cls).items() if isinstance(v, Field)]:
+        raise SpecificationError(f"{where}.{undecorated[0]} is a field: put @dataclass(frozen=True) above the class")
     for name in STRING_ATTRIBUTES:
         if not isinstance(getattr(cls, name), str):
-            raise SpecificationError(f"{path}: {cls.__name__}.{name} is {getattr(cls, name)!r}: give a string")
+            raise SpecificationError(f"{where}.{name} is {getattr(cls, name)!r}: give a string")
     if cls.load not in DESTS:
-        raise SpecificationError(f"{path}: {cls.__name__}.load is {cls.load!r}: give one of {', '.join(DESTS)}")
+        raise SpecificationError(f"{where}.load is {cls.load!r}: give one of {', '.join(DESTS)}")
     if cls.channel not in CHANNELS:
-        raise SpecificationError(
-            f"{path}: {cls.__name__}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}"
-        )
+        raise SpecificationError(f"{where}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}")
     for method, parameters in REQUIRED_METHODS.items():
         function = getattr(cls, method)
         wanted = f"def {method}(self, {', '.join(parameters)})"
         if function is getattr(Model, method):
-            raise SpecificationError(f"{path}: {cls.__name__} does not define {method}: write `{wanted}`")
+            raise SpecificationError(f"{where} does not define {method}: write `{wanted}`")
         if not inspect.isfunction(function):
-            raise SpecificationError(f"{path}: {cls.__name__}.{method} is not a plain method: write `{wanted}`")
+            raise SpecificationError(f"{where}.{method} is not a plain method: write `{wanted}`")
         signature = inspect.signature(function)
         try:
             signature.bind(None, *parameters)
         except TypeError:
-            given = f"def {method}{signature}"
-            raise SpecificationError(f"{path}: {cls.__name__} has `{given}`: write `{wanted}`") from None
+            raise SpecificationError(f"{where} has `def {method}{signature}`: write `{wanted}`") from None
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
-            raise SpecificationError(f"{path}: {cls.__name__}.{method} is async: write a plain `{wanted}`")
+            raise SpecificationError(f"{where}.{method} is async: write a plain `{wanted}`")
 
 
 def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:

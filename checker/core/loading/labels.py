@@ -17,6 +17,7 @@ from types import CodeType
 from typing import Any
 
 from ..result import LabelCount
+from .waits import is_no_step
 
 LABEL = re.compile(r"[A-Za-z]{1,12}\(?\d+[a-z]?\)?( [\w ]{1,40})?")
 """Matches S1, d4, RCV(4) or RCV(4) loop 1: letters, a number, and optional words for a part of the step."""
@@ -71,7 +72,7 @@ class ModuleLabels:
                     kind.extend([] if index is None else [index])
 
         def total(marks: list[int]) -> int:
-            return sum(n for left, n in calls.items() if any(left[mark] for mark in marks))
+            return sum(n for flags, n in calls.items() if any(flags[mark] for mark in marks))
 
         return tuple(
             LabelCount(label, total(fired), total(changed) if changed else None, total(waited) if waited else None)
@@ -126,8 +127,7 @@ class _Instrumenter:
 
     def _take_label(self, statement: ast.stmt) -> str | None:
         lines = list(_header_lines(statement))
-        wait = _find_wait_return(statement)
-        if wait is not None:
+        if wait := _find_wait_return(statement):
             lines.append(wait.lineno)
         return next((self.comments.pop(line) for line in lines if line in self.comments), None)
 
@@ -142,10 +142,9 @@ class _Instrumenter:
         if isinstance(statement, ast.If) and _find_wait_return(statement):
             entry.waited = self._allocate_mark()
             statement.body[:0] = _parse_at(f"__marks__[{entry.waited}] = 1", statement)
-        rewritten = _updated_names(statement)
-        if rewritten:
+        if updated := _updated_names(statement):
             entry.changed = self._allocate_mark()
-            for number, name in enumerate(rewritten):
+            for number, name in enumerate(updated):
                 old = f"__old{number}__"
                 result[1:1] = _parse_at(BEFORE_TEMPLATE.format(old=old, name=name), statement)
                 result.extend(_parse_at(AFTER_TEMPLATE.format(old=old, name=name, mark=entry.changed), statement))
@@ -176,11 +175,7 @@ def _find_wait_return(statement: ast.stmt) -> ast.Return | None:
     if not isinstance(statement, ast.If) or statement.orelse or len(statement.body) != 1:
         return None
     only = statement.body[0]
-    if not isinstance(only, ast.Return):
-        return None
-    value = only.value
-    nothing = value is None or (isinstance(value, ast.Constant) and value.value is None)
-    return only if nothing or (isinstance(value, ast.Tuple | ast.List) and not value.elts) else None
+    return only if isinstance(only, ast.Return) and is_no_step(only.value) else None
 
 
 def _updated_names(statement: ast.stmt) -> list[str]:

@@ -12,10 +12,12 @@ from typing import Any
 
 from precede.checker.support.errors import SpecificationError, UnknownReading, UsageError
 from precede.checker.support.progress import join_with_and
-from precede.models import Model, Reading, Sets
+from precede.models import Model, Sets
 from precede.models.catalog import CATALOG
 
 READING_PATTERN = re.compile(r"([A-Za-z]+-\d+)([A-Za-z]*)")
+NUMBER_PATTERN = re.compile(r"-?\d{1,15}", re.ASCII)
+SETS_PATTERN = re.compile(r"\d{1,4}(,\d{1,4})*(;\d{1,4}(,\d{1,4})*)*", re.ASCII)
 
 
 def select_readings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, str]:
@@ -45,9 +47,8 @@ def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
             return reading_id, variant
     form = READING_PATTERN.fullmatch(text)
     if not form:
-        raise UsageError(
-            f"--reading {text}: write the id and the letter, such as {_example_reading(readings) or 'J-3a'}"
-        )
+        example = next((f"{r.id}{letter}" for r in readings.values() for letter in r.variants), "J-3a")
+        raise UsageError(f"--reading {text}: write the id and the letter, such as {example}")
     wanted = form[1].upper()
     own = [reading for reading in readings.values() if reading.id.upper() in (wanted, text.upper())]
     if own:
@@ -62,14 +63,6 @@ def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
     near = get_close_matches(wanted, readings, 1, 0.6)
     hint = f"did you mean {near[0]}?" if near else f"{name} has {', '.join(readings) or 'no readings'}"
     raise UnknownReading(f"--reading {text}: there is no reading {wanted}: {hint}", wanted)
-
-
-def _example_reading(readings: dict[str, Reading]) -> str:
-    return next((f"{reading.id}{letter}" for reading in readings.values() for letter in reading.variants), "")
-
-
-NUMBER_PATTERN = re.compile(r"-?\d{1,15}", re.ASCII)
-SETS_PATTERN = re.compile(r"\d{1,4}(,\d{1,4})*(;\d{1,4}(,\d{1,4})*)*", re.ASCII)
 
 
 def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, Any]:

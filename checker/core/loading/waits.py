@@ -36,10 +36,7 @@ def proceeding_branch(node: ast.If, function: Function) -> bool | None:
 
 def proceeding_operand(value: ast.IfExp) -> bool | None:
     """Like `proceeding_branch`, for a conditional expression `value if test else other`."""
-    body, other = (
-        _sort_key(_rank_expression(value.body, frozenset())),
-        _sort_key(_rank_expression(value.orelse, frozenset())),
-    )
+    body, other = (_sort_key(_rank_expression(part, frozenset())) for part in (value.body, value.orelse))
     return None if body == other else body > other
 
 

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from precede.checker.support.errors import ImpureModel, ModelError, Stop, UsageError
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
@@ -44,6 +44,8 @@ from .set_order import (
     orders_to_try,
 )
 from .values import find_defect, is_plain
+
+Validated = TypeVar("Validated")
 
 FULLY_CHECKED_CALLS = 250
 FULL_CHECK_INTERVAL = 1024
@@ -102,12 +104,11 @@ class ModelCalls(ContractChecker):
     def start(self, process: int) -> State:
         """Return the initial state of `process`. Also raises ModelError if a time limit ends the call."""
         try:
-            state: State = self._call("start", self._validate_start, process, self.bounds.processes)
+            return self._call("start", self._validate_start, process, self.bounds.processes)
         except Stop as stop:
             if isinstance(stop, KeyboardInterrupt):
                 raise
             raise ModelError(f"{self.loaded.name}: start does not return") from None
-        return state
 
     def build_message(self, sender: int, number: int, dests: frozenset[int], incarnation: int) -> Message:
         """Build the argument of `send`, tagged with the sender's incarnation where restarts can reuse its number.
@@ -124,7 +125,7 @@ class ModelCalls(ContractChecker):
 
         With `--self at-send` the sender's own copy is received in the same step. If it must wait, it stays in transit.
         """
-        steps: tuple[Step, ...] = self._call("send", self._validate_send, state, message)
+        steps = self._call("send", self._validate_send, state, message)
         if self.bounds.self_addressed != "at-send" or message.sender not in message.dests:
             return steps
         composed = []
@@ -147,36 +148,29 @@ class ModelCalls(ContractChecker):
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
         """Return the alternative steps that receive `packet`; none if the delivery condition does not hold yet."""
-        steps: tuple[Step, ...] = self._call("receive", self._validate_receive, state, packet)
-        return steps
+        return self._call("receive", self._validate_receive, state, packet)
 
     def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
         """Return the alternative steps that receive a signal (control message); none if it has to wait."""
-        steps: tuple[Step, ...] = self._call("signal", self._validate_signal, state, signal)
-        return steps
+        return self._call("signal", self._validate_signal, state, signal)
 
     def internal(self, process: int, state: State) -> tuple[Step, ...]:
         """Return the spontaneous steps that `process` may take."""
         if type(self.model).internal is Model.internal:
             return ()
-        steps: tuple[Step, ...] = self._call(
-            "internal", lambda result, _: self._validate_internal(result, process), state
-        )
-        return steps
+        return self._call("internal", lambda result, _: self._validate_internal(result, process), state)
 
     def joint(self, states: tuple[State, ...]) -> tuple[Joint, ...]:
         """Return the steps that all processes may take together."""
         if type(self.model).joint is Model.joint:
             return ()
-        joints: tuple[Joint, ...] = self._call("joint", self._validate_joint, states)
-        return joints
+        return self._call("joint", self._validate_joint, states)
 
     def facts_of_state(self, state: State) -> frozenset[Fact] | None:
         """Return the facts "d must still get M" that `state` holds; None if the model does not define them."""
         if type(self.model).state_facts is Model.state_facts:
             return None
-        facts: frozenset[Fact] = self._call("state_facts", self._validate_facts, state)
-        return facts
+        return self._call("state_facts", self._validate_facts, state)
 
     def has_facts(self) -> bool:
         """Return whether the model defines the facts of its states and packets, which Minimality needs."""
@@ -187,8 +181,7 @@ class ModelCalls(ContractChecker):
         """Return the facts that `packet` carries; None if the model does not define them."""
         if type(self.model).packet_facts is Model.packet_facts:
             return None
-        facts: frozenset[Fact] = self._call("packet_facts", self._validate_facts, packet)
-        return facts
+        return self._call("packet_facts", self._validate_facts, packet)
 
     @property
     def channel_rule(self) -> str:
@@ -205,8 +198,8 @@ class ModelCalls(ContractChecker):
 
     def add_marks(self, marks: dict[bytes, int]) -> None:
         """Add the coverage counts from a worker process."""
-        for left, count in marks.items():
-            self._mark_counts[left] = self._mark_counts.get(left, 0) + count
+        for flags, count in marks.items():
+            self._mark_counts[flags] = self._mark_counts.get(flags, 0) + count
 
     def forget_marks(self) -> None:
         """Reset the label coverage counts."""
@@ -230,17 +223,17 @@ class ModelCalls(ContractChecker):
         owners = {cls.__name__ for cls in type(self.model).__mro__ if cls.__module__ == own}
         return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
 
-    def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
+    def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
         """Call the model's `method`, and return its result as validated and normalised by `validate`."""
         if self.program:  # its replies are checked when they are parsed
-            return getattr(self.program, method)(*arguments)
+            return cast(Validated, getattr(self.program, method)(*arguments))
         self._call_count = number = self._call_count + 1
         with user_code_lock:  # models of one module share its marks
             if not self._is_built_in or number <= FULLY_CHECKED_CALLS or number % FULL_CHECK_INTERVAL == 0:
-                return self._call_twice(method, validate, arguments)
+                return cast(Validated, self._call_twice(method, validate, arguments))
             return self._call_once(method, validate, arguments)
 
-    def _call_once(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    def _call_once(self, method: str, validate: Callable[..., Validated], arguments: tuple[Any, ...]) -> Validated:
         marks, counts = self._marks, self._mark_counts
         marks[:] = self._no_marks
         result = validate(self._evaluate(method, arguments), *arguments)
@@ -381,8 +374,8 @@ class ModelCalls(ContractChecker):
     def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
         frames = traceback.extract_tb(error.__traceback__)
         files = self._source_files()
-        location = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
-        return self._error(f"{method} raised {format_exception(error)} ({location.filename}, line {location.lineno})")
+        last = next((frame for frame in reversed(frames) if frame.filename in files), frames[-1])
+        return self._error(f"{method} raised {format_exception(error)} ({last.filename}, line {last.lineno})")
 
     def _source_files(self) -> set[str]:
         """Return the source files of the model's class and its base classes."""
@@ -399,9 +392,8 @@ class ModelCalls(ContractChecker):
             states = [result] if method == "start" else [step.state for step in result]
             controls = [] if method == "start" else [p.control for step in result for p in step.packets]
         for what, values in (("state", states), ("control information", controls)):
-            found = next((words for value in values if (words := find_defect(value))), None)
-            if found:
-                raise self._error(f"{method} returns {what} that holds {found}")
+            if defect := next(filter(None, map(find_defect, values)), None):
+                raise self._error(f"{method} returns {what} that holds {defect}")
 
 
 def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:
@@ -411,7 +403,7 @@ def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:
 
 def _explain_forbidden_self_addressing(loaded: LoadedModel, bounds: Bounds) -> str:
     """Say which reading forbids self-addressed messages, and what to choose instead."""
-    model = loaded.model
+    model, option = loaded.model, f"--self {bounds.self_addressed}"
     for reading_id, (field, reading) in model.readings().items():
         others = ((letter, replace(model, **{field.name: letter})) for letter in reading.variants)
         allowing = [letter for letter, other in others if bounds.self_addressed in other.own_copy_modes]
@@ -419,9 +411,7 @@ def _explain_forbidden_self_addressing(loaded: LoadedModel, bounds: Bounds) -> s
             choice = " or ".join(f"--reading {reading_id}{letter}" for letter in allowing)
             what = "this way of taking own copies" if model.self_addressed else "self-addressed messages"
             forbidding = f"{reading_id}{loaded.readings[reading_id]} forbids {what}"
-            return f"--self {bounds.self_addressed}: {forbidding}; add {choice}, or leave --self forbidden"
+            return f"{option}: {forbidding}; add {choice}, or leave --self forbidden"
     if model.own_copy_modes:
-        return (
-            f"--self {bounds.self_addressed}: {loaded.name} takes own copies only with --self {model.own_copy_modes[0]}"
-        )
-    return f"--self {bounds.self_addressed}: {loaded.name} forbids self-addressed messages; leave --self forbidden"
+        return f"{option}: {loaded.name} takes own copies only with --self {model.own_copy_modes[0]}"
+    return f"{option}: {loaded.name} forbids self-addressed messages; leave --self forbidden"

@@ -5,7 +5,6 @@ A *direct* model, one without buffers, relays or signals, has a stricter contrac
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Any
 
 from precede.checker.support.errors import ModelError
@@ -28,14 +27,13 @@ class ContractChecker:
     def _error(self, what: str) -> ModelError:
         return ModelError(f"{self._name}.{what}")
 
-    def _validate_start(self, result: Any, process: int, processes: int) -> State:
+    def _validate_start(self, result: State, process: int, processes: int) -> State:
         if result is None:
             raise self._error("start returns None: return the initial state")
         if isinstance(result, Step):
             raise self._error("start returns a Step: return the initial state alone")
         self._require_hashable("start", result)
-        state: State = result
-        return state
+        return result
 
     def _as_steps(self, method: str, result: Any) -> tuple[Step, ...]:
         if result is None:
@@ -107,9 +105,10 @@ class ContractChecker:
                 processes = self.bounds.processes
                 if packet.to not in range(1, processes + 1):
                     raise self._error(f"send transmits to process {packet.to!r}: the processes are 1 to {processes}")
+                dests = ", ".join(map(str, sorted(message.dests)))
                 raise self._error(
                     f"send transmits to {packet.to}, which is not a destination of the message "
-                    f"({_format_processes(message.dests)}): a model that passes messages on must set direct = False"
+                    f"({dests}): a model that passes messages on must set direct = False"
                 )
             if packet.sender != message.sender:
                 raise self._error(
@@ -204,10 +203,6 @@ class ContractChecker:
 def _describe(value: Any) -> str:
     text = repr(value)
     return f"{type_with_article(value)} ({text if len(text) <= 60 else text[:57] + '...'})"
-
-
-def _format_processes(processes: Iterable[int]) -> str:
-    return ", ".join(map(str, sorted(processes)))
 
 
 def packet_size(model: Model, measure: str, packet: Packet | Signal) -> int | None:

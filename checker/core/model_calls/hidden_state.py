@@ -1,4 +1,7 @@
-"""Detects a model that keeps state outside its state values: on `self`, on a class, in a closure or in a global.
+"""Detects a model that keeps state outside its state values, in a mutable *variable* that its code can reach.
+
+These are the attributes of the model and of its classes, and the globals, closures and default arguments of its
+functions, with everything that they hold. The search for them does not enter libraries.
 
 Changing such a variable is no error, since a cache or a log changes too. It is an error if a result depends on it. So
 after a change each call is repeated with the initial values, and earlier calls are repeated with the present ones.
@@ -6,15 +9,26 @@ after a change each call is repeated with the initial values, and earlier calls 
 
 from __future__ import annotations
 
+import gc
 import sys
+import threading
 import time
-from collections.abc import Callable
+from array import array
+from collections import ChainMap, OrderedDict, UserDict, UserList, deque
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
+from enum import Enum
+from functools import cache, cached_property, partial
 from itertools import islice
+from queue import Queue
+from types import BuiltinMethodType, CellType, CodeType, FunctionType, MethodType, ModuleType, SimpleNamespace
 from typing import Any, NamedTuple
+from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from precede.models import Model
+from ..identity import ATOMIC_TYPES, shape_of, slots_of
 from ..incarnations import holds_tagged_message
-from .variables import Snapshot, cache_table
 
 MAX_STORED_CALLS = 64
 """This many of the first calls are stored for repetition, and as many of the latest."""
@@ -94,3 +108,334 @@ class HiddenStateDetector:
         repeats_all = self._tests <= 16 or self._tests.bit_count() == 1
         earlier = self._calls if repeats_all else [self._calls[self._tests * 37 % len(self._calls)]]
         return next((old for old in earlier if old.method != "start" and not self._repeats(old)), None)
+
+
+_WRAPPER_ATTRIBUTES = {
+    MethodType: ("__func__", "__self__"),
+    BuiltinMethodType: ("__self__",),
+    property: ("fget",),
+    cached_property: ("func",),
+    staticmethod: ("__func__",),
+    classmethod: ("__func__",),
+    partial: ("func", "args", "keywords"),
+}
+_WRAPPED_CONTAINERS = (UserDict, UserList, ChainMap, Queue, WeakKeyDictionary, WeakValueDictionary)
+_NAMESPACES = (Model, SimpleNamespace, threading.local, *_WRAPPED_CONTAINERS)
+_MISSING = object()
+_CACHED_FUNCTION = type(cache(len))
+
+
+class Variable(NamedTuple):
+    """A mutable container or namespace. `read` returns a shallow copy, which equals `live` until something changes."""
+
+    path: str
+    live: Any
+    read: Callable[[], Any]
+    write: Callable[[Any], object]
+
+
+class Snapshot:
+    """The saved values of a model's variables. `size` is their total number of items."""
+
+    def __init__(self, model: Model) -> None:
+        finder = _VariableFinder(model)
+        self._variables = list(finder.variables())
+        self.cached_functions = finder.cached_functions
+        self._live = [variable.live for variable in self._variables]
+        self._saved = [variable.read() for variable in self._variables]
+        self.size = sum(map(len, self._saved))
+
+    def is_current(self) -> bool:
+        """Return whether all variables still have the saved values."""
+        return _is_equal(self._live, self._saved)
+
+    def changed_paths(self) -> list[str]:
+        """Return the names of the variables that have changed, such as `self.seen`."""
+        paths = []
+        for variable, saved in self._changed_variables():
+            if variable.path.endswith((".", " ")):  # a namespace
+                now = variable.read()
+                names = (name for name in now | saved if now.get(name, _MISSING) is not saved.get(name, _MISSING))
+                paths += [variable.path + name for name in names]
+            else:
+                paths.append(variable.path)
+        return paths
+
+    def restore(self) -> None:
+        """Give all variables their saved values."""
+        for variable, saved in self._changed_variables():
+            variable.write(saved)
+
+    @contextmanager
+    def restored(self) -> Iterator[None]:
+        """Give all variables their saved values inside the block, and their present ones after it."""
+        present = [(variable, variable.read()) for variable, _ in self._changed_variables()]
+        try:
+            self.restore()
+            yield
+        finally:
+            self.restore()
+            for variable, value in present:
+                variable.write(value)
+
+    def _changed_variables(self) -> list[tuple[Variable, Any]]:
+        pairs = zip(self._variables, self._saved, strict=True)
+        return [(variable, saved) for variable, saved in pairs if not _is_equal(variable.live, saved)]
+
+
+@contextmanager
+def isolate_caches(model: Model) -> Iterator[None]:
+    """Keep values that the block passes to a model out of its later results, even if the model memoises functions.
+
+    Caches are keyed by `==`, so a stand-in for a number would otherwise be returned for the number itself.
+    """
+    finder = _VariableFinder(model, enters_built_in=True)
+    saved = [(variable, variable.read()) for variable in finder.variables()]
+    for clear in finder.cache_clearers:
+        clear()
+    try:
+        yield
+    finally:
+        for clear in finder.cache_clearers:
+            clear()
+        for variable, value in saved:
+            if not _is_equal(variable.live, value):
+                variable.write(value)
+
+
+class _VariableFinder:
+    """Traverses all objects that the code of a model can reach."""
+
+    def __init__(self, model: Model, enters_built_in: bool = False) -> None:
+        self._enters_built_in = enters_built_in
+        self.cache_clearers: list[Callable[[], object]] = []
+        self._package = type(model).__module__.partition(".")[0]
+        self._queue: deque[tuple[str, Any]] = deque([("self", model)])
+        self.cached_functions: list[Any] = []
+        self._names: set[str] = set()
+        self._modules: dict[int, dict[str, Any]] = {}
+
+    def variables(self) -> Iterator[Variable]:
+        seen: dict[int, Any] = {}
+        while self._queue:
+            while self._queue:
+                path, value = self._queue.popleft()
+                if type(value) not in ATOMIC_TYPES and id(value) not in seen:
+                    seen[id(value)] = value
+                    yield from self._visit(path, value)
+            self._queue += [
+                (f"the global {name}", value)
+                for namespace in self._modules.values()
+                for name, value in _select(namespace, self._names).items()
+                if type(value) not in ATOMIC_TYPES and id(value) not in seen
+            ]
+        for namespace in self._modules.values():
+            yield _globals_variable(namespace, self._names)
+
+    def _visit(self, path: str, value: Any) -> Iterator[Variable]:
+        value_type = type(value)
+        if value_type in _WRAPPER_ATTRIBUTES:
+            self._queue += [(path, getattr(value, name)) for name in _WRAPPER_ATTRIBUTES[value_type]]
+        elif value_type is FunctionType:
+            yield from self._visit_function(value)
+        elif value_type is CellType:
+            yield _slots_variable(path, value, {"cell_contents": CellType.cell_contents})
+            with suppress(ValueError):
+                self._queue.append((path, value.cell_contents))
+        elif isinstance(value, ModuleType):
+            if self._is_user_module(value.__name__):
+                self._modules[id(vars(value))] = vars(value)
+        elif isinstance(value, type):
+            if self._is_user_module(value.__module__):
+                yield from self._visit_class(value)
+        else:
+            yield from self._visit_items(path, value)
+            yield from self._visit_attributes(path, value)
+
+    def _visit_function(self, function: FunctionType) -> Iterator[Variable]:
+        name = function.__name__
+        self._queue += [(f"{name}.{key}", part) for key, part in vars(function).items()]
+        if not self._is_user_module(function.__globals__.get("__name__", "")):
+            return
+        self._modules[id(function.__globals__)] = function.__globals__
+        names = set(_referenced_names(function.__code__))
+        self._names |= names
+        self._queue += _select(sys.modules, names).items()  # imports inside the function
+        cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+        self._queue += [(f"the closure variable {free}", cell) for free, cell in cells if not free.startswith("__")]
+        defaults = *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()
+        self._queue += [(f"a default argument of {name}", default) for default in defaults]
+        yield _container_variable(f"{name}.", vars(function))
+
+    def _visit_class(self, cls: type) -> Iterator[Variable]:
+        members = vars(cls)
+        self._queue += [("", base) for base in cls.__bases__]
+        for name, member in members.items():
+            is_generated = (name.startswith("__") and name.endswith("__")) or _is_bookkeeping(cls, name)
+            if not is_generated or (type(member) is FunctionType and member.__code__.co_filename != "<string>"):
+                self._queue.append((f"{cls.__name__}.{name}", member))
+
+        def write(saved: dict[str, Any]) -> None:
+            for name in members.keys() - saved.keys():
+                type.__delattr__(cls, name)
+            for name, member in saved.items():
+                if members.get(name, _MISSING) is not member:
+                    type.__setattr__(cls, name, member)
+
+        yield Variable(f"{cls.__name__}.", members, members.copy, write)
+
+    def _visit_items(self, path: str, value: Any) -> Iterator[Variable]:
+        if isinstance(value, dict | list | set | deque | bytearray):
+            yield _container_variable(path, value)
+        elif variable := _library_variable(path, value):
+            yield variable
+            items = variable.read()
+            self._queue += [(path, item) for item in (items.values() if isinstance(items, dict) else items)]
+        if isinstance(value, dict | list | set | deque | tuple | frozenset):
+            self._queue += [(path, item) for item in (value.values() if isinstance(value, dict) else value)]
+
+    def _visit_attributes(self, path: str, value: Any) -> Iterator[Variable]:
+        value_type = type(value)
+        has_dict = value_type.__dictoffset__ or isinstance(value, threading.local)
+        attributes = vars(value) if has_dict else {}
+        if "__wrapped__" in attributes:  # such as a function under functools.cache
+            self._queue.append((path, function := attributes["__wrapped__"]))
+            module = getattr(function, "__module__", None) or "builtins"
+            if value_type is _CACHED_FUNCTION and self._is_user_module(module):
+                self.cached_functions.append(value)
+            if hasattr(value_type, "cache_clear"):
+                self.cache_clearers.append(value.cache_clear)
+        if not isinstance(value, _NAMESPACES) and not self._is_user_module(value_type.__module__):
+            return
+        self._queue.append(("", value_type))
+        if has_dict and not isinstance(value, Enum):
+            yield _container_variable(f"{path}.", attributes)
+        if slots := slots_of(value_type):
+            yield (variable := _slots_variable(f"{path}.", value, slots))
+            attributes = attributes | variable.read()
+        self._queue += [(f"{path}.{name}", part) for name, part in attributes.items()]
+
+    def _is_user_module(self, module: str) -> bool:
+        """Return whether a module is the user's code and not a library."""
+        package = module.partition(".")[0]
+        if package == "precede" or package.startswith("namedtuple_"):
+            return self._enters_built_in and module.startswith("precede.models.")
+        file = getattr(sys.modules.get(module), "__file__", None) or ""
+        is_library = package in sys.stdlib_module_names or "site-packages" in file or "dist-packages" in file
+        return package == self._package or not is_library
+
+
+def _is_bookkeeping(cls: type, name: str) -> bool:
+    """Return whether a class attribute belongs to the implementation of enums or named tuples."""
+    if issubclass(cls, Enum):
+        return name.startswith("_") and name.endswith("_")
+    return name in ("_fields", "_field_defaults")
+
+
+class _LiveView:
+    """A proxy whose `==` compares the current value of `read()`."""
+
+    def __init__(self, read: Callable[[], Any]) -> None:
+        self._read = read
+
+    def __eq__(self, other: object) -> bool:
+        return bool(self._read() == other)
+
+    __hash__ = None  # type: ignore[assignment]
+
+
+def _container_variable(path: str, value: Any) -> Variable:
+    base: Any = next(base for base in (OrderedDict, dict, list, set, deque, bytearray) if isinstance(value, base))
+
+    def write(saved: Any) -> None:
+        base.clear(value)
+        (base.update if hasattr(base, "update") else base.extend)(value, saved)
+
+    return Variable(path, value, partial(base, value), write)
+
+
+def _globals_variable(namespace: dict[str, Any], names: set[str]) -> Variable:
+    """Return the globals of a module as a variable. Only those that the model names are ever written."""
+
+    def write(saved: dict[str, Any]) -> None:
+        for name in names - saved.keys():
+            namespace.pop(name, None)
+        namespace.update(_select(saved, names))
+
+    return Variable("the global ", namespace, namespace.copy, write)
+
+
+def _slots_variable(path: str, owner: Any, descriptors: dict[str, Any]) -> Variable:
+    def read() -> dict[str, Any]:
+        values = {}
+        for name, descriptor in descriptors.items():
+            with suppress(AttributeError, ValueError):  # not set
+                values[name] = descriptor.__get__(owner)
+        return values
+
+    def write(saved: dict[str, Any]) -> None:
+        for name in read().keys() - saved.keys():
+            descriptors[name].__delete__(owner)
+        for name, value in saved.items():
+            descriptors[name].__set__(owner, value)
+
+    return Variable(path, _LiveView(read), read, write)
+
+
+def _library_variable(path: str, value: Any) -> Variable | None:
+    """Return an array, a context variable or the table of `functools.cache` as a variable; None for other values."""
+    read: Callable[[], Any]
+    write: Callable[[Any], object]
+    if type(value).__name__ == "ndarray" and value.flags.writeable:
+        read, write = lambda: value.ravel().tolist(), partial(setattr, value, "flat")
+    elif isinstance(value, array):
+        read, write = value.__copy__, partial(value.__setitem__, slice(None))
+    elif isinstance(value, ContextVar):
+        try:
+            value.get()
+        except LookupError:  # it could not be unset again
+            return None
+        read, write = lambda: [value.get()], lambda saved: value.set(*saved)
+    elif isinstance(value, _CACHED_FUNCTION) and value.cache_info().maxsize is None:
+        return _cached_results(path, value)
+    else:
+        return None
+    return Variable(path, _LiveView(read), read, write)
+
+
+def cache_table(function: Any) -> dict[Any, Any]:
+    """Return the dict of a function under `functools.lru_cache`. That of a bounded cache must not be changed."""
+    tables = [part for part in gc.get_referents(function) if type(part) is dict and part is not vars(function)]
+    return tables[-1] if tables else {}
+
+
+def _cached_results(path: str, function: Any) -> Variable:
+    """Return the table of an unbounded cache. It counts as empty unless its results are mutable, and so are shared."""
+    table = cache_table(function)
+
+    def shared() -> dict[Any, Any]:
+        kind = type(next(iter(table.values()), None))
+        return {} if kind in ATOMIC_TYPES or not shape_of(kind).is_mutable else table
+
+    return Variable(path, _LiveView(shared), lambda: dict(shared()), _container_variable(path, table).write)
+
+
+def _select(namespace: dict[str, Any], names: set[str]) -> dict[str, Any]:
+    return {name: namespace[name] for name in sorted(names & namespace.keys())}
+
+
+def _referenced_names(code: CodeType) -> Iterator[str]:
+    """Yield the globals and attributes that `code` refers to, except dunder names (Python's and label coverage's)."""
+    yield from (name for name in code.co_names if not name.endswith("__"))
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _referenced_names(constant)
+        elif isinstance(constant, str) and "globals" in code.co_names:
+            yield constant
+
+
+def _is_equal(live: Any, saved: Any) -> bool:
+    try:
+        return bool(live == saved)
+    except Exception:  # items are compared only where one was replaced
+        return False

@@ -84,9 +84,8 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
         return copy  # type: ignore[no-any-return]
 
     members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
-    set_class: Any = identified_as_frozenset(
-        type("frozenset", (frozenset,), members | {"__iter__": iterate, "order": ()})
-    )
+    attributes = members | {"__iter__": iterate, "order": ()}
+    set_class: Any = identified_as_frozenset(type("frozenset", (frozenset,), attributes))
     return SetOrder(rebuild)
 
 

@@ -30,24 +30,24 @@ def is_plain(value: Any) -> bool:
     """
     level = [value]
     for _ in range(MAX_DEPTH):
-        kinds = set(map(type, level))
-        if not kinds <= _plain_kinds:
-            if not all(map(_holds_only_items, kinds - _plain_kinds)):
+        types = set(map(type, level))
+        if not types <= _plain_types:
+            if not all(map(_holds_only_items, types - _plain_types)):
                 return False
-            _plain_kinds.update(kinds)
-        if type in kinds:  # a named tuple refers to its class, besides its items
+            _plain_types.update(types)
+        if type in types:  # a named tuple refers to its class, besides its items
             level = [part for part in level if type(part) is not type]
         if not (level := get_referents(*level)):
             return True
     return False
 
 
-_plain_kinds = set(SCALAR_TYPES)
+_plain_types = set(SCALAR_TYPES)
 
 
-def _holds_only_items(kind: type) -> bool:
+def _holds_only_items(cls: type) -> bool:
     """Return whether a class is a tuple or frozenset whose instances cannot have attributes of their own."""
-    return issubclass(kind, tuple | frozenset) and not kind.__dictoffset__ and not slots_of(kind)
+    return issubclass(cls, tuple | frozenset) and not cls.__dictoffset__ and not slots_of(cls)
 
 
 def find_defect(value: Any, level: int = 0) -> str | None:
@@ -86,7 +86,7 @@ def _attribute_values(value: Any) -> list[Any]:
         return []
     if is_dataclass(value) and not isinstance(value, type):
         return [getattr(value, f.name) for f in fields(value)]
-    slots = [name for kind in type(value).__mro__ for name in _slot_names(kind)]
+    slots = [name for cls in type(value).__mro__ for name in _slot_names(cls)]
     attributes = getattr(value, "__dict__", {})
     return [*attributes.values(), *(getattr(value, name) for name in slots if hasattr(value, name))]
 

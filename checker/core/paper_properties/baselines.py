@@ -16,20 +16,19 @@ from precede.models.bss_groups import BSSGroupsState, Clocks, Group
 from precede.models.differential_clocks import DifferentialClocksState, with_entries
 from precede.models.psync import Graph, PsyncState, leaves
 from ..causal_past import Past, Sent
-from .registry import claim
+from .registry import claim, claims_about
+
+differential_claim = claims_about("differential-clocks")
+psync_claim = claims_about("psync", "psync-requests")
 
 
-@claim("C-B-4", "differential-clocks", statement="V counts the known messages, as a full vector clock would")
+@differential_claim("C-B-4", "V counts the known messages, as a full vector clock would")
 def vector_counts_known_messages(state: DifferentialClocksState, past: Past) -> bool:
     """Check the vector clock of a process state against its causal past."""
     return count_by_sender(past.sent, len(state.V)) == state.V
 
 
-@claim(
-    "C-B-4-msg",
-    "differential-clocks",
-    statement="the components that a copy omits are unchanged since its sender's previous message",
-)
+@differential_claim("C-B-4-msg", "the components that a copy omits are unchanged since its sender's previous message")
 def omitted_components_are_unchanged(packet: Packet, past: Past) -> bool:
     """Check that a packet's differences, applied to the sender's previous vector, give the full vector."""
     n = len(packet.message.dests) + 1
@@ -38,11 +37,7 @@ def omitted_components_are_unchanged(packet: Packet, past: Past) -> bool:
     return with_entries(known, packet.control) == full_vector(Sent(packet.message, past), n)
 
 
-@claim(
-    "C-B-4-rebuilt",
-    "differential-clocks",
-    statement="the vector last rebuilt of each process is the full vector of its message",
-)
+@differential_claim("C-B-4-rebuilt", "the vector last rebuilt of each process is the full vector of its message")
 def rebuilt_vectors_are_complete(state: DifferentialClocksState, past: Past) -> bool:
     """Check each rebuilt vector once its message, whose number the vector contains, is in the causal past."""
     sent = {s.id: s for s in past.sent}
@@ -50,18 +45,13 @@ def rebuilt_vectors_are_complete(state: DifferentialClocksState, past: Past) -> 
     return all(full_vector(s, len(T)) == T for s, T in vectors.items())
 
 
-@claim(
-    "C-B-5",
-    "psync",
-    "psync-requests",
-    statement="the view has at most as many leaves as the conversation has participants",
-)
+@psync_claim("C-B-5", "the view has at most as many leaves as the conversation has participants")
 def leaves_are_bounded(state: PsyncState) -> bool:
     """Check the leaves of a state's context graph, which are attached to its next message."""
     return len(leaves(state.G)) <= state.participants
 
 
-@claim("C-B-5-msg", "psync", "psync-requests", statement="a copy names at most one message of each participant")
+@psync_claim("C-B-5-msg", "a copy names at most one message of each participant")
 def names_one_message_per_sender(packet: Packet) -> bool:
     """Check the same bound on a packet, which does not reveal the number of participants."""
     named: frozenset[Message] = packet.control
@@ -95,11 +85,7 @@ def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past)
     return left_out | nonzero_components(packet.control) == full_group_counts(sent)
 
 
-@claim(
-    "C-BSS-2-rebuilt",
-    "bss-changed",
-    statement="the vectors last rebuilt of each process are those of its message",
-)
+@claim("C-BSS-2-rebuilt", "bss-changed", statement="the vectors last rebuilt of each process are those of its message")
 def rebuilt_group_vectors_are_complete(state: BSSChangedState, past: Past) -> bool:
     """Check the rebuilt vectors once their message is known; its number is the sum of the sender's components."""
     sent = {s.id: s for s in past.sent}
@@ -113,19 +99,16 @@ def buffer_holds_the_past(state: BirmanJosephState, past: Past) -> bool:
     return {sent.id for sent in past.sent} <= {held.id for held in state.BUF}
 
 
-@claim("C-PS-1", "psync", "psync-requests", statement="the leaves of the view are the latest messages of the past")
+@psync_claim("C-PS-1", "the leaves of the view are the latest messages of the past")
 def leaves_are_latest(state: PsyncState, past: Past) -> bool:
     """Check that the context graph is the causal past."""
     covered = {earlier.id for sent in past.sent for earlier in sent.past.sent}
     return {m[:2] for m in leaves(state.G)} == {sent.id for sent in past.sent} - covered
 
 
-@claim(
+@psync_claim(
     "C-PS-2",
-    "psync",
-    "psync-requests",
-    statement="once messages of all other participants follow a message, it is delivered everywhere and may be "
-    "discarded",
+    "once messages of all other participants follow a message, it is delivered everywhere and may be discarded",
 )
 def garbage_collection_is_safe(state: PsyncState, past: Past) -> bool:
     """Check Psync's rule for garbage collection."""

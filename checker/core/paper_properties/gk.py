@@ -30,14 +30,10 @@ from .gk_events import (
     vector_leq,
     vector_max,
 )
-from .registry import claim
+from .registry import gk_claim
 
 
-@claim(
-    "C-GK-P1",
-    "gk",
-    statement="if a send e depends on a send of process j, that is among the first MCV(e)[j] events of j",
-)
+@gk_claim("C-GK-P1", "if a send e depends on a send of process j, that is among the first MCV(e)[j] events of j")
 def sends_are_in_MC(process: int, past: Past) -> bool:
     """Proposition 1, for the MCV of Definition 5: semantic order only needs to wait for the messages of MC(e)."""
     if last_event_kind(past) != "send":
@@ -47,7 +43,7 @@ def sends_are_in_MC(process: int, past: Past) -> bool:
     return all(p <= MCV.get(q, 0) for q, p in depends_on if events[q, p].event.kind == "send")
 
 
-@claim("C-GK-L1", "gk", statement="MCV(e) <= ECV(e), and every event on which e depends is within MCV(e), for all e")
+@gk_claim("C-GK-L1", "MCV(e) <= ECV(e), and every event on which e depends is within MCV(e), for all e")
 def definition_5_meets_definition_3(process: int, past: Past) -> bool:
     """Lemma 1, read as a statement about all events (GK-6a)."""
     ECV, MCV = event_clocks(process, past)[-1]
@@ -55,23 +51,22 @@ def definition_5_meets_definition_3(process: int, past: Past) -> bool:
     return vector_leq(MCV, ECV) and all(p <= MCV.get(q, 0) for q, p in depends_on)
 
 
-@claim(
+@gk_claim(
     "C-GK-L1-sends",
-    "gk",
-    statement="at sends and internal events e, MCV(e) <= ECV(e), and MCV(e) includes every event on which e depends",
+    "at sends and internal events e, MCV(e) <= ECV(e), and MCV(e) includes every event on which e depends",
 )
 def definition_5_meets_definition_3_at_sends(process: int, past: Past) -> bool:
     """Lemma 1, read as a statement about all events except deliveries (GK-6b)."""
     return last_event_kind(past) == "delivery" or definition_5_meets_definition_3(process, past)
 
 
-@claim("C-GK-D45", "gk", statement="Definitions 4 and 5 define the same MCV")
+@gk_claim("C-GK-D45", "Definitions 4 and 5 define the same MCV")
 def definitions_agree(process: int, past: Past) -> bool:
     """Section 3.1, which presents both definitions as equivalent (GK-17)."""
     return event_clocks(process, past, definition=4)[-1] == event_clocks(process, past)[-1]
 
 
-@claim("C-GK-DS", "gk", statement="MCV is a maximum of ECVs of past events; MC holds the sends of its deliveries")
+@gk_claim("C-GK-DS", "MCV is a maximum of ECVs of past events; MC holds the sends of its deliveries")
 def MC_is_a_prefix(process: int, past: Past) -> bool:
     """Section 3.1, between Definitions 4 and 5."""
     events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
@@ -83,10 +78,8 @@ def MC_is_a_prefix(process: int, past: Past) -> bool:
     return highest == MCV and all(vector_leq(dict([send_event(sent)]), MCV) for sent in delivered if sent)
 
 
-@claim(
-    "C-GK-PR1",
-    "gk",
-    statement="a process can compute MCV from its previous event, the latest local dependency and the received copy",
+@gk_claim(
+    "C-GK-PR1", "a process can compute MCV from its previous event, the latest local dependency and the received copy"
 )
 def model_computes_MCV(process: int, state: GKState, past: Past) -> bool:
     """Property 1: the MCV that the model computes is that of Definition 5 (GK-5, GK-11c)."""
@@ -94,7 +87,7 @@ def model_computes_MCV(process: int, state: GKState, past: Past) -> bool:
     return tuple(MCV.get(j, 0) for j in range(1, len(state.MCV) + 1)) == state.MCV
 
 
-@claim("C-GK-PR2", "gk", statement="MCV and SENT_PREV do not decrease")
+@gk_claim("C-GK-PR2", "MCV and SENT_PREV do not decrease")
 def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: Past) -> bool:
     """Property 2, for the MCV of Definition 5 and for the MCV and PREV that the model stores."""
     *_, old, new = event_clocks(process, past)
@@ -102,16 +95,14 @@ def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: P
     return vector_leq(old.MCV, new.MCV) and kept and matrix_leq(as_counts(before.PREV), as_counts(after.PREV))
 
 
-@claim("C-GK-L2", "gk", statement="SENT_PREV + SENT_CONC = SENT_ECV")
+@gk_claim("C-GK-L2", "SENT_PREV + SENT_CONC = SENT_ECV")
 def matrices_count_the_past(process: int, state: GKState, past: Past) -> bool:
     """Lemma 2."""
-    known = known_pasts(process, past)
-    return matrix_sum(state.PREV, state.CONC) == count_sent_within(
-        known, event_clocks(process, past)[-1].ECV, len(state.DELIV)
-    )
+    known, ECV = known_pasts(process, past), event_clocks(process, past)[-1].ECV
+    return matrix_sum(state.PREV, state.CONC) == count_sent_within(known, ECV, len(state.DELIV))
 
 
-@claim("C-GK-L2-msg", "gk", statement="on a copy, SENT_PREV + SENT_CONC = SENT_ECV before the send")
+@gk_claim("C-GK-L2-msg", "on a copy, SENT_PREV + SENT_CONC = SENT_ECV before the send")
 def copy_counts_the_past(packet: Packet, past: Past) -> bool:
     """Lemma 2, for the matrices on a packet."""
     SP, SC, *_ = packet.control
@@ -119,14 +110,14 @@ def copy_counts_the_past(packet: Packet, past: Past) -> bool:
     return matrix_sum(SP, SC) == count_sent_within(known, event_clocks(packet.sender, past)[-1].ECV, len(SP))
 
 
-@claim("C-GK-L3", "gk", statement="SENT_PREV[j] counts exactly the messages that j sent up to event MCV[j]")
+@gk_claim("C-GK-L3", "SENT_PREV[j] counts exactly the messages that j sent up to event MCV[j]")
 def PREV_counts_MC(process: int, state: GKState, past: Past) -> bool:
     """Lemma 3."""
     MCV = event_clocks(process, past)[-1].MCV
     return as_counts(state.PREV) == count_sent_within(known_pasts(process, past), MCV, len(state.DELIV))
 
 
-@claim("C-GK-L3-msg", "gk", statement="SENT_PREV on a copy counts exactly the other messages sent up to MCV")
+@gk_claim("C-GK-L3-msg", "SENT_PREV on a copy counts exactly the other messages sent up to MCV")
 def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 3, for the matrices that a send attaches."""
     known, MCV = known_pasts_before_last(process, past), event_clocks(process, past)[-1].MCV
@@ -134,16 +125,15 @@ def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: A
     return all(as_counts(control.SP) == expected for control in attached_controls(model, before, event, past))
 
 
-@claim("C-GK-L4", "gk", statement="SENT_CONC[j] counts exactly the messages that j sent after MCV[j], up to ECV[j]")
+@gk_claim("C-GK-L4", "SENT_CONC[j] counts exactly the messages that j sent after MCV[j], up to ECV[j]")
 def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
     """Lemma 4."""
     known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(state.DELIV)
-    return as_counts(state.CONC) == matrix_difference(
-        count_sent_within(known, ECV, n), count_sent_within(known, MCV, n)
-    )
+    expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
+    return as_counts(state.CONC) == expected
 
 
-@claim("C-GK-L4-msg", "gk", statement="SENT_CONC on a copy counts exactly the other messages sent after MCV (GK-15b)")
+@gk_claim("C-GK-L4-msg", "SENT_CONC on a copy counts exactly the other messages sent after MCV (GK-15b)")
 def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, not counting the new message."""
     known, (ECV, MCV), n = known_pasts_before_last(process, past), event_clocks(process, past)[-1], len(before.DELIV)
@@ -151,10 +141,9 @@ def CONC_of_a_copy_counts_the_rest(model: Any, process: int, before: GKState, ev
     return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
 
-@claim(
+@gk_claim(
     "C-GK-L4-msg-own",
-    "gk",
-    statement="SENT_CONC on a copy counts exactly the messages sent after MCV, possibly including its own (GK-15a)",
+    "SENT_CONC on a copy counts exactly the messages sent after MCV, possibly including its own (GK-15a)",
 )
 def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Lemma 4, for the matrices that a send attaches, counting the new message."""
@@ -163,29 +152,23 @@ def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, eve
     return all(as_counts(control.SC) == expected for control in attached_controls(model, before, event, past))
 
 
-@claim("C-GK-RST", "gk", statement="SENT_PREV + SENT_CONC is the SENT of Raynal, Schiper and Toueg")
+@gk_claim("C-GK-RST", "SENT_PREV + SENT_CONC is the SENT of Raynal, Schiper and Toueg")
 def matrices_sum_to_RST_matrix(process: int, state: GKState, past: Past) -> bool:
     """Section 2."""
     return matrix_sum(state.PREV, state.CONC) == RST_matrix(process, past, len(state.DELIV))
 
 
-@claim("C-GK-RST-msg", "gk", statement="a copy of a send with MCV = ECV carries RST's matrix as SENT_PREV, no more")
+@gk_claim("C-GK-RST-msg", "a copy of a send with MCV = ECV carries RST's matrix as SENT_PREV, no more")
 def copy_carries_RST_matrix(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Section 2, with MCV by Definition 5, or by reading GK-12b. RST is Raynal, Schiper and Toueg."""
     ECV, MCV = event_clocks(process, past)[-1]
     if MCV != ECV and model.precedence == "a":
         return True
-    SENT = matrix_sum(before.PREV, before.CONC)
-    return all(
-        as_counts(SP) == SENT == matrix_sum(SP, SC) for SP, SC, *_ in attached_controls(model, before, event, past)
-    )
+    SENT, controls = matrix_sum(before.PREV, before.CONC), attached_controls(model, before, event, past)
+    return all(as_counts(SP) == SENT == matrix_sum(SP, SC) for SP, SC, *_ in controls)
 
 
-@claim(
-    "C-GK-FC",
-    "gk",
-    statement="a copy waits only for messages in the prefix MC of its send, and for older ones on its channel",
-)
+@gk_claim("C-GK-FC", "a copy waits only for messages in the prefix MC of its send, and for older ones on its channel")
 def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
     """Section 3.4: false causality is enforced inside MC x MC only. A copy to d waits for the messages in column d of
     SP; a FIFO channel delivers the sender's own older messages to d first in any case."""
@@ -198,7 +181,7 @@ def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, p
     return all(as_counts(control.SP)[k][d - 1] <= MC[k][d - 1] for d, control in copies for k in others)
 
 
-@claim("C-GK-SZ", "gk", statement="a copy carries 2n^2 counters")
+@gk_claim("C-GK-SZ", "a copy carries 2n^2 counters")
 def copy_has_two_matrices(model: Any, packet: Packet) -> bool:
     """Section 3.4."""
     return bool(model.control_units(packet) == 2 * len(packet.control.SP) ** 2)

@@ -97,10 +97,8 @@ def vector_leq(left: Vector, right: Vector) -> bool:
 
 def known_pasts(process: int, past: Past) -> dict[int, Past]:
     """Return, for each process, its own causal past at the last of its events that `past` contains."""
-    known = {}
-    for sent in sorted(past.sent, key=lambda sent: sent.message.number):
-        known[sent.message.sender] = past_after_send(sent)
-    return {**known, process: past}
+    in_order = sorted(past.sent, key=lambda sent: sent.message.number)
+    return {sent.message.sender: past_after_send(sent) for sent in in_order} | {process: past}
 
 
 def known_pasts_before_last(process: int, past: Past) -> dict[int, Past]:
@@ -164,9 +162,8 @@ def as_counts(matrix: Matrix) -> Counts:
 
 def matrix_sum(left: Matrix, right: Matrix) -> Counts:
     """Return the sum of two matrices, as counts."""
-    return tuple(
-        tuple(map(sum, zip(*rows, strict=True))) for rows in zip(as_counts(left), as_counts(right), strict=True)
-    )
+    row_pairs = zip(as_counts(left), as_counts(right), strict=True)
+    return tuple(tuple(map(sum, zip(*rows, strict=True))) for rows in row_pairs)
 
 
 def matrix_difference(left: Counts, right: Counts) -> Counts:

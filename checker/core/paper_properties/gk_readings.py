@@ -23,20 +23,16 @@ from .gk_events import (
     send_event,
     vector_leq,
 )
-from .registry import claim
+from .registry import gk_claim
 
 
-@claim(
-    "C-GK-L1-send-events", "gk", statement="MCV(e) <= ECV(e), and events on which e depends are in MCV(e), for sends"
-)
+@gk_claim("C-GK-L1-send-events", "MCV(e) <= ECV(e), and events on which e depends are in MCV(e), for sends")
 def definition_5_meets_definition_3_at_send_events(process: int, past: Past) -> bool:
     """Lemma 1 at sends only (GK-6c), which is all that Theorem 1 uses of it."""
     return last_event_kind(past) != "send" or definition_5_meets_definition_3(process, past)
 
 
-@claim(
-    "C-GK-D1", "gk", statement="the semantic relation is part of happens-before, if e ->s f means that f depends on e"
-)
+@gk_claim("C-GK-D1", "the semantic relation is part of happens-before, if e ->s f means that f depends on e")
 def dependencies_go_forward(process: int, past: Past) -> bool:
     """Definition 1, following its second half (GK-10a)."""
     ECV = event_clocks(process, past)[-1].ECV
@@ -44,17 +40,13 @@ def dependencies_go_forward(process: int, past: Past) -> bool:
     return all(p <= ECV.get(q, 0) and (q, p) != (process, number) for q, p in semantic_past(process, past, number))
 
 
-@claim(
-    "C-GK-D1-words",
-    "gk",
-    statement="the semantic relation is part of happens-before, if e ->s f means that e depends on f",
-)
+@gk_claim("C-GK-D1-words", "the semantic relation is part of happens-before, if e ->s f means that e depends on f")
 def dependencies_go_backward(process: int, past: Past) -> bool:
     """Definition 1, following its first words (GK-10b): the relation then points backwards in time."""
     return not past.events or past.events[-1].depends_on == 0
 
 
-@claim("C-GK-E1-transitive", "gk", statement="E1 gives the same answer if indirect dependencies count too")
+@gk_claim("C-GK-E1-transitive", "E1 gives the same answer if indirect dependencies count too")
 def latest_transitive_is_enough(process: int, past: Past) -> bool:
     """Step E1, at sends and internal events, if dependencies via other processes count too (GK-11b)."""
     if last_event_kind(past) in ("", "delivery"):
@@ -64,11 +56,9 @@ def latest_transitive_is_enough(process: int, past: Past) -> bool:
     return (latest > MCV) == (past.events[-1].depends_on > MCV)
 
 
-@claim(
+@gk_claim(
     "C-GK-E1-set",
-    "gk",
-    statement="MCV(e) includes all dependencies of e, even if e depends on every local event up to its latest "
-    "dependency",
+    "MCV(e) includes all dependencies of e, even if e depends on every local event up to its latest dependency",
 )
 def latest_is_enough_for_a_set(process: int, past: Past) -> bool:
     """Step E1 if only the latest of a set of direct dependencies is known (GK-11c): any earlier event may be in it."""
@@ -86,32 +76,26 @@ def count_earlier_messages(process: int, past: Past, prefix: Vector, n: int) -> 
     return count_sent_within(known(process, past), prefix, n)
 
 
-@claim("C-GK-L2-before", "gk", statement="just before e, SENT_PREV + SENT_CONC = SENT_ECV of e, its message left out")
+@gk_claim("C-GK-L2-before", "just before e, SENT_PREV + SENT_CONC = SENT_ECV of e, its message left out")
 def matrices_count_the_past_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 2, read as a statement about the state just before an event (GK-14c)."""
     ECV = event_clocks(process, past)[-1].ECV
     return matrix_sum(before.PREV, before.CONC) == count_earlier_messages(process, past, ECV, len(before.DELIV))
 
 
-@claim("C-GK-L3-before", "gk", statement="just before e, SENT_PREV counts the messages up to MCV(e), its own left out")
+@gk_claim("C-GK-L3-before", "just before e, SENT_PREV counts the messages up to MCV(e), its own left out")
 def PREV_counts_MC_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 3, read as a statement about the state just before an event (GK-14c)."""
     MCV = event_clocks(process, past)[-1].MCV
     return as_counts(before.PREV) == count_earlier_messages(process, past, MCV, len(before.DELIV))
 
 
-@claim(
-    "C-GK-L4-before",
-    "gk",
-    statement="just before e, SENT_CONC counts the messages in (MCV(e), ECV(e)], except that of e",
-)
+@gk_claim("C-GK-L4-before", "just before e, SENT_CONC counts the messages in (MCV(e), ECV(e)], except that of e")
 def CONC_counts_the_rest_before(process: int, before: GKState, past: Past) -> bool:
     """Lemma 4, read as a statement about the state just before an event (GK-14c)."""
     (ECV, MCV), n = event_clocks(process, past)[-1], len(before.DELIV)
-    rest = matrix_difference(
-        count_earlier_messages(process, past, ECV, n), count_earlier_messages(process, past, MCV, n)
-    )
-    return as_counts(before.CONC) == rest
+    in_EC, in_MC = (count_earlier_messages(process, past, prefix, n) for prefix in (ECV, MCV))
+    return as_counts(before.CONC) == matrix_difference(in_EC, in_MC)
 
 
 def smallest_MCV(process: int, past: Past) -> Vector:
@@ -122,22 +106,19 @@ def smallest_MCV(process: int, past: Past) -> Vector:
     return smallest
 
 
-@claim(
-    "C-GK-P1-smallest",
-    "gk",
-    statement="the smallest MCV of a send is within ECV, and includes all events on which the send depends",
+@gk_claim(
+    "C-GK-P1-smallest", "the smallest MCV of a send is within ECV, and includes all events on which the send depends"
 )
 def smallest_MCV_is_enough(process: int, past: Past) -> bool:
     """Proposition 1 for the smallest MCV (GK-18c)."""
     if last_event_kind(past) != "send":
         return True
     smallest, depends_on = smallest_MCV(process, past), semantic_past(process, past, len(past.events))
-    return vector_leq(smallest, event_clocks(process, past)[-1].ECV) and all(
-        p <= smallest.get(q, 0) for q, p in depends_on
-    )
+    ECV = event_clocks(process, past)[-1].ECV
+    return vector_leq(smallest, ECV) and all(p <= smallest.get(q, 0) for q, p in depends_on)
 
 
-@claim("C-GK-D5-smallest", "gk", statement="at sends, the MCV of Definition 5 is the smallest that meets Definition 3")
+@gk_claim("C-GK-D5-smallest", "at sends, the MCV of Definition 5 is the smallest that meets Definition 3")
 def definition_5_is_the_smallest(process: int, past: Past) -> bool:
     """Definition 5 (GK-18c)."""
     return last_event_kind(past) != "send" or vector_leq(
@@ -145,7 +126,7 @@ def definition_5_is_the_smallest(process: int, past: Past) -> bool:
     )
 
 
-@claim("C-GK-PR2-smallest", "gk", statement="from one send of a process to the next the smallest MCV does not decrease")
+@gk_claim("C-GK-PR2-smallest", "from one send of a process to the next the smallest MCV does not decrease")
 def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
     """Property 2 for the smallest MCV. If it fails, the growing matrices of Figure 3 cannot track that MCV."""
     sends = [number for number, event in enumerate(past.events, 1) if event.kind == "send"]
@@ -155,7 +136,7 @@ def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
     return vector_leq(smallest_MCV(process, earlier), smallest_MCV(process, past))
 
 
-@claim("C-GK-DS-smallest", "gk", statement="the smallest MC of a send holds the sends of its deliveries")
+@gk_claim("C-GK-DS-smallest", "the smallest MC of a send holds the sends of its deliveries")
 def smallest_MC_is_a_prefix(process: int, past: Past) -> bool:
     """The remark between Definitions 4 and 5, for the smallest MCV."""
     if last_event_kind(past) != "send":

@@ -14,7 +14,7 @@ from ..causal_past import MessageId, Past, Sent
 from .gk import attached_controls, last_event_kind
 from .gk_events import RST_matrix, as_counts, matrix_leq, measure_false_causality
 from .ks_quantities import find_sent
-from .registry import claim
+from .registry import gk_claim
 
 
 def awaited_messages(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
@@ -43,11 +43,7 @@ def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageI
     return sent.past.to(process) - past.delivered_at(process)
 
 
-@claim(
-    "C-GK-FC-pairs",
-    "gk",
-    statement="the prefix MC of a send has no more falsely ordered pairs of events than its whole past EC",
-)
+@gk_claim("C-GK-FC-pairs", "the prefix MC of a send has no more falsely ordered pairs of events than its whole past EC")
 def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
     """Section 3.4 (GK-20a)."""
     if last_event_kind(past) != "send":
@@ -56,38 +52,38 @@ def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
     return pairs.MC <= pairs.EC
 
 
-@claim("C-GK-FC-pairs-0", "gk", statement="the prefix MC of a send has no falsely ordered pair of events")
+@gk_claim("C-GK-FC-pairs-0", "the prefix MC of a send has no falsely ordered pair of events")
 def MC_has_no_false_pairs(process: int, past: Past) -> bool:
     """Section 3.4: "much false causality may still exist"."""
     return last_event_kind(past) != "send" or measure_false_causality(process, past).MC == 0
 
 
-@claim("C-GK-FC-wait-0", "gk", statement="a copy must wait for no message on which its send does not depend")
+@gk_claim("C-GK-FC-wait-0", "a copy must wait for no message on which its send does not depend")
 def no_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Test for any false wait (GK-20b)."""
     return not any(false_waits(model, before, event, past).values())
 
 
-@claim("C-GK-FC-wait-1", "gk", statement="a copy must wait for at most one message on which its send does not depend")
+@gk_claim("C-GK-FC-wait-1", "a copy must wait for at most one message on which its send does not depend")
 def at_most_one_false_wait(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Bound the false waits of a copy by one (GK-20b)."""
     return all(len(waits) <= 1 for waits in false_waits(model, before, event, past).values())
 
 
-@claim("C-GK-FC-wait-2", "gk", statement="a copy must wait for at most two messages on which its send does not depend")
+@gk_claim("C-GK-FC-wait-2", "a copy must wait for at most two messages on which its send does not depend")
 def at_most_two_false_waits(model: Any, before: GKState, event: Any, past: Past) -> bool:
     """Bound the false waits of a copy by two (GK-20b)."""
     return all(len(waits) <= 2 for waits in false_waits(model, before, event, past).values())
 
 
-@claim("C-GK-FC-rst-msg", "gk", statement="a copy waits only for messages for which it would also wait in RST")
+@gk_claim("C-GK-FC-rst-msg", "a copy waits only for messages for which it would also wait in RST")
 def waits_no_more_than_RST(packet: Packet, past: Past) -> bool:
     """Compare with RST on the same schedule (GK-20c): a copy that waits in GK also waits in RST."""
     SP = as_counts(packet.control.SP)
     return matrix_leq(SP, RST_matrix(packet.sender, past, len(SP)))
 
 
-@claim("C-GK-FC-rst", "gk", statement="no copy is delivered for which RST would still wait")
+@gk_claim("C-GK-FC-rst", "no copy is delivered for which RST would still wait")
 def waits_as_long_as_RST(process: int, event: Any, past: Past) -> bool:
     """The converse: a counterexample is a run in which GK saves a wait."""
     sent = find_sent(event, past)

@@ -14,13 +14,13 @@ from typing import Any
 
 from precede.models import Fact, Message, Packet, Step
 from ..causal_past import Past
-from .registry import claim
+from .registry import jang_claim
 
 Tuples = Iterable[tuple[int, int, frozenset[int]]]
 """CI: the tuples (k, t, D)."""
 
 
-@claim("C-J-I1", "jang", statement="if DLV_i[j] = t, process i has delivered every message from j up to timestamp t")
+@jang_claim("C-J-I1", "if DLV_i[j] = t, process i has delivered every message from j up to timestamp t")
 def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bool:
     """Section 4.1, the meaning of DLV."""
     last = [max(value, default=0) if isinstance(value, frozenset) else value for value in state.DLV]
@@ -31,11 +31,7 @@ def all_up_to_the_last_are_delivered(process: int, state: Any, past: Past) -> bo
     )
 
 
-@claim(
-    "C-J-I2",
-    "jang",
-    statement="if CI_i[k] has (t, D) with d in D, then d delivers the next message of i after message t of k",
-)
+@jang_claim("C-J-I2", "if CI_i[k] has (t, D) with d in D, then d delivers the next message of i after message t of k")
 def later_messages_are_constrained(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.1, the meaning of CI: a send constrains its copies by R1, and a delivery obeys those constraints."""
     if isinstance(event, Packet):
@@ -50,23 +46,19 @@ def later_messages_are_constrained(model: Any, process: int, before: Any, event:
     )
 
 
-@claim("C-J-I3", "jang", statement="CI keeps the latest known tuple of each sender, even when its D is empty")
+@jang_claim("C-J-I3", "CI keeps the latest known tuple of each sender, even when its D is empty")
 def latest_tuples_are_kept(state: Any, past: Past) -> bool:
     """Section 4.3, S3 and R9."""
     return has_latest_tuples(state.CI, past)
 
 
-@claim(
-    "C-J-I3-msg",
-    "jang",
-    statement="CI_m has each sender's latest tuple that was known before this send, even an empty one",
-)
+@jang_claim("C-J-I3-msg", "CI_m has each sender's latest tuple that was known before this send, even an empty one")
 def latest_tuples_are_carried(packet: Packet, past: Past) -> bool:
     """Section 4.3, S3."""
     return has_latest_tuples(packet.control.CI, past)
 
 
-@claim("C-J-I4", "jang", statement="if every message is a unicast, R6 changes no fact of CI")
+@jang_claim("C-J-I4", "if every message is a unicast, R6 changes no fact of CI")
 def r6_is_for_multicast(model: Any, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3: "Step R6 applies only for multicast communication"."""
     if not isinstance(event, Packet) or any(len(s.message.dests) > 1 for s in past.sent):
@@ -74,19 +66,19 @@ def r6_is_for_multicast(model: Any, before: Any, event: Any, past: Past) -> bool
     return facts_after(model, before, event) == facts_after(replace(model, comparison="b"), before, event)
 
 
-@claim("C-J-I5", "jang", statement="no destination is in two tuples of one sender in CI")
+@jang_claim("C-J-I5", "no destination is in two tuples of one sender in CI")
 def destinations_are_in_one_tuple(state: Any) -> bool:
     """Section 4.3, R8."""
     return has_no_duplicates(state.CI)
 
 
-@claim("C-J-I5-msg", "jang", statement="no destination is in two tuples of one sender in CI_m")
+@jang_claim("C-J-I5-msg", "no destination is in two tuples of one sender in CI_m")
 def destinations_are_in_one_tuple_of_a_copy(packet: Packet) -> bool:
     """Section 4.3, S2 and R8."""
     return has_no_duplicates(packet.control.CI)
 
 
-@claim("C-J-R2", "jang", statement="S2, R4, R5 and R6 alone remove everything redundant: no other step has to")
+@jang_claim("C-J-R2", "S2, R4, R5 and R6 alone remove everything redundant: no other step has to")
 def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3: the facts that remain without S3, R8 and R9 are all required (type 1)."""
     alone = replace(model, strike_older="b", empty_tuples="c")
@@ -94,47 +86,37 @@ def four_steps_are_enough(model: Any, process: int, before: Any, event: Any, pas
     return not any(redundancy_type(fact, process, past) for fact in facts_after(alone, before, event) if fact[0] != own)
 
 
-@claim(
-    "C-J-R2-2",
-    "jang",
-    statement='CI has no "just delivered" fact: none about a message that this process has delivered',
-)
+@jang_claim("C-J-R2-2", 'CI has no "just delivered" fact: none about a message that this process has delivered')
 def no_just_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 2, which R4 removes."""
     return has_no_fact_of_type(2, model.state_facts(state), process, past)
 
 
-@claim(
-    "C-J-R2-3", "jang", statement='CI has no "already delivered" fact: none about a known delivery at another process'
-)
+@jang_claim("C-J-R2-3", 'CI has no "already delivered" fact: none about a known delivery at another process')
 def no_already_delivered(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 3, which R5 and R6 remove."""
     return has_no_fact_of_type(3, model.state_facts(state), process, past)
 
 
-@claim("C-J-R2-4", "jang", statement='CI has no "just replaced" fact: none that a later message of this process covers')
+@jang_claim("C-J-R2-4", 'CI has no "just replaced" fact: none that a later message of this process covers')
 def no_just_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 4, which S2 removes."""
     return has_no_fact_of_type(4, model.state_facts(state), process, past)
 
 
-@claim(
-    "C-J-R2-5",
-    "jang",
-    statement='CI has no "already replaced" fact: none that a later message of another process covers',
-)
+@jang_claim("C-J-R2-5", 'CI has no "already replaced" fact: none that a later message of another process covers')
 def no_already_replaced(model: Any, process: int, state: Any, past: Past) -> bool:
     """Facts of type 5, which R5 and R6 remove."""
     return has_no_fact_of_type(5, model.state_facts(state), process, past)
 
 
-@claim("C-J-R3", "jang", statement="CI asserts nothing redundant")
+@jang_claim("C-J-R3", "CI asserts nothing redundant")
 def nothing_redundant_is_stored(model: Any, process: int, state: Any, past: Past) -> bool:
     """Abstract and Section 4.3."""
     return not any(redundancy_type(fact, process, past) for fact in model.state_facts(state))
 
 
-@claim("C-J-R3-msg", "jang", statement="CI_m and DC_m together assert nothing redundant")
+@jang_claim("C-J-R3-msg", "CI_m and DC_m together assert nothing redundant")
 def nothing_redundant_is_sent(model: Any, packet: Packet, past: Past) -> bool:
     """Section 4.3: a fact that the message replaces at a destination is sent only to that destination."""
     others = packet.message.dests - {packet.to}
@@ -142,19 +124,19 @@ def nothing_redundant_is_sent(model: Any, packet: Packet, past: Past) -> bool:
     return not any(fact[1] in others or redundancy_type(fact, packet.sender, past) for fact in facts)
 
 
-@claim("C-J-B1", "jang", statement="a component of CI has at most n - 1 tuples, empty ones included")
+@jang_claim("C-J-B1", "a component of CI has at most n - 1 tuples, empty ones included")
 def components_are_small(state: Any) -> bool:
     """Section 6.1, counting empty tuples too (reading J-11a). A component is the set of tuples of one sender."""
     return largest_component_size(state.CI) <= len(state.DLV) - 1
 
 
-@claim("C-J-B1-nonempty", "jang", statement="a component of CI has at most n - 1 tuples whose D is not empty")
+@jang_claim("C-J-B1-nonempty", "a component of CI has at most n - 1 tuples whose D is not empty")
 def nonempty_components_are_small(state: Any) -> bool:
     """Section 6.1, not counting empty tuples (reading J-11b)."""
     return largest_component_size((k, t, D) for k, t, D in state.CI if D) <= len(state.DLV) - 1
 
 
-@claim("C-J-B1-msg", "jang", statement="a component of CI_m has at most n - 1 tuples")
+@jang_claim("C-J-B1-msg", "a component of CI_m has at most n - 1 tuples")
 def components_of_copies_are_small(model: Any, before: Any, event: Any) -> bool:
     """Section 6.1 (J-11a). It is checked at sends, since a copy alone does not reveal the number of processes."""
     if not isinstance(event, Message):

@@ -11,44 +11,40 @@ from precede.models import Packet
 from precede.models.jang import has_reached
 from ..causal_past import Past
 from .chains import respects_chains
-from .registry import claim
+from .registry import jang_claim
 
 
-@claim("C-J-T1-0", "jang", statement="a message is delivered after those that its sender has sent before it")
+@jang_claim("C-J-T1-0", "a message is delivered after those that its sender has sent before it")
 def respects_sender_order(process: int, past: Past) -> bool:
     """Theorem 1, case (i)."""
     return respects_chains(process, past, 1)
 
 
-@claim(
-    "C-J-T1-1",
-    "jang",
-    statement="deliveries respect chains of two messages: m_1 and m_y, where m_x is m_1 or before it",
-)
+@jang_claim("C-J-T1-1", "deliveries respect chains of two messages: m_1 and m_y, where m_x is m_1 or before it")
 def respects_chains_of_two(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), base step."""
     return respects_chains(process, past, 2)
 
 
-@claim("C-J-T1-2", "jang", statement="deliveries respect chains of three messages")
+@jang_claim("C-J-T1-2", "deliveries respect chains of three messages")
 def respects_chains_of_three(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), induction step: a message m_z is inserted at any position of the chain."""
     return respects_chains(process, past, 3)
 
 
-@claim("C-J-T1-3", "jang", statement="deliveries respect chains of four messages")
+@jang_claim("C-J-T1-3", "deliveries respect chains of four messages")
 def respects_chains_of_four(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), the induction step applied twice."""
     return respects_chains(process, past, 4)
 
 
-@claim("C-J-T1-4", "jang", statement="deliveries respect chains of five messages")
+@jang_claim("C-J-T1-4", "deliveries respect chains of five messages")
 def respects_chains_of_five(process: int, past: Past) -> bool:
     """Theorem 1, case (ii), the induction step applied three times."""
     return respects_chains(process, past, 5)
 
 
-@claim("C-J-T2-DC", "jang", statement="the DC of a copy to i names only causally earlier messages to i")
+@jang_claim("C-J-T2-DC", "the DC of a copy to i names only causally earlier messages to i")
 def constraints_are_predecessors(model: Any, packet: Packet, past: Past) -> bool:
     """Theorem 2: every message that m_x waits for precedes it. It is addressed to i, so the proof's set contains it,
     whether that set holds the messages undelivered at i (reading J-18a) or those undelivered anywhere (J-18b)."""
@@ -56,7 +52,7 @@ def constraints_are_predecessors(model: Any, packet: Packet, past: Past) -> bool
     return named <= past.to(packet.to)
 
 
-@claim("C-J-T2-DLV", "jang", statement="where DLV_i[k] < t, message t of k is not delivered at i")
+@jang_claim("C-J-T2-DLV", "where DLV_i[k] < t, message t of k is not delivered at i")
 def awaited_message_is_undelivered(process: int, state: Any, past: Past) -> bool:
     """Theorem 2: every message that m_x waits for is undelivered."""
     numbers = {s.id: s.shown.number for s in past.sent}

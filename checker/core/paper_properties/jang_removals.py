@@ -14,7 +14,7 @@ from precede.models.deletion import in_place, marked
 from precede.models.jang import Jang, JangState, Tuples
 from ..causal_past import Past
 from .jang import iter_steps, redundancy_type
-from .registry import claim
+from .registry import jang_claim
 
 
 class Removal(NamedTuple):
@@ -70,38 +70,38 @@ def removes_only(step: str, types: set[int], *event: Any) -> bool:
     return all(removal.type in types for removal in find_removals(*event) if removal.step == step)
 
 
-@claim("C-J-R2-S2", "jang", statement="S2 removes only what is just replaced (type 4)")
+@jang_claim("C-J-R2-S2", "S2 removes only what is just replaced (type 4)")
 def S2_removes_type_4(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3."""
     return removes_only("S2", {4}, model, process, before, event, past)
 
 
-@claim("C-J-R2-R4", "jang", statement="R4 removes only what is just delivered (type 2)")
+@jang_claim("C-J-R2-R4", "R4 removes only what is just delivered (type 2)")
 def R4_removes_type_2(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3."""
     return removes_only("R4", {2}, model, process, before, event, past)
 
 
-@claim("C-J-R2-R5", "jang", statement="R5 removes only what is already delivered or already replaced (types 3, 5)")
+@jang_claim("C-J-R2-R5", "R5 removes only what is already delivered or already replaced (types 3, 5)")
 def R5_removes_types_3_and_5(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3."""
     return removes_only("R5", {3, 5}, model, process, before, event, past)
 
 
-@claim("C-J-R2-R6", "jang", statement="R6 removes only what is already delivered or already replaced (types 3, 5)")
+@jang_claim("C-J-R2-R6", "R6 removes only what is already delivered or already replaced (types 3, 5)")
 def R6_removes_types_3_and_5(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3."""
     return removes_only("R6", {3, 5}, model, process, before, event, past)
 
 
-@claim("C-J-R2-R5-R6", "jang", statement="R5 and R6 remove nothing that is of type 1")
+@jang_claim("C-J-R2-R5-R6", "R5 and R6 remove nothing that is of type 1")
 def R5_and_R6_remove_nothing_required(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3: type 1 is required."""
     types = {2, 3, 4, 5}
     return all(removes_only(step, types, model, process, before, event, past) for step in ("R5", "R6"))
 
 
-@claim("C-J-R2-R8", "jang", statement="R8 removes nothing")
+@jang_claim("C-J-R2-R8", "R8 removes nothing")
 def R8_removes_nothing(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Section 4.3, on whether R8 is needed (question J-4)."""
     return removes_only("R8", set(), model, process, before, event, past)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Any, NamedTuple
 
 from precede.models import Packet
-from .registry import claim
+from .registry import jang_claim
 
 PRS_DEPENDENT_BYTES = 6
 """The bytes of a dependent of Prakash, Raynal and Singhal: a process id and a count."""
@@ -50,52 +50,40 @@ def core_bytes(packet: Packet) -> ByteSizes:
     return ByteSizes(free, free + 2 * len(CI), free + 2 * len({k for k, _, _ in CI}))
 
 
-@claim("C-J-20-core", "jang", statement="control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
+@jang_claim("C-J-20-core", "control_bytes counts CI_m and DC_m, with no bytes for the sender of a tuple")
 def bytes_are_core(model: Any, packet: Packet) -> bool:
     """Check the convention for bytes that `precede sizes jang` uses."""
     return bool(model.control_bytes(packet) == core_bytes(packet).free)
 
 
-@claim("C-J-20-units", "jang", statement="control_units counts the tuples of CI, empty ones included (J-20a)")
+@jang_claim("C-J-20-units", "control_units counts the tuples of CI, empty ones included (J-20a)")
 def units_are_tuples(model: Any, packet: Packet) -> bool:
     """Check the convention for units that `precede sizes jang` uses."""
     return bool(model.control_units(packet) == count_dependents(packet).tuples)
 
 
-@claim(
-    "C-J-F3-free",
-    "jang",
-    statement="tuples take at least 6 bytes each on average, as in PRS, if sender ids cost nothing",
-)
+@jang_claim("C-J-F3-free", "tuples take at least 6 bytes each on average, as in PRS, if sender ids cost nothing")
 def dependents_are_largest_free(packet: Packet) -> bool:
     """Section 6.2: dependents are smallest in RST, larger in PRS, largest here. Checked per copy, not on the mean."""
     return core_bytes(packet).free >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
-@claim(
-    "C-J-F3-per-tuple",
-    "jang",
-    statement="tuples take at least 6 bytes each on average, as in PRS, if each has its sender id",
-)
+@jang_claim("C-J-F3-per-tuple", "tuples take at least 6 bytes each on average, as in PRS, if each has its sender id")
 def dependents_are_largest_per_tuple(packet: Packet) -> bool:
     """Section 6.2, with the sender stored in every tuple."""
     return core_bytes(packet).per_tuple >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
-@claim(
-    "C-J-F3-per-sender",
-    "jang",
-    statement="tuples take at least 6 bytes each on average, as in PRS, if each sender is named once",
+@jang_claim(
+    "C-J-F3-per-sender", "tuples take at least 6 bytes each on average, as in PRS, if each sender is named once"
 )
 def dependents_are_largest_per_sender(packet: Packet) -> bool:
     """Section 6.2, with each sender stored once."""
     return core_bytes(packet).per_sender >= PRS_DEPENDENT_BYTES * count_dependents(packet).tuples
 
 
-@claim(
-    "C-J-F3-nonempty",
-    "jang",
-    statement="a copy takes at least 6 bytes for each non-empty tuple, as in PRS, if sender ids cost nothing",
+@jang_claim(
+    "C-J-F3-nonempty", "a copy takes at least 6 bytes for each non-empty tuple, as in PRS, if sender ids cost nothing"
 )
 def dependents_are_largest_nonempty(packet: Packet) -> bool:
     """Section 6.2, counting only non-empty tuples (J-20c)."""

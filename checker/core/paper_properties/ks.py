@@ -30,59 +30,59 @@ from .ks_quantities import (
     required_on_packet,
     stored_facts,
 )
-from .registry import claim
+from .registry import claim, claims_about, ks_claim
 
 KS_STATE_MODELS = ("ks", "ks-hardware", "ks-complement")
 """The models that have the same process state as KS."""
+state_claim = claims_about(*KS_STATE_MODELS)
 
 
-@claim("C-KS-L1", *KS_STATE_MODELS, statement="a destination is in at most one entry of each sender in LOG")
+@state_claim("C-KS-L1", "a destination is in at most one entry of each sender in LOG")
 def destinations_are_in_one_entry(state: Any) -> bool:
     """Lemma 1."""
     return not has_repeated_destination(state.LOG)
 
 
-@claim("C-KS-L1-msg", "ks", statement="a destination is in at most one entry of each sender in O_M")
+@ks_claim("C-KS-L1-msg", "a destination is in at most one entry of each sender in O_M")
 def destinations_are_in_one_entry_of_a_copy(packet: Packet) -> bool:
     """Lemma 1, for O_M."""
     return not has_repeated_destination(packet.control)
 
 
-@claim("C-KS-L2", *KS_STATE_MODELS, statement="TS(i, LOG) is always defined and never decreases")
+@state_claim("C-KS-L2", "TS(i, LOG) is always defined and never decreases")
 def ts_never_decreases(before: Any, after: Any) -> bool:
     """Lemma 2."""
     earlier, later = newest_clocks(before.LOG), newest_clocks(after.LOG)
     return all(earlier.get(i, -1) >= 0 and later.get(i, -1) >= earlier[i] for i in range(1, len(before.SR) + 1))
 
 
-@claim("C-KS-L3", *KS_STATE_MODELS, statement="TS(i, LOG) is the number of the newest message of i in the causal past")
+@state_claim("C-KS-L3", "TS(i, LOG) is the number of the newest message of i in the causal past")
 def ts_is_the_newest_known(state: Any, past: Past) -> bool:
     """Lemma 3: TS never decreases along a causal path, because causal pasts only grow along it."""
     return newest_known_clocks(past) == newest_nonzero_clocks(state.LOG)
 
 
-@claim("C-KS-L3-msg", "ks", statement="TS(i, O_M) is the number of the newest message of i in the past of the send")
+@ks_claim("C-KS-L3-msg", "TS(i, O_M) is the number of the newest message of i in the past of the send")
 def ts_of_a_copy_is_the_newest_known(packet: Packet, past: Past) -> bool:
     """Lemma 3, for O_M before step RCV(3)."""
     return newest_known_clocks(past) == newest_nonzero_clocks(packet.control)
 
 
-@claim("C-KS-L4", *KS_STATE_MODELS, statement="once inserted an entry only shrinks; once deleted it does not come back")
+@state_claim("C-KS-L4", "once inserted an entry only shrinks; once deleted it does not come back")
 def entries_only_shrink(process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 4: an entry is inserted when its message enters the past, and never later."""
     earlier, known = dict(before.LOG), known_before_event(process, event, past)
     return all(earlier[st] >= D if st in earlier else st not in known for st, D in after.LOG)
 
 
-@claim("C-KS-L5", "ks", statement="no event adds a destination to an entry, in LOG or on a copy")
+@ks_claim("C-KS-L5", "no event adds a destination to an entry, in LOG or on a copy")
 def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 5, from LOG to the copies, from a copy to LOG, and from LOG to LOG. A missing entry counts as empty."""
     earlier, sent = dict(before.LOG), find_sent(event, past)
     if isinstance(event, Message):
         earlier[event[:2]] = event.dests
-        return all(
-            earlier.get(st, frozenset()) >= D for edge in outgoing_entries(model, before, event) for st, D in edge
-        )
+        edges = outgoing_entries(model, before, event)
+        return all(earlier.get(st, frozenset()) >= D for edge in edges for st, D in edge)
     if not isinstance(event, Packet) or sent is None:
         return True
     brought, later = {**dict(event.control), sent.id: event.message.dests}, dict(after.LOG)
@@ -91,79 +91,60 @@ def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event
     return all(later.get(st, frozenset()) <= source.get(st, frozenset()) for source, known in sources for st in known)
 
 
-@claim("C-KS-L6", "ks", statement="a fact that an event is the first to drop was in LOG just before the event")
+@ks_claim("C-KS-L6", "a fact that an event is the first to drop was in LOG just before the event")
 def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 6: a delivery stores every fact that is new on its copy; a send drops only facts that LOG has."""
     sent = find_sent(event, past)
     if sent is None:
         return True
     if isinstance(event, Message):
-        dropped = sent.past.required() - frozenset.intersection(
-            *map(facts_of_entries, outgoing_entries(model, before, event))
-        )
-        return dropped <= facts_of_entries(before.LOG)
+        passed_on = frozenset.intersection(*map(facts_of_entries, outgoing_entries(model, before, event)))
+        return sent.past.required() - passed_on <= facts_of_entries(before.LOG)
     brought = facts_of_entries({**dict(event.control), sent.id: event.message.dests}.items())
     known = known_before_event(process, event, past)
     return all(m in known or d == process or (m, d) in facts_of_entries(after.LOG) for m, d in brought)
 
 
-@claim("C-KS-L7", *KS_STATE_MODELS, statement="an empty entry is the newest of its sender in LOG")
+@state_claim("C-KS-L7", "an empty entry is the newest of its sender in LOG")
 def empty_entries_are_the_newest(state: Any) -> bool:
     """Lemma 7."""
     return all(D or t == newest_clocks(state.LOG)[s] for (s, t), D in state.LOG)
 
 
-@claim("C-KS-L7-msg", "ks", statement="an empty entry is the newest of its sender in O_M")
+@ks_claim("C-KS-L7-msg", "an empty entry is the newest of its sender in O_M")
 def empty_entries_of_a_copy_are_the_newest(packet: Packet) -> bool:
     """Lemma 7, for O_M."""
     return all(D or t == newest_clocks(packet.control)[s] for (s, t), D in packet.control)
 
 
-@claim(
-    "C-KS-IMPL",
-    *KS_STATE_MODELS,
-    statement="if LOG lacks a message but has a newer one of its sender, no fact about it is required",
-)
+@state_claim("C-KS-IMPL", "if LOG lacks a message but has a newer one of its sender, no fact about it is required")
 def missing_entries_are_empty_ones(state: Any, past: Past) -> bool:
     """Section 4.2, allowing implied entries (KS-19b): a message without one is delivered or guaranteed everywhere."""
     return not missing_required_entries(state.LOG, past.required())
 
 
-@claim(
-    "C-KS-IMPL-msg",
-    "ks",
-    statement="if O_M lacks a message but has a newer one of its sender, no fact about it is required",
-)
+@ks_claim("C-KS-IMPL-msg", "if O_M lacks a message but has a newer one of its sender, no fact about it is required")
 def missing_entries_of_a_copy_are_empty_ones(packet: Packet, past: Past) -> bool:
     """Section 4.2, allowing implied entries (KS-19b), for O_M."""
     return not missing_required_entries(packet.control, required_on_packet(packet, past))
 
 
-@claim(
-    "C-KS-IMPL-literal",
-    *KS_STATE_MODELS,
-    statement="if LOG has an entry of i it has all entries of older messages of i",
-)
+@state_claim("C-KS-IMPL-literal", "if LOG has an entry of i it has all entries of older messages of i")
 def older_entries_are_present(state: Any) -> bool:
     """Section 4.2, taken literally (reading KS-19a)."""
     stored = {st for st, _ in state.LOG}
     return all((s, older) in stored for s, t in stored for older in range(1, t))
 
 
-@claim(
-    "C-KS-T3",
-    *KS_STATE_MODELS,
-    statement="LOG lacks a fact only if its message is known to be delivered, or a later send covers it",
-)
+@state_claim("C-KS-T3", "LOG lacks a fact only if its message is known to be delivered, or a later send covers it")
 def nothing_is_missing(model: Any, state: Any, past: Past) -> bool:
     """Theorem 3, for the log that a process keeps."""
     return past.required() <= stored_facts(model, state)
 
 
-@claim(
+@ks_claim(
     "C-KS-T3-msg",
-    "ks",
-    statement="a copy lacks a fact only if its message is known to be delivered, or this or an earlier send covers it",
+    "a copy lacks a fact only if its message is known to be delivered, or this or an earlier send covers it",
 )
 def nothing_is_missing_on_a_copy(model: Any, packet: Packet, past: Past) -> bool:
     """Theorem 3, for the facts that a copy carries."""
@@ -176,7 +157,7 @@ def facts_reach_their_fixed_points(model: Any, packet: Packet, past: Past) -> bo
     return {(m, d) for m, d in past.required() if d == packet.to} <= carried_facts(model, packet)
 
 
-@claim("C-KS-T6", *KS_STATE_MODELS, statement="no fact in LOG is known to be delivered or covered by a later send")
+@state_claim("C-KS-T6", "no fact in LOG is known to be delivered or covered by a later send")
 def nothing_is_redundant(model: Any, state: Any, past: Past) -> bool:
     """Theorem 6, for the log that a process keeps."""
     return past.required() >= stored_facts(model, state)
@@ -193,9 +174,7 @@ def nothing_is_redundant_on_a_copy(model: Any, packet: Packet, past: Past) -> bo
     return required_on_packet(packet, past) >= carried_facts(model, packet)
 
 
-@claim(
-    "C-KS-T7", *KS_STATE_MODELS, statement="LOG holds the facts that the propagation constraints require, and no others"
-)
+@state_claim("C-KS-T7", "LOG holds the facts that the propagation constraints require, and no others")
 def stored_facts_are_optimal(model: Any, state: Any, past: Past) -> bool:
     """Theorem 7, for LOG."""
     return past.required() == stored_facts(model, state)
@@ -207,37 +186,37 @@ def carried_facts_are_optimal(model: Any, packet: Packet, past: Past) -> bool:
     return required_on_packet(packet, past) == carried_facts(model, packet)
 
 
-@claim("C-KS-S1", *KS_STATE_MODELS, statement="0 <= nd_i <= n, and LOG has at most n entries of each sender")
+@state_claim("C-KS-S1", "0 <= nd_i <= n, and LOG has at most n entries of each sender")
 def entries_are_bounded(state: Any) -> bool:
     """Section 6.2."""
     return is_bounded(state.LOG, len(state.SR))
 
 
-@claim("C-KS-S1-msg", "ks", statement="0 <= nd_i <= n, and O_M has at most n entries of each sender")
+@ks_claim("C-KS-S1-msg", "0 <= nd_i <= n, and O_M has at most n entries of each sender")
 def entries_of_a_copy_are_bounded(before: Any, event: Any) -> bool:
     """Section 6.2, for every copy that is delivered."""
     return not isinstance(event, Packet) or is_bounded(event.control, len(before.SR))
 
 
-@claim("C-KS-S2", *KS_STATE_MODELS, statement="nd_i < n where LOG has an empty entry of i")
+@state_claim("C-KS-S2", "nd_i < n where LOG has an empty entry of i")
 def empty_entry_implies_nd_below_n(state: Any) -> bool:
     """Section 6.2."""
     return nd_below_n_if_empty(state.LOG, len(state.SR))
 
 
-@claim("C-KS-S2-msg", "ks", statement="nd_i < n where O_M has an empty entry of i")
+@ks_claim("C-KS-S2-msg", "nd_i < n where O_M has an empty entry of i")
 def empty_entry_of_a_copy_implies_nd_below_n(before: Any, event: Any) -> bool:
     """Section 6.2, for every copy that is delivered."""
     return not isinstance(event, Packet) or nd_below_n_if_empty(event.control, len(before.SR))
 
 
-@claim("C-KS-S3", *KS_STATE_MODELS, statement="the sum of nd_i of LOG is at most n^2 and the least possible")
+@state_claim("C-KS-S3", "the sum of nd_i of LOG is at most n^2 and the least possible")
 def storage_is_the_least_possible(state: Any, past: Past) -> bool:
     """Section 6.2: LOG needs one pair (sender, destination) for each required fact."""
     return sum(destination_counts(state.LOG).values()) == count_channels(past.required()) <= len(state.SR) ** 2
 
 
-@claim("C-KS-S3-msg", "ks", statement="the overhead of a copy, the sum of nd_i, is the least possible")
+@ks_claim("C-KS-S3-msg", "the overhead of a copy, the sum of nd_i, is the least possible")
 def overhead_is_the_least_possible(model: Any, packet: Packet, past: Past) -> bool:
     """Section 6.2."""
     return bool(model.control_units(packet) == count_channels(required_on_packet(packet, past)))
@@ -276,22 +255,14 @@ def differential_encoding_is_exact(model: Any, state: Any, past: Past) -> bool:
     return past.required() == stored_facts(model, state)
 
 
-@claim(
-    "C-KS-T4",
-    *KS_STATE_MODELS,
-    statement="a process delivers a message only after all causally earlier messages addressed to it",
-)
+@state_claim("C-KS-T4", "a process delivers a message only after all causally earlier messages addressed to it")
 def deliveries_are_ordered(process: int, past: Past) -> bool:
     """Theorem 4."""
     here = past.delivered_at(process)
     return all(s.past.to(process) <= here for s in past.sent if s.id in here)
 
 
-@claim(
-    "C-KS-FP",
-    *KS_STATE_MODELS,
-    statement="fixed points of one fact are concurrent: no later send to d precedes its delivery",
-)
+@state_claim("C-KS-FP", "fixed points of one fact are concurrent: no later send to d precedes its delivery")
 def fixed_points_are_concurrent(process: int, event: Any, past: Past) -> bool:
     """Section 3.2. By definition no fixed point precedes an FP2 (covering send), so rule out FP2 before FP1."""
     sent = find_sent(event, past)

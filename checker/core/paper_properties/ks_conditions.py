@@ -12,7 +12,7 @@ from typing import Any
 from precede.models import Fact, Packet
 from ..causal_past import Past
 from .ks_quantities import carried_facts, stored_facts
-from .registry import claim
+from .registry import ks_claim
 
 Facts = frozenset[Fact]
 
@@ -67,70 +67,61 @@ def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past],
     return past.to(packet.to) <= ordered
 
 
-@claim("C-KS-SUF", "ks", statement="LOG has every fact that is neither known to be delivered nor covered")
+@ks_claim("C-KS-SUF", "LOG has every fact that is neither known to be delivered nor covered")
 def needed_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
     """Section 3.3, for the log that a process keeps."""
     return demanded_facts(past) <= stored_facts(model, state)
 
 
-@claim(
+@ks_claim(
     "C-KS-SUF-msg",
-    "ks",
-    statement="a copy has every fact that is neither delivered nor covered, except those about its message's other "
-    "destinations",
+    "a copy has every fact that is neither delivered nor covered, except those about its message's other destinations",
 )
 def needed_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     """Section 3.3, for the facts that a copy carries."""
     return restrict_to_copy(demanded_facts(past), packet) <= carried_facts(model, packet)
 
 
-@claim(
-    "C-KS-SUF-order",
-    "ks",
-    statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
+@ks_claim(
+    "C-KS-SUF-order", "the facts that the sufficient conditions demand make a copy wait for all its causal predecessors"
 )
 def needed_facts_enforce_order(packet: Packet, past: Past) -> bool:
     """Theorem 1, for one copy."""
     return enforces_causal_order(packet, past, demanded_facts)
 
 
-@claim("C-KS-SUF-complement", "ks", statement="a fact meets the sufficient conditions, or a necessary one, not both")
+@ks_claim("C-KS-SUF-complement", "a fact meets the sufficient conditions, or a necessary one, not both")
 def conditions_are_complements(past: Past) -> bool:
     """Section 3.3: "up to and only up to"."""
     return demanded_facts(past) == known_facts(past) - forbidden_facts(past)
 
 
-@claim("C-KS-SUF-printed", "ks", statement="LOG has every fact that is known to be delivered and is not covered")
+@ks_claim("C-KS-SUF-printed", "LOG has every fact that is known to be delivered and is not covered")
 def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
     """Section 3.3 as printed."""
     return demanded_facts_as_printed(past) <= stored_facts(model, state)
 
 
-@claim(
+@ks_claim(
     "C-KS-SUF-msg-printed",
-    "ks",
-    statement="a copy has every fact that is delivered and not covered, except those about its message's other "
-    "destinations",
+    "a copy has every fact that is delivered and not covered, except those about its message's other destinations",
 )
 def delivered_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
     """Section 3.3 as printed."""
     return restrict_to_copy(demanded_facts_as_printed(past), packet) <= carried_facts(model, packet)
 
 
-@claim(
+@ks_claim(
     "C-KS-SUF-order-printed",
-    "ks",
-    statement="the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
+    "the facts that the sufficient conditions demand make a copy wait for all its causal predecessors",
 )
 def delivered_facts_enforce_order(packet: Packet, past: Past) -> bool:
     """Theorem 1, for condition 1 as printed."""
     return enforces_causal_order(packet, past, demanded_facts_as_printed)
 
 
-@claim(
-    "C-KS-SUF-complement-printed",
-    "ks",
-    statement="a fact meets the sufficient conditions as printed, or a necessary one, not both",
+@ks_claim(
+    "C-KS-SUF-complement-printed", "a fact meets the sufficient conditions as printed, or a necessary one, not both"
 )
 def printed_conditions_are_complements(past: Past) -> bool:
     """Section 3.3 as printed."""

@@ -12,7 +12,7 @@ from typing import Any
 from precede.models import Fact, Message, Packet
 from ..causal_past import MessageId, Past
 from .ks_quantities import Entries, facts_of_entries, newest_known_clocks, required_on_packet
-from .registry import claim
+from .registry import ks_claim
 
 
 def headers(entries: Entries) -> set[MessageId]:
@@ -28,27 +28,25 @@ def has_only_needed_entries(entries: Entries, required: frozenset[Fact], past: P
     return headers(entries) == {m for m, _ in required} | set(newest.items()) and not initial & newest.keys()
 
 
-@claim(
-    "C-KS-T7-entries", "ks", statement="LOG has the entries with a required fact, the newest of each sender, no others"
-)
+@ks_claim("C-KS-T7-entries", "LOG has the entries with a required fact, the newest of each sender, no others")
 def entries_are_needed(state: Any, past: Past) -> bool:
     """Theorem 7, for the entries of LOG (KS-17b)."""
     return has_only_needed_entries(state.LOG, past.required(), past)
 
 
-@claim("C-KS-T7-entries-msg", "ks", statement="so has O_M")
+@ks_claim("C-KS-T7-entries-msg", "so has O_M")
 def entries_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
     """Theorem 7, for the entries of O_M (KS-17b)."""
     return has_only_needed_entries(packet.control, required_on_packet(packet, past), past)
 
 
-@claim("C-KS-T7-headers", "ks", statement="LOG has an entry of a message only where one of its facts is required")
+@ks_claim("C-KS-T7-headers", "LOG has an entry of a message only where one of its facts is required")
 def headers_are_needed(state: Any, past: Past) -> bool:
     """Theorem 7, with no exception for a sender's newest entry, which may be empty. Initial entries are ignored."""
     return headers(state.LOG) == {m for m, _ in past.required()}
 
 
-@claim("C-KS-T7-headers-msg", "ks", statement="so has O_M")
+@ks_claim("C-KS-T7-headers-msg", "so has O_M")
 def headers_of_a_copy_are_needed(packet: Packet, past: Past) -> bool:
     """Like `headers_are_needed`, for O_M."""
     return headers(packet.control) == {m for m, _ in required_on_packet(packet, past)}
@@ -60,11 +58,7 @@ def duplicate_destinations(before: Any, event: Message) -> Iterator[tuple[Messag
     yield from ((st, d) for st, D in before.LOG if st[0] == j for d in D & event.dests)
 
 
-@claim(
-    "C-KS-SND3-older",
-    "ks",
-    statement="if a send leaves two entries of the sender that name d, d is removed from the older",
-)
+@ks_claim("C-KS-SND3-older", "if a send leaves two entries of the sender that name d, d is removed from the older")
 def removed_from_older_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) and SND(4), as Section 4.3 states them (KS-12b)."""
     if not isinstance(event, Message):
@@ -73,11 +67,7 @@ def removed_from_older_entry(before: Any, event: Any, after: Any) -> bool:
     return all((event[:2], d) in left and (st, d) not in left for st, d in duplicate_destinations(before, event))
 
 
-@claim(
-    "C-KS-SND3-newer",
-    "ks",
-    statement="if a send leaves two entries of the sender that name d, d is removed from the newer",
-)
+@ks_claim("C-KS-SND3-newer", "if a send leaves two entries of the sender that name d, d is removed from the newer")
 def removed_from_newer_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) as the proof of Lemma 1 cites it (KS-12a)."""
     if not isinstance(event, Message):
@@ -86,7 +76,7 @@ def removed_from_newer_entry(before: Any, event: Any, after: Any) -> bool:
     return all((event[:2], d) not in left for st, d in duplicate_destinations(before, event))
 
 
-@claim("C-KS-SND3-newer-T3", "ks", statement="LOG would keep all required facts if d were removed from the newer entry")
+@ks_claim("C-KS-SND3-newer-T3", "LOG would keep all required facts if d were removed from the newer entry")
 def removal_from_newer_entry_is_safe(before: Any, event: Any, after: Any, past: Past) -> bool:
     """Check whether Theorem 3 would survive one step under reading KS-12a."""
     if not isinstance(event, Message):

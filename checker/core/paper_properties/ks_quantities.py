@@ -55,9 +55,9 @@ def has_repeated_destination(entries: Entries) -> bool:
     return count_channels(facts_of_entries(entries)) < len(facts_of_entries(entries))
 
 
-def count_channels(fact_set: Iterable[Fact]) -> int:
+def count_channels(facts: Iterable[Fact]) -> int:
     """Count the distinct pairs (sender, destination) in the facts."""
-    return len({(m[0], d) for m, d in fact_set})
+    return len({(m[0], d) for m, d in facts})
 
 
 def destination_counts(entries: Entries) -> dict[int, int]:

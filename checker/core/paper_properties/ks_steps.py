@@ -15,7 +15,7 @@ from precede.models import Message, Packet
 from precede.models.deletion import in_place, marked
 from ..causal_past import MessageId, Past
 from .ks_quantities import has_repeated_destination, known_before_event, newest_clocks
-from .registry import claim
+from .registry import ks_claim
 
 Log = dict[MessageId, frozenset[int]]
 
@@ -69,15 +69,14 @@ def intermediate_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log,
             yield after_RCV3(before, event), merged.O_M
 
 
-@claim("C-KS-L1-between", "ks", statement="Lemma 1 holds for LOG after every numbered step")
+@ks_claim("C-KS-L1-between", "Lemma 1 holds for LOG after every numbered step")
 def destinations_are_in_one_entry_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21b)."""
-    return not any(
-        has_repeated_destination(LOG.items()) for run in intermediate_logs(model, before, event) for LOG in run
-    )
+    runs = intermediate_logs(model, before, event)
+    return not any(has_repeated_destination(LOG.items()) for run in runs for LOG in run)
 
 
-@claim("C-KS-L2-between", "ks", statement="Lemma 2 holds for LOG from one numbered step to the next")
+@ks_claim("C-KS-L2-between", "Lemma 2 holds for LOG from one numbered step to the next")
 def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 2 (KS-21b)."""
     return all(
@@ -88,7 +87,7 @@ def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
     )
 
 
-@claim("C-KS-L4-between", "ks", statement="Lemma 4 holds for LOG from one numbered step to the next")
+@ks_claim("C-KS-L4-between", "Lemma 4 holds for LOG from one numbered step to the next")
 def entries_only_shrink_between(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
     """Lemma 4 (KS-21b)."""
     known = known_before_event(process, event, past)
@@ -100,31 +99,31 @@ def entries_only_shrink_between(model: Any, process: int, before: Any, event: An
     )
 
 
-@claim("C-KS-L7-between", "ks", statement="Lemma 7 holds for LOG after every numbered step")
+@ks_claim("C-KS-L7-between", "Lemma 7 holds for LOG after every numbered step")
 def empty_entries_are_the_newest_between(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21b)."""
     return all(only_newest_is_empty(LOG) for run in intermediate_logs(model, before, event) for LOG in run)
 
 
-@claim("C-KS-L1-RCV3", "ks", statement="Lemma 1 holds for O_M after RCV(3)")
+@ks_claim("C-KS-L1-RCV3", "Lemma 1 holds for O_M after RCV(3)")
 def destinations_are_in_one_entry_after_RCV3(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21c)."""
     return not any(has_repeated_destination(O_M.items()) for O_M, _ in intermediate_O_M(model, before, event))
 
 
-@claim("C-KS-L1-RCV4", "ks", statement="Lemma 1 holds for the rest of O_M after RCV(4)")
+@ks_claim("C-KS-L1-RCV4", "Lemma 1 holds for the rest of O_M after RCV(4)")
 def destinations_are_in_one_entry_after_RCV4(model: Any, before: Any, event: Any) -> bool:
     """Lemma 1 (KS-21c)."""
     return not any(has_repeated_destination(O_M.items()) for _, O_M in intermediate_O_M(model, before, event))
 
 
-@claim("C-KS-L7-RCV3", "ks", statement="Lemma 7 holds for O_M after RCV(3)")
+@ks_claim("C-KS-L7-RCV3", "Lemma 7 holds for O_M after RCV(3)")
 def empty_entries_are_the_newest_after_RCV3(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21c)."""
     return all(only_newest_is_empty(O_M) for O_M, _ in intermediate_O_M(model, before, event))
 
 
-@claim("C-KS-L7-RCV4", "ks", statement="Lemma 7 holds for the rest of O_M after RCV(4)")
+@ks_claim("C-KS-L7-RCV4", "Lemma 7 holds for the rest of O_M after RCV(4)")
 def empty_entries_are_the_newest_after_RCV4(model: Any, before: Any, event: Any) -> bool:
     """Lemma 7 (KS-21c)."""
     return all(only_newest_is_empty(O_M) for _, O_M in intermediate_O_M(model, before, event))

@@ -34,3 +34,11 @@ def claim(id: str, *models: str, statement: str) -> Callable[[Predicate], Predic
         return predicate
 
     return register
+
+
+def claims_about(*models: str) -> Callable[[str, str], Callable[[Predicate], Predicate]]:
+    """Return a shorthand for `claim` about these models, which takes only the id and the statement."""
+    return lambda id, statement: claim(id, *models, statement=statement)
+
+
+ks_claim, jang_claim, gk_claim, sa_claim = map(claims_about, ("ks", "jang", "gk", "sa"))

@@ -10,9 +10,10 @@ from typing import Any
 
 from precede.models import Packet
 from precede.models.sa_witness import carried_column, longest_chain
-from .registry import claim
+from .registry import claim, claims_about
 
 SA_INSTRUMENTED_MODEL = "models/sa_witness.py"
+extras_claim = claims_about(SA_INSTRUMENTED_MODEL)
 
 
 @claim(
@@ -25,11 +26,7 @@ def no_message_overtakes_by_arrivals(state: Any) -> bool:
     return not state.overtaken
 
 
-@claim(
-    "C-SA-12b",
-    SA_INSTRUMENTED_MODEL,
-    statement="deliveries are in causal order even if extra messages count for happens-before",
-)
+@extras_claim("C-SA-12b", "deliveries are in causal order even if extra messages count for happens-before")
 def no_message_overtakes_by_extras(state: Any) -> bool:
     """Sanchez and Alvarez, Section 3, for the relation that they exclude (models/sa_witness.py)."""
     return not state.overtaken
@@ -41,25 +38,25 @@ def awaited_chain_length(packet: Packet) -> int:
     return longest_chain(carried_column(control, packet.to), packet.to, counted)
 
 
-@claim("C-SA-18-0", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no extra message")
+@extras_claim("C-SA-18-0", "a copy must wait for no extra message")
 def waits_for_no_extra(packet: Packet) -> bool:
     """A counterexample shows that an extra message alone can delay a copy (SA-18)."""
     return awaited_chain_length(packet) == 0
 
 
-@claim("C-SA-18-1", SA_INSTRUMENTED_MODEL, statement="a copy never waits for an extra message that waits for another")
+@extras_claim("C-SA-18-1", "a copy never waits for an extra message that waits for another")
 def chain_is_at_most_one(packet: Packet) -> bool:
     """SA-18."""
     return awaited_chain_length(packet) <= 1
 
 
-@claim("C-SA-18-2", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no chain of three extra messages")
+@extras_claim("C-SA-18-2", "a copy must wait for no chain of three extra messages")
 def chain_is_at_most_two(packet: Packet) -> bool:
     """SA-18."""
     return awaited_chain_length(packet) <= 2
 
 
-@claim("C-SA-18-3", SA_INSTRUMENTED_MODEL, statement="a copy must wait for no chain of four extra messages")
+@extras_claim("C-SA-18-3", "a copy must wait for no chain of four extra messages")
 def chain_is_at_most_three(packet: Packet) -> bool:
     """SA-18."""
     return awaited_chain_length(packet) <= 3

@@ -15,13 +15,13 @@ from precede.models.rst import RSTState
 from precede.models.sa import SA, SAState
 from precede.models.sa_matrix import Matrix, Vector, column, entries, nonzero, satisfied, without_column
 from ..causal_past import Past
-from .registry import claim
+from .registry import claim, sa_claim
 
 Event = Message | Packet | Signal
 Transmitted = tuple[Packet | Signal, ...]
 
 
-@claim("C-SA-P1", "sa", statement="M1 >= M2 entrywise implies: the constraints of M1 imply those of M2")
+@sa_claim("C-SA-P1", "M1 >= M2 entrywise implies: the constraints of M1 imply those of M2")
 def larger_implies_smaller(before: SAState, after: SAState) -> bool:
     """Proposition 1, for the matrices before and after a step, in both directions: the fewest deliveries that satisfy
     M1 also satisfy M2."""
@@ -32,13 +32,13 @@ def larger_implies_smaller(before: SAState, after: SAState) -> bool:
     )
 
 
-@claim("C-SA-L2", "sa", statement="for every event of a process, the constraints after it imply those before it")
+@sa_claim("C-SA-L2", "for every event of a process, the constraints after it imply those before it")
 def after_implies_before(model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Lemma 2, for sends and deliveries of user messages (with their extra messages) and deliveries of extra ones."""
     return step_implies(before.M, model, process, before, event, after)
 
 
-@claim("C-SA-L3", "sa", statement="the constraints after the delivery of m imply those carried by m")
+@sa_claim("C-SA-L3", "the constraints after the delivery of m imply those carried by m")
 def delivered_implies_carried(model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Lemma 3, for deliveries. At the other destinations of a multicast, m itself implies the column it carries."""
     if not isinstance(event, Packet):
@@ -50,7 +50,7 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
     return step_implies(Mm, model, process, before, event, after)
 
 
-@claim("C-SA-L3-sent", "sa", statement="the constraints carried by m imply those before Send(m)")
+@sa_claim("C-SA-L3-sent", "the constraints carried by m imply those before Send(m)")
 def carried_implies_sent(model: SA, before: SAState, event: Event, after: SAState) -> bool:
     """Lemma 3, for sends."""
     if not isinstance(event, Message):
@@ -64,7 +64,7 @@ def carried_implies_sent(model: SA, before: SAState, event: Event, after: SAStat
     )
 
 
-@claim("C-SA-L3-extra", "sa", statement="the constraints that an extra message carries hold after its delivery")
+@sa_claim("C-SA-L3-extra", "the constraints that an extra message carries hold after its delivery")
 def delivered_implies_extra(model: SA, process: int, event: Event, after: SAState) -> bool:
     """Lemma 3 for extra messages (SA-15)."""
     if not isinstance(event, Signal):
@@ -76,7 +76,7 @@ def delivered_implies_extra(model: SA, process: int, event: Event, after: SAStat
     )
 
 
-@claim("C-SA-P5", "sa", statement="if DELIV_j[i] < x, the x-th message i -> j has not been delivered at j")
+@sa_claim("C-SA-P5", "if DELIV_j[i] < x, the x-th message i -> j has not been delivered at j")
 def delivered_are_counted(model: SA, process: int, event: Event, after: SAState) -> bool:
     """Proposition 5, for user and extra messages (SA-16a). The sender's count in the carried column gives x."""
     if isinstance(event, Message) or (isinstance(event, Signal) and not counts_extras(model)):
@@ -86,7 +86,7 @@ def delivered_are_counted(model: SA, process: int, event: Event, after: SAState)
     return after.DELIV[i - 1] >= before_it[i - 1] + 1
 
 
-@claim("C-SA-P5-user", "sa", statement="if DELIV_j[i] < x, the x-th user message i -> j has not been delivered at j")
+@sa_claim("C-SA-P5-user", "if DELIV_j[i] < x, the x-th user message i -> j has not been delivered at j")
 def delivered_user_messages_are_counted(process: int, state: SAState, past: Past) -> bool:
     """Proposition 5, for user messages only (SA-16b)."""
     here = past.delivered_at(process)
@@ -98,11 +98,7 @@ def delivered_user_messages_are_counted(process: int, state: SAState, past: Past
     )
 
 
-@claim(
-    "C-SA-ACC",
-    "sa",
-    statement="if m must wait for the first x messages from k to i, the x-th of them was sent before m",
-)
+@sa_claim("C-SA-ACC", "if m must wait for the first x messages from k to i, the x-th of them was sent before m")
 def named_messages_are_sent(model: SA, packet: Packet, past: Past) -> bool:
     """A step of Theorem 6. Checked only while no extra message can have been sent, since causal pasts omit them."""
     Mm: Matrix = packet.control
@@ -111,7 +107,7 @@ def named_messages_are_sent(model: SA, packet: Packet, past: Past) -> bool:
     )
 
 
-@claim("C-SA-COL", "sa", statement="the own column is always zero")
+@sa_claim("C-SA-COL", "the own column is always zero")
 def own_column_is_zero(process: int, state: SAState) -> bool:
     """Section 3."""
     return not any(column(state.M, process))
@@ -123,26 +119,26 @@ def own_column_is_delivered(process: int, state: RSTState) -> bool:
     return column(state.SENT, process) == tuple(x if isinstance(x, int) else len(x) for x in state.DELIV)
 
 
-@claim("C-SA-PIG", "sa", statement="n + 1 non-zero entries force a column with at least two")
+@sa_claim("C-SA-PIG", "n + 1 non-zero entries force a column with at least two")
 def some_column_has_two_entries(state: SAState) -> bool:
     """Section 3, the particular case k = n + 1."""
     M = state.M
     return entries(M) <= len(M) or any(nonzero(column(M, j)) >= 2 for j in process_range(M))
 
 
-@claim("C-SA-SZ", "sa", statement="a user message carries at most K non-zero entries")
+@sa_claim("C-SA-SZ", "a user message carries at most K non-zero entries")
 def copies_are_small(model: SA, packet: Packet) -> bool:
     """Abstract: messages of size O(k)."""
     return model.control_units(packet) <= model.threshold(packet.sender, len(packet.control))
 
 
-@claim("C-SA-SZ-state", "sa", statement="after each step M has at most K non-zero entries")
+@sa_claim("C-SA-SZ-state", "after each step M has at most K non-zero entries")
 def matrices_are_small(model: SA, process: int, state: SAState) -> bool:
     """Section 3: the maximum number of entries that a process allows."""
     return entries(state.M) <= model.threshold(process, len(state.M))
 
 
-@claim("C-SA-SZ-extra", "sa", statement="an extra message carries at most n counts")
+@sa_claim("C-SA-SZ-extra", "an extra message carries at most n counts")
 def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -> bool:
     """Section 3: only a column."""
     extras = (t for t in transmitted_by(model, before, event, after) or () if isinstance(t, Signal))
@@ -152,11 +148,9 @@ def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -
 def step_implies(M: Matrix, model: SA, process: int, before: SAState, event: Event, after: SAState) -> bool:
     """Return whether the constraints after a step, with the deliveries made so far, imply those of `M`."""
     transmitted = transmitted_by(model, before, event, after)
+    known = {process: [after.DELIV]}
     return transmitted is None or all(
-        satisfied(
-            column(M, p),
-            demanded_deliveries(model, before, after.M, transmitted, p, *([after.DELIV] if p == process else [])),
-        )
+        satisfied(column(M, p), demanded_deliveries(model, before, after.M, transmitted, p, *known.get(p, ())))
         for p in process_range(M)
     )
 

@@ -1,5 +1,4 @@
-"""Checks whether merging matrices at a delivery restores counts that a send had cleared (Sanchez and Alvarez,
-SA-10)."""
+"""Checks whether a delivery restores counts that a send had cleared (Sanchez and Alvarez, question SA-10)."""
 
 from __future__ import annotations
 
@@ -9,11 +8,11 @@ from precede.models import Packet
 from precede.models.sa import SA, SAState
 from ..causal_past import Past
 from .ks_quantities import known_before_event
-from .registry import claim
+from .registry import sa_claim
 from .sa import extras_possible, user_messages
 
 
-@claim("C-SA-back", "sa", statement="a zero cell becomes non-zero only for a message that was not known before")
+@sa_claim("C-SA-back", "a zero cell becomes non-zero only for a message that was not known before")
 def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any, after: SAState, past: Past) -> bool:
     """Checked only while no extra (control) message can have been sent, since causal pasts omit them."""
     if not isinstance(event, Packet) or extras_possible(model, past, len(before.M)):

@@ -10,7 +10,7 @@ from collections import Counter
 from precede.models import Packet
 from precede.models.sa import SA
 from precede.models.sa_matrix import Matrix, entries
-from .registry import claim
+from .registry import sa_claim
 
 
 def triples_bytes(M: Matrix) -> int:
@@ -36,37 +36,31 @@ def bitmap_bytes(M: Matrix) -> int:
     return (n * n + 7) // 8 + 4 * entries(M)
 
 
-@claim("C-SA-19-triples", "sa", statement="triples take at most 8 K bytes")
+@sa_claim("C-SA-19-triples", "triples take at most 8 K bytes")
 def triples_are_linear(model: SA, packet: Packet) -> bool:
     """The size of triples (SA-19a) is linear in n if K is."""
     return triples_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
-@claim("C-SA-19-grouped", "sa", statement="one count for each sender, with exceptions, takes at most 8 K bytes")
+@sa_claim("C-SA-19-grouped", "one count for each sender, with exceptions, takes at most 8 K bytes")
 def grouped_is_linear(model: SA, packet: Packet) -> bool:
     """The size of the grouped encoding (SA-19b) is linear in n if K is."""
     return grouped_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
-@claim("C-SA-19-bitmap", "sa", statement="a bitmap and counts take at most 8 K bytes")
+@sa_claim("C-SA-19-bitmap", "a bitmap and counts take at most 8 K bytes")
 def bitmap_is_linear(model: SA, packet: Packet) -> bool:
     """The same bound for the bitmap encoding (SA-19c), although the bitmap itself grows with n^2."""
     return bitmap_bytes(packet.control) <= 8 * model.threshold(packet.sender, len(packet.control))
 
 
-@claim(
-    "C-SA-19-grouped-least", "sa", statement="one count for each sender, with exceptions, never takes more than triples"
-)
+@sa_claim("C-SA-19-grouped-least", "one count for each sender, with exceptions, never takes more than triples")
 def grouped_is_smaller(packet: Packet) -> bool:
     """Compare the grouped encoding (SA-19b) with triples (SA-19a)."""
     return grouped_bytes(packet.control) <= triples_bytes(packet.control)
 
 
-@claim(
-    "C-SA-19-bitmap-least",
-    "sa",
-    statement="for a non-zero matrix, a bitmap and counts never take more bytes than triples",
-)
+@sa_claim("C-SA-19-bitmap-least", "for a non-zero matrix, a bitmap and counts never take more bytes than triples")
 def bitmap_is_smaller(packet: Packet) -> bool:
     """Compare the bitmap encoding (SA-19c) with triples (SA-19a)."""
     return not entries(packet.control) or bitmap_bytes(packet.control) <= triples_bytes(packet.control)

@@ -144,20 +144,20 @@ class ChildProcess:
             self._stderr_tail = (self._stderr_tail + data)[-STDERR_TAIL_BYTES:]
 
     def _exit_error(self) -> ProgramExited:
+        advice = "it must go on answering until its input ends"
         try:
             code = self._process.wait(self._timeout)
         except subprocess.TimeoutExpired:
-            return ProgramExited("closed its standard output", "it must go on answering until its input ends")
+            return ProgramExited("closed its standard output", advice)
         how = f"exit code {code}"
         with suppress(ValueError):
             how = f"signal {signal.Signals(-code).name}"
         self._read_stderr()
         lines = [line for line in self._stderr_tail.splitlines() if line.strip()]
         causes = [line for line in lines if re.match(rb"(?i)(?!\s).*(error|exception|panic)", line)] or lines
-        advice = "it must go on answering until its input ends"
-        return ProgramExited(
-            f"ended ({how})", f"its standard error says '{excerpt(causes[-1], 200)}'" if causes else advice
-        )
+        if causes:
+            advice = f"its standard error says '{excerpt(causes[-1], 200)}'"
+        return ProgramExited(f"ended ({how})", advice)
 
 
 def _kill(process: subprocess.Popen[bytes], owner: int) -> None:

@@ -31,9 +31,8 @@ class NondeterministicReply(ProtocolViolation):
     """The program gave two different replies to the same inputs."""
 
     def __init__(self, first: bytes, then: bytes) -> None:
-        super().__init__(
-            f"answered differently to the same inputs ({format_reply_pair(first, then)})", NONDETERMINISM_ADVICE
-        )
+        replies = format_reply_pair(first, then)
+        super().__init__(f"answered differently to the same inputs ({replies})", NONDETERMINISM_ADVICE)
 
 
 def format_reply_pair(first: bytes, then: bytes) -> str:
@@ -47,11 +46,10 @@ def extra_line_violation(line: bytes) -> ProtocolViolation:
     """Return the protocol violation for an output line that answers no input."""
     try:
         parse_reply(line)
-    except ProtocolViolation as breach:
-        return breach
-    return MalformedReply(
-        f"printed a second line for one input ({excerpt(line)})", f"answer with exactly one line; {LOGGING_ADVICE}"
-    )
+    except ProtocolViolation as violation:
+        return violation
+    advice = f"answer with exactly one line; {LOGGING_ADVICE}"
+    return MalformedReply(f"printed a second line for one input ({excerpt(line)})", advice)
 
 
 def build_program_error(
@@ -82,17 +80,15 @@ def diagnose_failure(
 
     If those do not fail, the cause may lie in the `earlier` requests to the same instance, so the file includes them.
     """
-    if not isinstance(violation, NondeterministicReply | ProgramExited | MalformedReply) or (
-        isinstance(violation, ProgramExited) and not earlier
-    ):
+    exited_after_others = isinstance(violation, ProgramExited) and bool(earlier)
+    if not isinstance(violation, NondeterministicReply | MalformedReply) and not exited_after_others:
         return build_program_error(command, violation, request)
     answers = []
     for tried in (request, *earlier[-1:], request):
         child = start()
         try:
-            for index, step in enumerate(
-                [*map(Request.leading_to, tried.before.path() if tried.before else ()), tried]
-            ):
+            path = tried.before.path() if tried.before else ()
+            for index, step in enumerate([*map(Request.leading_to, path), tried]):
                 answer = parse_reply(child.request(step.line)).line
                 time.sleep(EXTRA_LINE_WAIT_SECONDS if index < MAX_EXTRA_LINE_WAITS else 0)
                 if child.read() or child.lines:
@@ -104,10 +100,8 @@ def diagnose_failure(
             child.close()
     if not is_same_json(answers[0], answers[-1]):
         return build_program_error(command, violation, request, request.lines() * 2)
-    advice = f"{violation.advice}, and {RESET_ADVICE}"
+    addition = f", and {RESET_ADVICE}"
     if not isinstance(violation, NondeterministicReply):
-        advice = (
-            f"{violation.advice}; these inputs alone do not cause it, so the file has earlier ones too ({RESET_ADVICE})"
-        )
+        addition = f"; these inputs alone do not cause it, so the file has earlier ones too ({RESET_ADVICE})"
     lines = [line for asked in (*earlier, request) for line in asked.lines()]
-    return build_program_error(command, ProtocolViolation(violation.what, advice), request, lines)
+    return build_program_error(command, ProtocolViolation(violation.what, violation.advice + addition), request, lines)

@@ -145,6 +145,5 @@ def build_program(
         raise UsageError(f"--answer-limit {answer_limit}: give a positive number of seconds")
     if not isinstance(program, str):
         program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
-    return Program(
-        program, merge_states, DEFAULT_TIMERS if timers is None else timers, answer_limit or DEFAULT_REPLY_TIMEOUT
-    )
+    timers = DEFAULT_TIMERS if timers is None else timers
+    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT)

@@ -59,11 +59,7 @@ class Pool:
     ) -> None:
         """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
         wanted = 1 + len(requests) // REQUESTS_PER_CHILD
-        while (
-            requests
-            and len(self._instances) < wanted
-            and len(self._instances) < min(MAX_CHILDREN, portable.cpu_count())
-        ):
+        while requests and (count := len(self._instances)) < wanted and count < min(MAX_CHILDREN, portable.cpu_count()):
             self._instances.append(_Instance(self._start()))
         index = 0
         try:
@@ -123,9 +119,9 @@ class Pool:
                 raise extra_line_violation(lines[0])
             if not has_news:
                 instance.child.require_alive()
-        except ProtocolViolation as breach:
+        except ProtocolViolation as violation:
             self.close()
-            raise diagnose_failure(self._command, self._start, breach, request, list(instance.done)) from None
+            raise diagnose_failure(self._command, self._start, violation, request, list(instance.done)) from None
 
 
 def require_same_reply(first: bytes, again: bytes) -> None:

@@ -92,19 +92,14 @@ def parse_reply(line: bytes) -> Reply:
         advice = "an answer must be on one line" if line.strip() == b"{" else LOGGING_ADVICE
         raise MalformedReply(f"printed '{excerpt(line)}', which is not JSON", advice) from None
     if not isinstance(fields, dict):
-        raise MalformedReply(
-            f"printed '{excerpt(line)}', which is no JSON object", f"an empty answer is {{}}, and {LOGGING_ADVICE}"
-        )
+        advice = f"an empty answer is {{}}, and {LOGGING_ADVICE}"
+        raise MalformedReply(f"printed '{excerpt(line)}', which is no JSON object", advice)
     try:
         _require_known_fields(fields, REPLY_FIELDS, "an answer")
-        state = fields.get("state")
-        return Reply(
-            line,
-            tuple(map(_parse_packet, _parse_list(fields, "packets"))),
-            tuple(map(_parse_message_id, _parse_list(fields, "delivered"))),
-            None if state is None else _compact_json(state),
-            _parse_flag(fields, "timer"),
-        )
+        packets = tuple(map(_parse_packet, _parse_list(fields, "packets")))
+        delivered = tuple(map(_parse_message_id, _parse_list(fields, "delivered")))
+        state = None if fields.get("state") is None else _compact_json(fields["state"])
+        return Reply(line, packets, delivered, state, _parse_flag(fields, "timer"))
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
     except (ValueError, RecursionError):

@@ -94,8 +94,8 @@ class _RecordedReplies(ReplyCache):
                 number, answer = self._transitions.get((number, line), (-1, _UNRECORDED))
             try:
                 on_reply(request, answer)
-            except ProtocolViolation as breach:
-                raise ProgramError(f"in the trace the program {breach.what}") from None
+            except ProtocolViolation as violation:
+                raise ProgramError(f"in the trace the program {violation.what}") from None
 
 
 def _refuse_to_start() -> NoReturn:

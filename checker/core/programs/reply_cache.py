@@ -12,7 +12,7 @@ from precede.models import Message, Packet, Step
 from ..causal_past import MessageId
 from .child import ChildProcess
 from .failures import build_program_error, extra_line_violation, format_reply_pair
-from .nodes import Input, MergingNode, Node, Request
+from .nodes import Input, MergingNode, Node, Request, build_step, note_multicasts, unknown_message_violation
 from .pool import Pool, ReplyHandler, require_same_reply
 from .protocol import (
     TIMER_LINE,
@@ -24,7 +24,6 @@ from .protocol import (
     receive_line,
     send_line,
 )
-from .steps import build_step, note_multicasts, unknown_message_violation
 
 RECHECK_DELAY_SECONDS = 1.05
 """The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
@@ -85,18 +84,14 @@ class ReplyCache:
 
         If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
         """
-        pairs = (
-            [(n, self._representatives[n], e) for n, e in wanted if self._representatives.get(n, n) is not n]
-            if self._representatives
-            else []
-        )
+        twins = self._representatives
+        pairs = [(n, twins[n], e) for n, e in wanted if twins.get(n, n) is not n] if twins else []
         asked = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
         requests = [self._make_request(node, key[1]) for key, node in asked.items() if key not in self.steps]
         if requests and _is_livelocked(requests[-1].before):
             advice = "do its packets cause each other without end? With --merge-states such a circle closes"
-            raise build_program_error(
-                self.command, ProtocolViolation("still transmits, and delivers nothing new,", advice), requests[-1]
-            )
+            violation = ProtocolViolation("still transmits, and delivers nothing new,", advice)
+            raise build_program_error(self.command, violation, requests[-1])
         self.pool.run_requests(requests, self._handle_reply, interrupted)
         if not interrupted():
             for node, twin, event in pairs:
@@ -111,9 +106,7 @@ class ReplyCache:
         self.close()
         time.sleep(max(0.0, self._first_replies_time + RECHECK_DELAY_SECONDS - time.monotonic()))
         requests = [Request.leading_to(node) for node in nodes]
-        self.pool.run_requests(
-            requests, lambda request, line: require_same_reply(first[id(request.before), request.line], line)
-        )
+        self.pool.run_requests(requests, lambda r, line: require_same_reply(first[id(r.before), r.line], line))
 
     def require_known_messages(self) -> None:
         """Raise ProgramError for the first delivery of a message that no packet can have brought.
@@ -128,9 +121,8 @@ class ReplyCache:
             here = known[id(node)] = known.get(id(node.parent), set()) | new
             for message in step.delivered:
                 if message[:2] not in here:
-                    raise build_program_error(
-                        self.command, unknown_message_violation("delivered", message[:2]), Request.leading_to(node)
-                    )
+                    violation = unknown_message_violation("delivered", message[:2])
+                    raise build_program_error(self.command, violation, Request.leading_to(node))
             for packet in step.packets:
                 if isinstance(packet, Packet):
                     brings.setdefault(packet, set()).update(here)
@@ -165,9 +157,8 @@ class ReplyCache:
         step = build_step(node)
         if self._node_class is MergingNode:
             if reply.state is None:
-                raise ProtocolViolation(
-                    'answered without "state"', "--merge-states needs the whole state in every answer"
-                )
+                advice = "--merge-states needs the whole state in every answer"
+                raise ProtocolViolation('answered without "state"', advice)
             self._representatives[node] = node
         self.steps[id(before), event] = step
         if len(self.steps) <= RECHECK_SAMPLE_SIZE:
@@ -210,8 +201,8 @@ class LiveReplies(ReplyCache):
                 on_reply(request, child.request(request.line))
                 if child.lines:
                     raise extra_line_violation(child.lines[0])
-            except ProtocolViolation as breach:
-                raise build_program_error(self.command, breach, request) from None
+            except ProtocolViolation as violation:
+                raise build_program_error(self.command, violation, request) from None
 
 
 def _is_livelocked(node: Node | None) -> bool:
@@ -219,10 +210,9 @@ def _is_livelocked(node: Node | None) -> bool:
     if node is None or len(path := node.path()) <= (window := MAX_IDLE_INPUTS + node.processes**2):
         return False
     old = {message for earlier in path[:-window] for message in earlier.reply.delivered}
-    is_idle = all(
-        not isinstance(last.event, Message) and old.issuperset(last.reply.delivered) for last in path[-window:]
-    )
-    return is_idle and sum(len(last.reply.packets) for last in path[-window:] if last.event is not None) >= window // 2
+    recent = path[-window:]
+    is_idle = all(not isinstance(n.event, Message) and old.issuperset(n.reply.delivered) for n in recent)
+    return is_idle and sum(len(n.reply.packets) for n in recent if n.event is not None) >= window // 2
 
 
 def node_of(step: Step) -> Node:

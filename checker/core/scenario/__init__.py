@@ -21,15 +21,11 @@ from dataclasses import dataclass, replace
 from graphlib import CycleError, TopologicalSorter
 from itertools import groupby, pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from precede.checker.support.errors import ConfigurationError, EnvironmentProblem
 from precede.checker.support.files import read_bytes
-from ..bounds import Bounds
+from ..bounds import MAX_PROCESSES, Bounds
 from ..causal_past import MessageId
-
-if TYPE_CHECKING:
-    from ..causal_past import MessageId
 
 
 @dataclass(frozen=True)
@@ -63,7 +59,7 @@ class Scenario:
         return next((m for m in self.messages if m.id == (process, number)), None)
 
 
-_Event = tuple[str, "MessageId", int]
+_Event = tuple[str, MessageId, int]
 """("send", message, sender), ("arrive", message, destination) or ("deliver", message, destination)."""
 
 
@@ -108,7 +104,7 @@ def _describe_event(scenario: Scenario, event: _Event) -> str:
 
 
 MAX_FILE_BYTES = 100_000
-MAX_PROCESSES = 62
+
 
 _NAME = r"[A-Za-z_][A-Za-z0-9_]{0,29}"
 _NAMES = rf"{_NAME}(?:\s*,\s*{_NAME})*"
@@ -134,11 +130,10 @@ def load_scenario(path: Path | str) -> Scenario:
 
 def parse_scenario(text: str, name: str) -> Scenario:
     """Parse the text of a scenario. Raises ConfigurationError with the line number and what to write instead."""
-    lines = [(n, line.split("#", 1)[0].strip()) for n, line in enumerate(text.split("\n"), 1)]
-    lines = [(n, line) for n, line in lines if line]
     parser = _Parser(name)
-    for number, line in lines:
-        parser.parse_line(number, line)
+    for number, line in enumerate(text.split("\n"), 1):
+        if content := line.split("#", 1)[0].strip():
+            parser.parse_line(number, content)
     return parser.finish(text)
 
 
@@ -265,15 +260,9 @@ def scripted_bounds(scenario: Scenario, bounds: Bounds) -> Bounds:
             )
     if bounds.channel == "fifo" and (cycle := find_cycle(scenario, fifo=True)):
         raise ConfigurationError(f"scenario {scenario.name}: --channel fifo cannot produce its arrivals: {cycle}")
-    unicast = all(len(m.dests) == 1 for m in scenario.messages)
-    return replace(
-        bounds,
-        processes=scenario.processes,
-        sends=len(scenario.messages),
-        sends_per_process=None,
-        dests="unicast" if unicast else "multicast",
-        groups=(),
-    )
+    processes, sends = scenario.processes, len(scenario.messages)
+    dests = "unicast" if all(len(m.dests) == 1 for m in scenario.messages) else "multicast"
+    return replace(bounds, processes=processes, sends=sends, sends_per_process=None, dests=dests, groups=())
 
 
 def scripted_dests(scenario: Scenario, process: int, number: int) -> frozenset[int] | None:

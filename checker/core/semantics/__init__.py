@@ -76,10 +76,10 @@ class Run(System):
         message = self._next_message(p, dests)
         label = describe(event, message)
         if reason := self._why_not_send(p, dests):
-            raise _impossible_step(label, reason)
+            raise _impossible(label, reason)
         if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
             return self._send_rendezvous(event, message, label)
-        step = _choose_alternative(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
+        step = _choose_step(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
         effect = after_send(self.locals[p], step, message, self.takes_own)
         return self._apply_effect(StepTaken(event, message), p, effect)
 
@@ -87,7 +87,7 @@ class Run(System):
         """Execute a send together with the receipts of its packets."""
         combinations, refusals = self._rendezvous_outcomes(event.process, event.dests)
         if event.alternative not in combinations:
-            raise _impossible_step(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
+            raise _impossible(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
         send, *receipts = combinations[event.alternative]
         taken = self._apply_effect(StepTaken(event, message), *send)
         met = frozenset(transit.number for transit in taken.transmitted if transit.sent)
@@ -101,10 +101,10 @@ class Run(System):
         label, p = describe(event), event.process
         transit = self._find_packet(event, label)
         if transit.message != event.message:
-            raise _impossible_step(label, f"there, {format_message_or_signal(transit.message)} is in transit")
+            raise _impossible(label, f"there, {format_message_or_signal(transit.message)} is in transit")
         if reason := self._why_not_receive(transit):
-            raise _impossible_step(label, reason)
-        step = _choose_alternative(
+            raise _impossible(label, reason)
+        step = _choose_step(
             self._receive_steps(transit), event.alternative, label, "its delivery condition does not hold"
         )
         del self.in_transit[transit.number]
@@ -115,12 +115,12 @@ class Run(System):
     def _internal(self, event: InternalEvent) -> StepTaken:
         p, label = event.process, describe(event)
         none = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
-        step = _choose_alternative(self._internal_steps(p), event.alternative, label, none)
+        step = _choose_step(self._internal_steps(p), event.alternative, label, none)
         return self._apply_effect(StepTaken(event, called=step.name), p, after_internal(self.locals[p], p, step))
 
     def _joint(self, event: JointEvent) -> StepTaken:
         none = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
-        joint = _choose_alternative(self._joint_steps(), event.alternative, describe(event), none)
+        joint = _choose_step(self._joint_steps(), event.alternative, describe(event), none)
         states = tuple(zip(self.processes, joint.states, strict=True))
         for p, state in states:
             self.locals[p] = self.locals[p]._replace(state=state)
@@ -129,14 +129,14 @@ class Run(System):
     def _fault(self, event: FaultEvent) -> StepTaken:
         p = event.process
         if event.kind not in FAULT_KINDS:
-            raise _impossible_step(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
+            raise _impossible(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
         if event.kind in ("crash", "restart"):
             taken = StepTaken(event)
         else:
             transit = self._find_packet(event, f"to {event.kind} a packet to {p}")
             taken = StepTaken(event, transit.sent.message if transit.sent else None, transit)
         if reason := self._why_not_fault(event):
-            raise _impossible_step(describe(event, taken.message), reason)
+            raise _impossible(describe(event, taken.message), reason)
         self.faults[event.kind] += 1
         if taken.taken is None:
             local = self.locals[p]
@@ -171,27 +171,25 @@ class Run(System):
         if event.sender is not None:
             channel = self.on_channel(event.sender, event.process)
             if not 0 <= event.place < len(channel):
-                raise _impossible_step(
-                    label, f"no such packet is in transit, {len(channel)} are, not one at {event.place}"
-                )
+                raise _impossible(label, f"no such packet is in transit, {len(channel)} are, not one at {event.place}")
             return channel[event.place]
         if isinstance(event, FaultEvent):
-            raise _impossible_step(label, "it does not say which packet, by its sender and its place")
+            raise _impossible(label, "it does not say which packet, by its sender and its place")
         matching = [t for t in self.in_transit.values() if t.copy == (event.message, event.process)]
         if not matching:
-            raise _impossible_step(label, "no such packet is in transit")
+            raise _impossible(label, "no such packet is in transit")
         if len({t.key for t in matching}) > 1:
-            raise _impossible_step(label, "several packets are meant: give the sender and the place")
+            raise _impossible(label, "several packets are meant: give the sender and the place")
         return matching[0]
 
 
-def _choose_alternative(steps: tuple[Choice, ...], alternative: int, label: str, reason_if_disabled: str) -> Choice:
+def _choose_step(steps: tuple[Choice, ...], alternative: int, label: str, reason_if_disabled: str) -> Choice:
     if not steps:
-        raise _impossible_step(label, reason_if_disabled)
+        raise _impossible(label, reason_if_disabled)
     if not 0 <= alternative < len(steps):
         raise ImpossibleStep(f"{label} has {len(steps)} alternatives, not one of number {alternative}")
     return steps[alternative]
 
 
-def _impossible_step(label: str, reason: str) -> ImpossibleStep:
+def _impossible(label: str, reason: str) -> ImpossibleStep:
     return ImpossibleStep(f"{label} is not possible: {reason}")

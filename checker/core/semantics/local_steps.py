@@ -85,10 +85,8 @@ def after_send(local: LocalState, step: Step, message: Message, takes_own: bool 
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
     me, held = message.sender, local.held
-    own_in_transit = (
-        p for p in step.packets if isinstance(p, Packet) and p.to == me and can_refer_to(p.message, sent, me)
-    )
-    if takes_own and me in message.dests and not any(own_in_transit):
+    own = (p for p in step.packets if isinstance(p, Packet) and p.to == me and can_refer_to(p.message, sent, me))
+    if takes_own and me in message.dests and not any(own):
         held |= {sent}
     return _apply_step(local._replace(past=past, sent=message.number, held=held), me, step, sent, None, is_send=True)
 
@@ -128,7 +126,7 @@ def _apply_step(
     past, violated, delivered = local.past, set(), []
     for message in step.delivered:
         candidates = _matching_sends(message, known, process, "delivers")
-        found = candidates[0] if is_send else _choose_delivered_send(candidates, sent, local.held, past, process)
+        found = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
         delivered.append(found.message)
         is_stray = process not in found.message.dests
         if is_stray and found.message.number > local.earlier:
@@ -140,10 +138,8 @@ def _apply_step(
         past = past.after_delivery(found, process, depends_on)
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     transmitted = tuple(
-        Transit(packet, _matching_sends(packet.message, known, process, "transmits")[0])
-        if isinstance(packet, Packet)
-        else Transit(packet, None)
-        for packet in sorted(step.packets, key=lambda packet: packet.to)
+        Transit(p, _matching_sends(p.message, known, process, "transmits")[0] if isinstance(p, Packet) else None)
+        for p in sorted(step.packets, key=lambda p: p.to)
     )
     new = local._replace(state=step.state, past=past, held=held)
     return Effect(new, transmitted, tuple(delivered), frozenset(violated))
@@ -160,9 +156,7 @@ def _matching_sends(message: Message, known: Sequence[Sent], process: int, verb:
     return found
 
 
-def _choose_delivered_send(
-    candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int
-) -> Sent:
+def _choose_send(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:
     """Choose the send that a delivery refers to. Only an untagged message after a restart has several candidates."""
     arrived = {sent.id for sent in held}
 

@@ -67,9 +67,8 @@ class Monitor:
 
     def _has_needless_delay(self, run: Run, processes: list[int]) -> bool:
         waiting = [t for t in run.in_transit.values() if t.packet.to in processes and not run.offers(t)]
-        return any(is_waiting_needlessly(run, t) for t in waiting) or any(
-            has_needlessly_held(run, p) for p in processes
-        )
+        is_delayed = any(is_waiting_needlessly(run, t) for t in waiting)
+        return is_delayed or any(has_needlessly_held(run, p) for p in processes)
 
     def _packet_violations(self, run: Run, transmitted: list[Transit]) -> Iterator[str]:
         if "Minimality" in self.names and any(packet_violates_minimality(run, t) for t in transmitted):

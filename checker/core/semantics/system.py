@@ -128,13 +128,8 @@ class System:
 
     def enabled(self) -> tuple[Event, ...]:
         """Return all enabled events: sends, receives, internal and joint steps, faults. Equal packets count once."""
-        return (
-            *self.enabled_sends(),
-            *self.enabled_receives(),
-            *self.enabled_internals(),
-            *self.enabled_joints(),
-            *self.enabled_faults(),
-        )
+        steps = *self.enabled_sends(), *self.enabled_receives(), *self.enabled_internals(), *self.enabled_joints()
+        return *steps, *self.enabled_faults()
 
     def enabled_sends(self) -> tuple[Event, ...]:
         """Return the sends that the bounds, the scenario, the model and, in a rendezvous, the receivers allow now."""
@@ -179,9 +174,7 @@ class System:
 
     def waiting_packets(self) -> tuple[Transit, ...]:
         """Return the packets that the model at a live receiver refuses now, ignoring channel order; sorted by copy."""
-        waiting = [
-            t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self._receive_steps(t)
-        ]
+        waiting = [t for t in self.in_transit.values() if not self.locals[t.packet.to].down and not self.offers(t)]
         return tuple(sorted(waiting, key=lambda t: _copy_sort_key(t.copy)))
 
     def waiting(self) -> tuple[Copy, ...]:
@@ -245,18 +238,17 @@ class System:
         if local.sent >= self.bounds.per_process:
             return f"the bound allows {self.bounds.per_process} sends of one process"
         if not self._are_dests_allowed(process, dests):
-            return (
-                f"the bounds do not allow this destination set ({self.bounds.dests}, self {self.bounds.self_addressed})"
-            )
+            allowed = f"{self.bounds.dests}, self {self.bounds.self_addressed}"
+            return f"the bounds do not allow this destination set ({allowed})"
         if self.scenario is None:
             return None
         if scripted_dests(self.scenario, process, local.sent + 1) != dests:
             return f"scenario {self.scenario.name} does not say so"
         here = local.past.delivered_at(process)
-        missing = [id for id in required_deliveries(self.scenario, process, local.sent + 1) if id not in here]
-        return (
-            f"scenario {self.scenario.name} wants {format_message_id(missing[0])} delivered first" if missing else None
-        )
+        for id in required_deliveries(self.scenario, process, local.sent + 1):
+            if id not in here:
+                return f"scenario {self.scenario.name} wants {format_message_id(id)} delivered first"
+        return None
 
     def _are_dests_allowed(self, process: int, dests: frozenset[int]) -> bool:
         others = set(self.processes) - ({process} if self.bounds.self_addressed == "forbidden" else set())

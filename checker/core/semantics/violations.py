@@ -137,9 +137,8 @@ class LoopMonitor:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
         waiting = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
         is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
-        return (
-            run.global_state() == self._start_state and bool(waiting.get(self._property, run.undelivered())) and is_fair
-        )
+        is_closed = run.global_state() == self._start_state
+        return is_closed and bool(waiting.get(self._property, run.undelivered())) and is_fair
 
 
 def _enabled_fair_actions(run: Run) -> Iterator[FairAction]:

@@ -1,8 +1,8 @@
 """Traces: one run, recorded so that it can be read, drawn, replayed and checked again years later.
 
-- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `values`, `settings`.
-- The JSON file: `file`, `parser`, `version1`, `fields`, `consistency`.
-- Printing and replay: `text`, `replay`, `step_diff`.
+- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `values`.
+- The JSON file: `file`, `parser`, `fields`, `consistency`.
+- Printing and replay: `text`, `replay`.
 
 The same run always gives the same bytes.
 """

@@ -20,9 +20,8 @@ def check_consistency(trace: Trace) -> None:
             raise TraceFormatError(f"step {number} ({printable(step.label)[:200]}): {error}") from None
     if trace.loop is not None and not trace.loop < len(trace.steps):
         raise TraceFormatError("violation.loop: must be less than the number of steps")
-    if not trace.violated_after <= len(trace.steps) or (
-        trace.loop is not None and trace.violated_after < len(trace.steps)
-    ):
+    steps_after = len(trace.steps) - trace.violated_after
+    if steps_after < 0 or (steps_after and trace.loop is not None):
         raise TraceFormatError(
             "violation.step: must be a step of the run, and the last one of a run that goes on for ever"
         )
@@ -82,12 +81,10 @@ class _ConsistencyChecker:
     def _check_send(self, step: TraceStep) -> None:
         assert step.message is not None and step.process is not None
         sender = step.process
-        self.send_counts[sender] += 1
-        if step.id != (sender, self.send_counts[sender]) or not step.message.dests:
-            raise TraceFormatError(
-                f"process {sender} must send its message {self.send_counts[sender]} next, to someone"
-            )
-        self.sent[sender, self.send_counts[sender]] = step.message.dests
+        number = self.send_counts[sender] = self.send_counts[sender] + 1
+        if step.id != (sender, number) or not step.message.dests:
+            raise TraceFormatError(f"process {sender} must send its message {number} next, to someone")
+        self.sent[sender, number] = step.message.dests
 
     def _check_taken_packet(self, step: TraceStep) -> None:
         """Check that the packet which a step receives, duplicates or loses is the one that its event refers to."""

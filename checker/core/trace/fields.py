@@ -42,7 +42,7 @@ class JsonFields:
         """Read a string. It is not sanitised: the caller must use `printable` before printing it."""
         text = self._get(name)
         if not isinstance(text, str) or len(text) > MAX_STRING_LENGTH:
-            raise TraceFormatError(f"{self._path_of(name)}: must be a text of at most {MAX_STRING_LENGTH} characters")
+            raise TraceFormatError(f"{self._path_of(name)}: must be a string of at most {MAX_STRING_LENGTH} characters")
         return text
 
     def integer(self, name: str, low: int, high: int) -> int:

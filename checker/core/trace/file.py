@@ -44,22 +44,12 @@ def _program_to_json(recording: Recording) -> dict[str, Any]:
 
 def _names_to_json(names: DisplayNames) -> dict[str, Any]:
     messages = [{"message": format_message_id(message), "name": own} for message, own in sorted(names.messages.items())]
-    return {
-        "processes": [{"process": p, "name": own} for p, own in enumerate(names.processes, 1)],
-        "messages": messages,
-    }
+    return {"processes": [{"process": p, "name": n} for p, n in enumerate(names.processes, 1)], "messages": messages}
 
 
 def _violation_to_json(violation: Violation) -> dict[str, Any]:
-    return {
-        "property": violation.property,
-        "explanation": violation.explanation,
-        "process": violation.process,
-        "message": _format_optional_id(violation.message),
-        "before": _format_optional_id(violation.before),
-        "loop": violation.loop,
-        "step": violation.step,
-    }
+    message, before = _format_optional_id(violation.message), _format_optional_id(violation.before)
+    return vars(violation) | {"message": message, "before": before}
 
 
 def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
@@ -77,24 +67,9 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
         "place": position[1],
         "alternative": step.alternative,
         "name": step.called,
-        "packets": [
-            {
-                "number": p.number,
-                "sender": p.sender,
-                "to": p.to,
-                "message": _format_optional_id(p.message),
-                "control": p.control,
-                "units": p.units,
-                "bytes": p.bytes,
-                "met": p.met,
-            }
-            for p in step.packets
-        ],
+        "packets": [vars(p) | {"message": _format_optional_id(p.message)} for p in step.packets],
         "delivered": [{"message": format_message_id(message), "at": at} for message, at in step.delivered],
-        "waiting": [
-            {"packet": packet, "message": _format_optional_id(message), "at": at}
-            for packet, message, at in step.waiting
-        ],
+        "waiting": [{"packet": n, "message": _format_optional_id(m), "at": at} for n, m, at in step.waiting],
         "held": [{"message": format_message_id(message), "at": at} for message, at in step.held],
         "states": [{"process": s.process, "state": s.state, "down": s.down} for s in step.states],
     }
@@ -133,9 +108,8 @@ def _parse_json(data: bytes) -> object:
     except UnicodeDecodeError:
         raise TraceFormatError("not a trace: the file is binary, not JSON text") from None
     except json.JSONDecodeError as error:
-        raise TraceFormatError(
-            f"not a trace: JSON ends or breaks in line {error.lineno} ({error.msg}); is it truncated?"
-        ) from None
+        where = f"line {error.lineno} ({error.msg})"
+        raise TraceFormatError(f"not a trace: JSON ends or breaks in {where}; is it truncated?") from None
     except RecursionError:
         raise TraceFormatError("not a trace: JSON nested too deeply") from None
     except ValueError:

@@ -11,6 +11,7 @@ from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TRACE
 from precede.models import Message
 from ..bounds import MAX_FAULTS, Bounds
+from ..causal_past import MessageId
 from ..programs import Exchange, Recording
 from ..programs.model import MAX_TIMERS
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
@@ -19,9 +20,7 @@ from ..semantics.system import FAULT_KINDS
 from .consistency import check_consistency
 from .data import MAX_STEPS, Delivery, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
 from .fields import JsonFields, TraceFormatError
-from .settings import is_setting
-from .values import printable
-from .version1 import read_steps as read_steps_of_version_1
+from .values import MAX_EXACT_INT, Value, is_set, printable
 
 MAX_SENDS = 1_000_000
 MAX_COPIES = 100_000
@@ -44,6 +43,7 @@ def parse_trace(document: object) -> Trace:
     is_version_1 = version == 1
     bounds = _parse_bounds(top.object("bounds"), is_version_1)
     steps = top.objects("steps", MAX_STEPS)
+    present = {name for name, value in document.items() if value is not None}
     trace = Trace(
         tool=top.string("tool"),
         source=top.string("source"),
@@ -54,17 +54,11 @@ def parse_trace(document: object) -> Trace:
         scenario=_parse_scenario_field(top),
         violation=_parse_violation(top, bounds, is_version_1),
         initial=_parse_initial_states(top, bounds),
-        steps=read_steps_of_version_1(steps, bounds)
-        if is_version_1
-        else tuple(_parse_step(step, bounds) for step in steps),
+        steps=_parse_version_1_steps(steps, bounds) if is_version_1 else tuple(_parse_step(s, bounds) for s in steps),
         settings={} if is_version_1 else _parse_settings(top.object("settings")),
-        digest=top.string("digest") if document.get("digest") is not None else None,
-        program=_parse_program(top.object("program"), bounds, len(steps))
-        if document.get("program") is not None
-        else None,
-        names=_parse_display_names(top.object("names"), bounds.processes)
-        if document.get("names") is not None
-        else NO_NAMES,
+        digest=top.string("digest") if "digest" in present else None,
+        program=_parse_program(top.object("program"), bounds, len(steps)) if "program" in present else None,
+        names=_parse_display_names(top.object("names"), bounds.processes) if "names" in present else NO_NAMES,
     )
     check_consistency(trace)
     return trace
@@ -72,10 +66,10 @@ def parse_trace(document: object) -> Trace:
 
 def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
     processes = fields.integer("processes", 2, 62)
-    counts = [0] * 4
+    faults: dict[str, int] = {}
     groups: tuple[frozenset[int], ...] = ()
     if not is_version_1:
-        counts = [fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")]
+        faults = {name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")}
         groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
     try:
         return Bounds(
@@ -86,10 +80,7 @@ def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
             channel=fields.string("channel"),
             self_addressed=fields.string("self_addressed"),
             groups=groups,
-            duplicates=counts[0],
-            losses=counts[1],
-            crashes=counts[2],
-            restarts=counts[3],
+            **faults,
         )
     except PrecedeError as error:
         raise TraceFormatError(f"bounds: {error}") from None
@@ -99,19 +90,25 @@ def _parse_settings(fields: JsonFields) -> dict[str, Any]:
     """Return the model's parameters, still encoded: integers, or sets of processes."""
     settings = {name: fields.value(name) for name in fields.names()}
     for name, value in settings.items():
-        if not is_setting(value):
+        if not _is_setting(value):
             raise TraceFormatError(f"settings.{printable(name[:60])}: must be a whole number, or sets of processes")
     return settings
 
 
+def _is_setting(value: Value) -> bool:
+    if isinstance(value, list):
+        return len(value) <= MAX_GROUPS and all(is_set(part) and all(map(_is_integer, part["set"])) for part in value)
+    return _is_integer(value)
+
+
+def _is_integer(value: Value) -> bool:
+    return type(value) is int and abs(value) <= MAX_EXACT_INT
+
+
 def _parse_program(fields: JsonFields, bounds: Bounds, steps: int) -> Recording:
+    n = bounds.processes
     exchanges = tuple(
-        Exchange(
-            e.integer("step", 0, steps),
-            e.integer("process", 1, bounds.processes),
-            e.string("input"),
-            e.string("answer"),
-        )
+        Exchange(e.integer("step", 0, steps), e.integer("process", 1, n), e.string("input"), e.string("answer"))
         for e in fields.objects("exchanges", MAX_COPIES)
     )
     timers = fields.integer("timers", 0, MAX_TIMERS)
@@ -122,9 +119,7 @@ def _parse_display_names(fields: JsonFields, processes: int) -> DisplayNames:
     named = fields.objects("processes", processes)
     if named and [one.integer("process", 1, processes) for one in named] != list(range(1, processes + 1)):
         raise TraceFormatError(f"names.processes: must be empty, or hold the processes 1 to {processes}, in order")
-    messages = {
-        one.message("message", processes): _parse_display_name(one) for one in fields.objects("messages", MAX_COPIES)
-    }
+    messages = {m.message("message", processes): _parse_display_name(m) for m in fields.objects("messages", MAX_COPIES)}
     return DisplayNames(tuple(map(_parse_display_name, named)), messages)
 
 
@@ -164,7 +159,8 @@ def _parse_initial_states(top: JsonFields, bounds: Bounds) -> tuple[Any, ...]:
 def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
     event, message = _parse_event(fields, bounds)
     taken = fields.optional_integer("packet", 1, MAX_PACKETS)
-    if (taken is None) != (not isinstance(event, ReceiveEvent) and not _is_packet_fault(event)):
+    takes_packet = isinstance(event, ReceiveEvent) or (isinstance(event, FaultEvent) and event.kind in FAULT_KINDS[:2])
+    if (taken is not None) != takes_packet:
         raise TraceFormatError(
             f"{fields.where}.packet: must name the packet of a step that takes one, and else be null"
         )
@@ -209,30 +205,57 @@ def _parse_event(fields: JsonFields, bounds: Bounds) -> tuple[Event, Message | N
     return FaultEvent(kind, process, *packet), message
 
 
-def _is_packet_fault(event: Event) -> bool:
-    return isinstance(event, FaultEvent) and event.kind in FAULT_KINDS[:2]
-
-
 def _parse_packet(fields: JsonFields, bounds: Bounds) -> TracePacket:
-    return TracePacket(
-        number=fields.integer("number", 1, MAX_PACKETS),
-        sender=fields.integer("sender", 1, bounds.processes),
-        to=fields.integer("to", 1, bounds.processes),
-        message=fields.optional_message("message", bounds.processes),
-        control=fields.value("control"),
-        units=fields.optional_integer("units", 0, 2**53),
-        bytes=fields.optional_integer("bytes", 0, 2**53),
-        met=fields.boolean("met"),
-    )
+    number, n = fields.integer("number", 1, MAX_PACKETS), bounds.processes
+    sender, to = fields.integer("sender", 1, n), fields.integer("to", 1, n)
+    message, control = fields.optional_message("message", n), fields.value("control")
+    return TracePacket(number, sender, to, message, control, *_parse_sizes(fields), met=fields.boolean("met"))
+
+
+def _parse_sizes(packet: JsonFields) -> tuple[int | None, int | None]:
+    return packet.optional_integer("units", 0, MAX_EXACT_INT), packet.optional_integer("bytes", 0, MAX_EXACT_INT)
 
 
 def _parse_waiting(fields: JsonFields, bounds: Bounds) -> Waiting:
-    n = bounds.processes
-    return Waiting(
-        fields.integer("packet", 1, MAX_PACKETS), fields.optional_message("message", n), fields.integer("at", 1, n)
-    )
+    packet, n = fields.integer("packet", 1, MAX_PACKETS), bounds.processes
+    return Waiting(packet, fields.optional_message("message", n), fields.integer("at", 1, n))
 
 
 def _parse_deliveries(fields: JsonFields, name: str, bounds: Bounds) -> tuple[Delivery, ...]:
     n = bounds.processes
     return tuple((c.message("message", n), c.integer("at", 1, n)) for c in fields.objects(name, MAX_COPIES))
+
+
+def _parse_version_1_steps(steps: list[JsonFields], bounds: Bounds) -> tuple[TraceStep, ...]:
+    """Convert steps of version 1: only sends and receipts, whose packets have no numbers but a message and receiver."""
+    numbers: dict[tuple[MessageId, int], int] = {}
+    return tuple(_parse_version_1_step(step, bounds, numbers) for step in steps)
+
+
+def _parse_version_1_step(fields: JsonFields, bounds: Bounds, numbers: dict[tuple[MessageId, int], int]) -> TraceStep:
+    n = bounds.processes
+    process, (sender, number) = fields.integer("process", 1, n), fields.message("message", n)
+    message = Message(sender, number, frozenset(fields.integers("dests", 1, n)))
+    alternative = fields.integer("alternative", 0, 10**6)
+    kind = fields.string("kind")
+    if kind not in ("send", "receive"):
+        raise TraceFormatError(f"{fields.where}.kind: must be 'send' or 'receive'")
+    event: Event = SendEvent(process, message.dests, alternative)
+    if kind == "receive":
+        event = ReceiveEvent(process, (sender, number), alternative)
+    packets = []
+    for packet in fields.objects("packets", n):
+        to = packet.integer("to", 1, n)
+        numbers[message[:2], to] = len(numbers) + 1
+        control, sizes = packet.value("control"), _parse_sizes(packet)
+        packets.append(TracePacket(numbers[message[:2], to], process, to, message[:2], control, *sizes))
+    waiting = [(w.message("message", n), w.integer("at", 1, n)) for w in fields.objects("waiting", MAX_COPIES)]
+    return TraceStep(
+        event=event,
+        message=message,
+        taken=numbers.get((message[:2], process), 0) if kind == "receive" else None,
+        packets=tuple(packets),
+        delivered=tuple((m, process) for m in fields.messages("delivered", n)),
+        waiting=tuple(Waiting(numbers.get(copy, 0), *copy) for copy in waiting),
+        states=(TraceState(process, fields.value("state")),),
+    )

@@ -68,17 +68,15 @@ def record_trace(
 
 
 def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozenset()) -> TraceStep:
-    """One executed step as a step of a trace that stores the names of `classes`."""
+    """Convert an executed step to a step of a trace, whose values carry the class names in `classes`."""
     if not isinstance(taken.called, str):
-        raise ModelError(f"{type(model).__name__} calls a step {taken.called!r}: give a text as its name")
+        raise ModelError(f"{type(model).__name__} calls a step {taken.called!r}: give a string as its name")
     return TraceStep(
         event=taken.event,
         message=taken.message,
         taken=taken.taken.number if taken.taken else None,
         called=taken.called,
-        packets=tuple(
-            _record_packet(model, transit, transit.number in taken.met, classes) for transit in taken.transmitted
-        ),
+        packets=tuple(_record_packet(model, t, t.number in taken.met, classes) for t in taken.transmitted),
         delivered=tuple(((m.sender, m.number), process) for m, process in taken.deliveries),
         waiting=tuple(Waiting(t.number, *t.copy) for t in taken.waiting),
         held=taken.held,
@@ -88,31 +86,15 @@ def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozen
 
 def _record_packet(model: Model, transit: Transit, met: bool, classes: frozenset[str]) -> TracePacket:
     packet = transit.packet
-    return TracePacket(
-        number=transit.number,
-        sender=packet.sender,
-        to=packet.to,
-        message=transit.message,
-        control=encode(packet.control, classes=classes),
-        units=packet_size(model, "units", packet),
-        bytes=packet_size(model, "bytes", packet),
-        met=met,
-    )
+    control = encode(packet.control, classes=classes)
+    units, size = packet_size(model, "units", packet), packet_size(model, "bytes", packet)
+    return TracePacket(transit.number, packet.sender, packet.to, transit.message, control, units, size, met)
 
 
-def _record_violation(
-    property: str | None, counterexample: Counterexample | None, names: DisplayNames
-) -> Violation | None:
+def _record_violation(property: str | None, found: Counterexample | None, names: DisplayNames) -> Violation | None:
     if property is None:
         return None
-    if counterexample is None:
+    if found is None:
         return Violation(property, "")
-    explanation = names.reworded(counterexample.explanation)
-    return Violation(
-        property,
-        explanation,
-        counterexample.process,
-        counterexample.message,
-        counterexample.before,
-        counterexample.loop,
-    )
+    explanation = names.reworded(found.explanation)
+    return Violation(property, explanation, found.process, found.message, found.before, found.loop)

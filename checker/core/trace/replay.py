@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from typing import Any
 
-from precede.checker.support.errors import HOLDS, VIOLATED, UsageError
+from precede.checker.support.errors import HOLDS, VIOLATED, ConfigurationError, SpecificationError, UsageError
 from precede.checker.support.formats import REPLAY
 from ..loading import LoadedModel, load_model
 from ..loading.digest import model_digest
+from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
 from ..model_calls import ModelCalls
 from ..paper_properties import CLAIMS
 from ..programs import Program
@@ -17,14 +19,13 @@ from ..programs.model import PROGRAM_MODEL_NAME
 from ..properties import LIVENESS, select_properties
 from ..scenario import parse_scenario
 from ..semantics import ImpossibleStep, Run
+from ..semantics.event_text import format_message_id
 from ..semantics.monitor import Monitor
 from ..semantics.violations import DELIVERY_STEP_PROPERTIES, LoopMonitor, is_violated_in_state
-from .data import Trace
+from .data import Delivery, Trace, TracePacket, TraceStep
 from .recorder import record_step
-from .settings import with_settings
-from .step_diff import describe_state_difference, describe_step_difference
-from .text import pluralize
-from .values import encode, is_same_value, printable
+from .text import describe_packet, format_waiting, pluralize
+from .values import Value, diff_values, encode, format_value, is_same_value, printable
 
 _BUILT_IN_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_-]*(@[a-z-]+)?")
 
@@ -113,9 +114,8 @@ def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
     for process, recorded in enumerate(trace.initial, 1):
         now = encode(run.locals[process].state, classes=classes)
         if not is_same_value(now, recorded):
-            found.note_difference(
-                0, f"the initial state of process {process}: {describe_state_difference(recorded, now)}"
-            )
+            difference = describe_state_difference(recorded, now)
+            found.note_difference(0, f"the initial state of process {process}: {difference}")
     property = trace.violation.property if trace.violation else ""
     monitor, found.loop = _make_monitor(trace, run), LoopMonitor(property)
     found.violated = monitor.wrong_at_start(run)
@@ -171,11 +171,8 @@ def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed:
     else:
         label = f"step {found.step} ({trace.steps[found.step - 1].label})" if found.step else "the start"
         text = f"different from {label} on: {found.difference}"
-        text += (
-            f"; the {'program' if trace.program else 'model'} was changed since the run was recorded"
-            if is_changed
-            else ""
-        )
+        if is_changed:
+            text += f"; the {'program' if trace.program else 'model'} was changed since the run was recorded"
     if trace.violation is not None:
         property = printable(trace.violation.property)
         text += {
@@ -185,3 +182,75 @@ def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed:
         }[violation]
     code = HOLDS if is_same and violation != "gone" else VIOLATED
     return ReplayResult(is_same, len(trace.steps), found.step, found.difference, violation, text, code)
+
+
+def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:
+    """Return the model with the parameters of a trace applied.
+
+    Raises ConfigurationError for an unknown parameter, and SpecificationError for a value that the model rejects.
+    """
+    known = type(loaded.model).parameters()
+    for name in settings:
+        if name not in known:
+            having = f"it has {', '.join(known)}" if known else "it has none"
+            raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {having}")
+    values = {k: tuple(frozenset(s["set"]) for s in v) if isinstance(v, list) else v for k, v in settings.items()}
+    try:
+        with redirect_stdout_to_stderr():
+            return replace(loaded, model=replace(loaded.model, **values))
+    except BaseException as error:
+        raise_if_stop(error)
+        reason = format_exception(error)
+        raise SpecificationError(f"{loaded.name} refuses the settings of the trace: {reason}") from None
+
+
+def describe_step_difference(recorded: TraceStep, replayed: TraceStep) -> str | None:
+    """Describe the first difference between a recorded and a replayed step; return None if they agree."""
+    if replayed.message != recorded.message:
+        return f"the message is {replayed.message}, in the trace {recorded.message}"
+    if replayed.called != recorded.called:
+        return f"the step is called {printable(replayed.called)!r}, in the trace {printable(recorded.called)!r}"
+    if [_packet_key(p) for p in replayed.packets] != [_packet_key(p) for p in recorded.packets]:
+        new, old = _format_destinations(replayed.packets), _format_destinations(recorded.packets)
+        return f"the packets go to {new}, in the trace to {old}"
+    for then, now in zip(recorded.packets, replayed.packets, strict=True):
+        what = describe_packet(now)
+        if not is_same_value(now.control, then.control):
+            return f"the {what} carries {format_value(now.control)}, in the trace {format_value(then.control)}"
+        if (now.units, now.bytes) != (then.units, then.bytes):
+            sizes = f"{now.units} units and {now.bytes} bytes, in the trace {then.units} and {then.bytes}"
+            return f"the {what} has {sizes}"
+    if replayed.delivered != recorded.delivered:
+        new, old = _format_deliveries(replayed.delivered, replayed), _format_deliveries(recorded.delivered, recorded)
+        return f"it delivers {new}, in the trace {old}"
+    if [state.process for state in replayed.states] != [state.process for state in recorded.states]:
+        return "other processes take part than in the trace"
+    for before, after in zip(recorded.states, replayed.states, strict=True):
+        if not is_same_value(after.state, before.state):
+            return f"the state of process {after.process}: {describe_state_difference(before.state, after.state)}"
+    if replayed.waiting != recorded.waiting:
+        new, old = format_waiting(replayed.waiting), format_waiting(recorded.waiting)
+        return f"the waiting packets are {new}, in the trace {old}"
+    if replayed.held != recorded.held:
+        return f"it leaves held {_format_deliveries(replayed.held)}, in the trace {_format_deliveries(recorded.held)}"
+    return None
+
+
+def describe_state_difference(recorded: Value, now: Value) -> str:
+    """Describe the differences between a recorded state and the replayed one."""
+    changes = "; ".join(f"{printable(field)}: {change}" for field, change in diff_values(recorded, now))
+    return f"from the trace to now, {changes}"
+
+
+def _packet_key(packet: TracePacket) -> tuple[object, ...]:
+    return packet.number, packet.sender, packet.to, packet.message, packet.met
+
+
+def _format_destinations(packets: Sequence[TracePacket]) -> str:
+    return ", ".join(f"{'signal ' if p.message is None else ''}{p.to}" for p in packets) or "nobody"
+
+
+def _format_deliveries(copies: Sequence[Delivery], step: TraceStep | None = None) -> str:
+    """Format messages with their processes. Omit the process if `step` has only one."""
+    alone = step is not None and len(step.states) == 1
+    return ", ".join(format_message_id(message) + ("" if alone else f" at {at}") for message, at in copies) or "nothing"

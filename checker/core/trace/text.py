@@ -9,8 +9,7 @@ from ..bounds import Bounds
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
-from .values import Value, diff_values, format_fields, format_record, printable
-from .values import format_value as shown
+from .values import Value, diff_values, format_fields, format_record, format_value, printable
 
 
 def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
@@ -52,7 +51,7 @@ def heading_lines(trace: Trace) -> list[str]:
     if readings:
         lines.append(f"readings {printable(readings)}")
     if trace.settings:
-        settings = ", ".join(f"{name} = {shown(value)}" for name, value in trace.settings.items())
+        settings = ", ".join(f"{name} = {format_value(value)}" for name, value in trace.settings.items())
         lines.append(f"settings {printable(settings)}")
     if not trace.is_of_log:
         lines.append(format_trace_bounds(trace))
@@ -77,7 +76,7 @@ def format_trace_bounds(trace: Trace) -> str:
 def _format_dests(bounds: Bounds) -> str:
     if bounds.dests != "groups":
         return bounds.dests
-    return "groups " + " ".join(shown({"set": sorted(group)}) for group in bounds.groups)
+    return "groups " + " ".join(format_value({"set": sorted(group)}) for group in bounds.groups)
 
 
 def _format_faults(bounds: Bounds) -> str:
@@ -112,11 +111,9 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) 
         return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state), ""]
     if step.is_send and step.id is not None and step.id in names.messages:
         lines[0] += f"  (message {format_message_id(step.id)})"
-    new = step.packets if step.kind != "duplicate" else ()
-    lines += [
-        f"       {_describe_step_packet(step, p, names)}: {format_record(p.control)}{_format_size(p.units, p.bytes)}"
-        for p in new
-    ]
+    for p in step.packets if step.kind != "duplicate" else ():
+        packet = _describe_step_packet(step, p, names)
+        lines.append(f"       {packet}: {format_record(p.control)}{_format_size(p.units, p.bytes)}")
     if delivers := _format_deliveries(step, names):
         lines.append(f"       {delivers}")
     if step.held:

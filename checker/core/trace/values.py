@@ -1,10 +1,9 @@
-"""A model's states and control information as plain JSON values, as text, and compared field by field.
+"""Encodes a model's states and control information as JSON values, and formats and compares the encoded values.
 
-Encoding: integers, texts, truth values and None are themselves; a named tuple or dataclass is an object with its
-field names; a tuple is a list; a set is {"set": [...]}, sorted; a mapping is {"map": [[key, value], ...]}, sorted; an
-enumeration member is its name; an integer beyond 2^53 is {"int": "0x..."}, so that any reader of JSON keeps it exact.
-Where the classes of one trace would look alike, their values are {"class": name, ...fields} or {"class": name,
-"value": ...}.
+Integers, strings, Booleans and None stay as they are. A named tuple or dataclass becomes an object with its field
+names, a tuple a list, a set {"set": [...]} and a mapping {"map": [[key, value], ...]} (both sorted), and an enum member
+its name. An integer beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Where the classes of
+one trace would look alike, their values become {"class": name, ...fields} or {"class": name, "value": ...}.
 """
 
 from __future__ import annotations
@@ -151,9 +150,8 @@ def format_value(value: Value) -> str:
         name, *parts = value.values()
         return f"{printable(name)}({_join_values(parts)})"
     if isinstance(value, dict):
-        if (special := _format_tagged(value)) is not None:
-            return special
-        return f"({_join_values(list(value.values()))})"
+        tagged = _format_tagged(value)
+        return f"({_join_values(list(value.values()))})" if tagged is None else tagged
     if value is None:
         return "-"
     return printable(value) if isinstance(value, str) else str(value)
@@ -179,10 +177,10 @@ def diff_values(before: Value, after: Value) -> list[tuple[str, str]]:
     old, new = _as_record(before), _as_record(after)
     found: list[tuple[str, str]] = []
     for name in [*old, *(n for n in new if n not in old)]:
-        if name not in old or name not in new:
-            found.append(
-                (name, f"{format_value(old[name])} -> gone" if name in old else f"new: {format_value(new[name])}")
-            )
+        if name not in old:
+            found.append((name, f"new: {format_value(new[name])}"))
+        elif name not in new:
+            found.append((name, f"{format_value(old[name])} -> gone"))
         else:
             found += _diff_field(name, old[name], new[name])
     return found
@@ -197,12 +195,9 @@ def _diff_field(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
     if is_same_value(old, new):
         return []
     if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        return [
-            change
-            for i, (a, b) in enumerate(zip(old, new, strict=True), 1)
-            for change in _diff_field(f"{name}[{i}]", a, b)
-        ]
-    if _is_set(old) and _is_set(new):
+        pairs = enumerate(zip(old, new, strict=True), 1)
+        return [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b)]
+    if is_set(old) and is_set(new):
         removed = [f"- {format_value(v)}" for v in old["set"] if not _contains(new["set"], v)]
         added = [f"+ {format_value(v)}" for v in new["set"] if not _contains(old["set"], v)]
         return [(name, "  ".join(removed + added))]
@@ -218,7 +213,8 @@ def _contains(values: Iterable[Value], value: Value) -> bool:
     return any(is_same_value(v, value) for v in values)
 
 
-def _is_set(value: Value) -> bool:
+def is_set(value: Value) -> bool:
+    """Return whether an encoded value is a set."""
     return isinstance(value, dict) and set(value) == {"set"} and isinstance(value["set"], list)
 
 

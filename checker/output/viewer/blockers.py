@@ -15,7 +15,7 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from precede.checker.core.loading.user_code import user_code_lock
-from precede.checker.core.model_calls.variables import isolate_caches
+from precede.checker.core.model_calls.hidden_state import isolate_caches
 from precede.checker.core.trace.values import encode
 from precede.models import Model, Packet, Signal, State, Step
 

@@ -21,8 +21,7 @@ from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, is_violated_in_state
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_step
-from precede.checker.core.trace.replay import load_trace_model
-from precede.checker.core.trace.step_diff import describe_step_difference
+from precede.checker.core.trace.replay import describe_step_difference, load_trace_model
 from precede.checker.core.trace.values import encode, is_same_value, printable
 from precede.checker.prover.refutations import holds_at_end
 from precede.checker.support.errors import PrecedeError

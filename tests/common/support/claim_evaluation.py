@@ -15,7 +15,7 @@ from reference_explorer import ReferenceState, StateGraph
 class ClaimResult(NamedTuple):
     """The number of distinct objects checked, and the length of a shortest run that falsifies the claim."""
 
-    asked: int
+    checked: int
     false_after: int | None
 
 

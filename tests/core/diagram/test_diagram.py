@@ -10,8 +10,7 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.diagram import draw_diagram
-from precede.checker.core.diagram.labels import place_labels
-from precede.checker.core.diagram.layout import compute_layout, find_arrows
+from precede.checker.core.diagram.layout import compute_layout, find_arrows, place_labels
 from precede.checker.core.diagram.style import OFFENDER, OVERTAKEN, role_of
 from precede.checker.core.result import Counterexample, ReceiveEvent, SendEvent
 from precede.checker.core.trace import record_trace

@@ -9,8 +9,7 @@ import pytest
 
 import toy_models as toys
 from precede.checker.core.diagram import draw_diagram
-from precede.checker.core.diagram.labels import place_labels
-from precede.checker.core.diagram.layout import LANE_HEIGHT, compute_layout, find_arrows, find_bars
+from precede.checker.core.diagram.layout import LANE_HEIGHT, compute_layout, find_arrows, find_bars, place_labels
 from precede.checker.core.diagram.style import ORDINARY, SIGNAL, role_of
 from precede.checker.core.result import Counterexample, FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from toy_models import random_trace, send, trace_of

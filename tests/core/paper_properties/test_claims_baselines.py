@@ -74,7 +74,7 @@ def test_the_claims_hold(name: str, model: Model, bounds: dict[str, Any]) -> Non
     results = evaluate_claims(model, explore_cached(model, **bounds), *claims_of(name))
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == {}
     assert results
-    assert all(result.asked >= 24 for result in results.values())
+    assert all(result.checked >= 24 for result in results.values())
 
 
 REFUTED_CASES: list[Any] = [

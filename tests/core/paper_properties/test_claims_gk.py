@@ -54,7 +54,7 @@ def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
 def test_figure_3(dests: str) -> None:
     results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
     assert {id[5:]: result.false_after for id, result in results.items() if result.false_after} == FALSE_IN_FIGURE_3
-    assert all(result.asked > 160 for result in results.values() if result.false_after is None)
+    assert all(result.checked > 160 for result in results.values() if result.false_after is None)
 
 
 @pytest.mark.sweep

@@ -57,7 +57,7 @@ def test_figure_3(dests: str, saved: int) -> None:
     assert false == FALSE_BEFORE_EVENT | FALSE_AS_WORDED | FALSE_FOR_SMALLEST_MCV | FALSE_CAUSALITY_LEFT | {
         "FC-rst": saved
     }
-    assert all(result.asked > 160 for result in results.values() if result.false_after is None)
+    assert all(result.checked > 160 for result in results.values() if result.false_after is None)
 
 
 @pytest.mark.sweep

@@ -31,7 +31,7 @@ def explore_cached(model: Jang, **bounds: object) -> StateGraph:
 def test_all_but_two_claims_hold_with_three_multicasts() -> None:
     results = evaluate_claims(Jang(), explore_cached(Jang(), sends=3), *IDS)
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
-    assert all(result.asked > 40 for id, result in results.items() if id not in FALSE_CLAIMS)
+    assert all(result.checked > 40 for id, result in results.items() if id not in FALSE_CLAIMS)
 
 
 @pytest.mark.sweep

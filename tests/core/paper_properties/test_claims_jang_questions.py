@@ -50,7 +50,7 @@ def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[
     ids = (*REMOVALS, *PROOFS, *SIZES)
     results = evaluate_claims(Jang(), explore_cached(Jang(), **bounds), *ids)
     assert {id[4:]: r.false_after for id, r in results.items() if r.false_after is not None} == wrong
-    assert all(result.asked >= 120 for result in results.values() if result.false_after is None)
+    assert all(result.checked >= 120 for result in results.values() if result.false_after is None)
 
 
 def count_removals(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]]:

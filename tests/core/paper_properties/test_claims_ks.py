@@ -40,7 +40,7 @@ FALSE_CLAIMS = {"C-KS-IMPL-literal": 2}
 def test_all_claims_but_the_literal_one_hold_with_three_multicasts() -> None:
     results = evaluate_claims(KS(), explore_cached(KS()), *claims_of("ks"))
     assert {id: result.false_after for id, result in results.items() if result.false_after is not None} == FALSE_CLAIMS
-    assert all(result.asked > 40 for result in results.values() if result.false_after is None)
+    assert all(result.checked > 40 for result in results.values() if result.false_after is None)
 
 
 @pytest.mark.sweep("at-send")

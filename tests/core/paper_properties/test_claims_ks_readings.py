@@ -49,7 +49,7 @@ def test_three_multicasts() -> None:
     results = evaluate_claims(KS(), explore_cached(KS()), *IDS)
     wrong = {id.removeprefix("C-KS-"): r.false_after for id, r in results.items() if r.false_after is not None}
     assert wrong == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS
-    assert all(result.asked > 200 for result in results.values() if result.false_after is None)
+    assert all(result.checked > 200 for result in results.values() if result.false_after is None)
 
 
 @pytest.mark.sweep

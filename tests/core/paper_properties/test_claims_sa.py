@@ -65,7 +65,7 @@ def test_the_claims_hold_with_three_multicasts(K: int) -> None:
     """K = n + 1, which three processes do not exceed, and K = n - 1."""
     results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *IDS)
     assert {id for id, result in results.items() if result.false_after is not None} == set()
-    assert all(result.asked > 200 for result in results.values())
+    assert all(result.checked > 200 for result in results.values())
     assert K == 0 or refuted_by_extra_messages(SA(K=K), explore_cached(SA(K=K))) == set()
 
 

@@ -29,7 +29,7 @@ def explore_cached(model: SA, **bounds: Any) -> StateGraph:
 def test_all_encodings_are_linear_at_three_processes(K: int) -> None:
     results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *SIZES)
     assert {id for id, result in results.items() if result.false_after is not None} == set()
-    assert all(result.asked > 200 for result in results.values())
+    assert all(result.checked > 200 for result in results.values())
 
 
 ONE_EACH: Matrix = ((0, 1, 0), (0, 0, 1), (1, 0, 0))

@@ -240,5 +240,5 @@ def test_a_step_name_that_is_not_a_string_is_a_model_error():
             step = super().internal(state)
             return step and step._replace(name=7)
 
-    with pytest.raises(ModelError, match="calls a step 7: give a text as its name"):
+    with pytest.raises(ModelError, match="calls a step 7: give a string as its name"):
         trace_of(Nameless(), InternalEvent(1))
