@@ -140,13 +140,11 @@ def select_encoded_properties(properties: Iterable[object], algorithm: Algorithm
     names = []
     for property in properties:
         if not isinstance(property, str) or property not in PROPERTIES:
-            raise UsageError(
-                f"--property {getattr(property, 'name', property)}: only {', '.join(PROPERTIES)} are formulas here"
-            )
+            name = getattr(property, "name", property)
+            raise UsageError(f"--property {name}: only {', '.join(PROPERTIES)} are formulas here")
         if property == "Minimality" and not algorithm.has_facts:
-            raise UsageError(
-                f"--property Minimality: {algorithm.name} does not say what its control information asserts"
-            )
+            problem = f"--property Minimality: {algorithm.name} does not say what its control information asserts"
+            raise UsageError(problem)
         names.append(property)
     return tuple(names)
 
@@ -228,9 +226,8 @@ def check_bounded(
     )
     taken = time.perf_counter() - started
     witnesses = {found.name: build_counterexample(calls, bounds, found) for found in findings if found.is_violated}
-    stopped = next(
-        (Stopped(f.stopped, REASONS.get(f.stopped_by, StopReason.OTHER)) for f in findings if f.stopped), None
-    )
+    reasons = (Stopped(f.stopped, REASONS.get(f.stopped_by, StopReason.OTHER)) for f in findings if f.stopped)
+    stopped = next(reasons, None)
     return BoundedResult(calls, bounds, steps, findings, witnesses, stopped, taken)
 
 

@@ -3,9 +3,9 @@
 This tests Theorem 2 of Kshemkalyani and Singhal (claim KS-33) fact by fact. A *fact* ((k, t), d) says that message t of
 k must still reach d; a *holder* is a process state or a copy (a message to one destination).
 
-Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimality.minimal_facts` finds the smallest
-sufficient set of facts for it by optimisation, without knowing the model or the definition of the required facts. That
-set is then compared with both.
+Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimality.minimal_facts` finds the
+smallest sufficient set of facts for it by optimisation, without knowing the model or the definition of the required
+facts. That set is then compared with both.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import permutations
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rich.text import Text
 
@@ -36,11 +36,6 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt
 from precede.models import Fact, Packet, State
 from precede.proofs.minimality.minimal_cut import Cut, Move, SentMessage
-
-if TYPE_CHECKING:
-    from precede.proofs.minimality.minimal_cut import Cut, Move
-    from precede.proofs.minimality.minimal_facts import Optimum
-
 
 Permutation = tuple[int, ...]
 """The new numbers of the processes 1 to n."""
@@ -64,12 +59,8 @@ def cut_of_copy(processes: int, packet: Packet, past: Past) -> Cut:
 
 def is_causally_ordered(cut: Cut) -> bool:
     """Return whether the deliveries of a past can be made in causal order."""
-    return all(
-        (before, d) in cut.delivered
-        for message, d in cut.delivered
-        for before in cut.sent[message].known
-        if d in cut.sent[before].dests
-    )
+    earlier = ((before, d) for message, d in cut.delivered for before in cut.sent[message].known)
+    return all((before, d) in cut.delivered for before, d in earlier if d in cut.sent[before].dests)
 
 
 def canonicalise(cut: Cut) -> tuple[Any, Permutation]:
@@ -81,13 +72,10 @@ def _permute_cut(cut: Cut, permutation: Permutation) -> Any:
     def copies(some: Iterable[Fact]) -> tuple[Fact, ...]:
         return tuple(sorted(permute_fact(copy, permutation) for copy in some))
 
-    sent = tuple(
-        sorted(
-            (copies((m, d) for d in s.dests), copies((b, m[0]) for b in s.known), copies(s.delivered))
-            for m, s in cut.sends
-        )
+    sent = sorted(
+        (copies((m, d) for d in s.dests), copies((b, m[0]) for b in s.known), copies(s.delivered)) for m, s in cut.sends
     )
-    return sent, copies(cut.delivered), permutation[cut.at - 1], copies([cut.copy] if cut.copy else [])
+    return tuple(sent), copies(cut.delivered), permutation[cut.at - 1], copies([cut.copy] if cut.copy else [])
 
 
 def permute_fact(fact: Fact, permutation: Permutation) -> Fact:
@@ -143,6 +131,10 @@ class HolderFacts:
         return "states" if self.cut.copy is None else "copies"
 
 
+Group = list[tuple[HolderFacts, Permutation]]
+"""Holders whose pasts are equal up to a permutation of the processes, each with its permutation."""
+
+
 @dataclass(frozen=True)
 class WrongFact:
     """A fact that is redundant or missing. For a missing fact, `continuation` is a run that violates causal order
@@ -161,7 +153,8 @@ class WrongFact:
         fact = f"that {format_message_id(message)} must still reach {d}"
         if self.what == REDUNDANT:
             return f"{describe_holder(self.held.cut)} holds the fact {fact}; without it nothing goes wrong"
-        return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {describe_continuation(self.held.cut, self.continuation)}"
+        continuation = describe_continuation(self.held.cut, self.continuation)
+        return f"{describe_holder(self.held.cut)} lacks the fact {fact}; then {continuation}"
 
 
 @dataclass
@@ -347,10 +340,8 @@ def check_minimality(
     started = time.monotonic()
     deadline = None if time_limit is None else started + time_limit
     recorder = Recorder(calls)
-    explored = model_check(
-        Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None)),
-        on_progress,
-    )
+    problem = Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None))
+    explored = model_check(problem, on_progress)
     result = MinimalityResult(calls, bounds, more, disordered=recorder.disordered)
     empty = next((p.note for p in explored.properties if p.empty), None)
     result.stopped = empty if explored.complete else explored.stopped
@@ -381,10 +372,9 @@ def require_facts(calls: ModelCalls) -> None:
                          "causal order, are looked at")  # fmt: skip
 
 
-def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, list[tuple[HolderFacts, Permutation]]]:
-    """Group the holders whose pasts are equal up to a permutation of the processes, each with its permutation. The
-    smallest past comes first."""
-    groups: dict[Any, list[tuple[HolderFacts, Permutation]]] = {}
+def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, Group]:
+    """Group the holders by their canonical pasts, smallest past first."""
+    groups: dict[Any, Group] = {}
     for held in found:
         past, permutation = canonicalise(held.cut)
         groups.setdefault(past, []).append((held, permutation))
@@ -392,10 +382,7 @@ def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, list[tuple[HolderFa
 
 
 def _check_pasts(
-    result: MinimalityResult,
-    groups: Sequence[list[tuple[HolderFacts, Permutation]]],
-    deadline: float | None,
-    on_text: Callable[[str], None],
+    result: MinimalityResult, groups: Sequence[Group], deadline: float | None, on_text: Callable[[str], None]
 ) -> None:
     """Check the pasts one after the other, and record in the result why any stayed undecided."""
     from precede.proofs.framework.solver import DeadlineExceeded, Undecided, defer_signals
@@ -419,13 +406,13 @@ def _check_pasts(
         result.stopped = f"Z3 gave no answer for {len(undecided):,} of {len(groups):,} pasts: {undecided[0]}"
 
 
-def _check_past(result: MinimalityResult, group: list[tuple[HolderFacts, Permutation]], deadline: float | None) -> None:
+def _check_past(result: MinimalityResult, group: Group, deadline: float | None) -> None:
     """Find the smallest set of facts for one past, and compare the model's sets with it. Raises Undecided."""
     from precede.proofs.framework.solver import Undecided
     from precede.proofs.minimality.minimal_facts import FactMinimiser
 
     first, permutation = group[0]
-    optimum: Optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
+    optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
     result.questions += optimum.questions
     result.pasts_decided += 1
     size = len(group)

@@ -68,14 +68,11 @@ def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
         run.apply(event)
     property = problem.properties[0]
     if isinstance(property, UserProperty):
-        witness = Counterexample(schedule, f"{property.name} does not hold at the end of the run that Z3 finds")
-        return record_trace(
-            problem.calls, problem.bounds, schedule, property=property.name, witness=witness, source=Z3_TRACE_SOURCE
-        )
-    witness = explain_violation(run, property, schedule)
-    return record_trace(
-        problem.calls, problem.bounds, schedule, property=property, witness=witness, source=Z3_TRACE_SOURCE
-    )
+        name = property.name
+        witness = Counterexample(schedule, f"{name} does not hold at the end of the run that Z3 finds")
+    else:
+        name, witness = property, explain_violation(run, property, schedule)
+    return record_trace(problem.calls, problem.bounds, schedule, property=name, witness=witness, source=Z3_TRACE_SOURCE)
 
 
 def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
@@ -135,9 +132,7 @@ def holds_at_end(claim: UserProperty, run: Run, before: dict[int, LocalState], l
         return all(evaluate(model=model, process=p, state=local.state, past=local.past) for p, local in locals_)
     if claim.kind == "packet":
         sent = [(t.packet, t.sent) for t in run.in_transit.values() if t.sent is not None]
-        return all(
-            evaluate(model=model, packet=packet, past=s.past) for packet, s in sent if isinstance(packet, Packet)
-        )
+        return all(evaluate(model=model, packet=x, past=s.past) for x, s in sent if isinstance(x, Packet))
     if last is None:
         return True
     ((p, after),) = last.states

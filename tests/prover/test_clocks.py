@@ -10,9 +10,9 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent, required_on_copy
+from precede.checker.prover.invariants.base import axioms, templates
 from precede.checker.prover.invariants.base import axioms as clock_axioms
-from precede.checker.prover.invariants.base import group_counters, templates
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.evaluation import Interpretation
 from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
 from precede.models import Message
@@ -77,9 +77,9 @@ def random_run(bounds, chance, ticks=False):
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     answers, axioms = (
         set(),
-        {step: clock_axioms.axioms(step, load) + group_counters.group_axioms(step) for step in ("send", "receive")},
+        {step: clock_axioms.step_axioms(step, load) + axioms.group_axioms(step) for step in ("send", "receive")},
     )
-    timeless = group_counters.group_axioms("start")
+    timeless = axioms.group_axioms("start")
     axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
     for seed in range(runs):
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
@@ -92,7 +92,7 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             clock_axioms.LATEST: {at: max(found, default=0) for at, found in going.items()},
             clock_axioms.COUNT_TO: {at: len(found) for at, found in going.items()},
             clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in places},
-            **group_counters.tabulate_counters(s.message for s in sent.values()),
+            **axioms.tabulate_counters(s.message for s in sent.values()),
         }
         world = Interpretation(bounds.processes, numbers, tables, {})
         assert all(map(world.evaluate, timeless))
@@ -106,7 +106,7 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
                 return {((q, n), e) for q, n, e in places if world.evaluate(term, {k: q, t: n, d: e})}
 
             assert facts(clock_axioms.STATE_PAST.required(k, t, d)) == past.required()
-            assert facts(f.and_(DEST(k, t, d), f.le(t, clock_axioms.STATE_PAST.seen(k, d)))) == past.delivered
+            assert facts(smt.and_(DEST(k, t, d), smt.le(t, clock_axioms.STATE_PAST.seen(k, d)))) == past.delivered
             after = past.after_send(s.message)
             if step == "receive":
                 missing, after = s.past.to(p) - past.delivered_at(p), past.after_delivery(s, p)

@@ -23,21 +23,21 @@ from precede.checker.prover.invariants.base.axioms import (
 )
 from precede.checker.prover.invariants.network import axioms as network_axioms
 from precede.checker.prover.invariants.network.axioms import KNOWN
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.solver import check_implication
 from precede.checker.prover.smt.terms import ONE, ZERO, and_, eq, exists, forall, implies, ite, le, not_, or_
 from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER
 
-P, N = f.PROCESS, f.INT
-HAS_SEND = f.Symbol("the past of q has the send of k.t", (P, P, N), f.BOOL)
-HAS_DELIVERY = f.Symbol("the past of q has the delivery of k.t at d", (P, P, N, P), f.BOOL)
-SEND_BEFORE = f.Symbol("the past of q.u has the send of k.t", (P, N, P, N), f.BOOL)
-DELIVERY_BEFORE = f.Symbol("the past of q.u has the delivery of k.t at d", (P, N, P, N, P), f.BOOL)
+P, N = smt.PROCESS, smt.INT
+HAS_SEND = smt.Symbol("the past of q has the send of k.t", (P, P, N), smt.BOOL)
+HAS_DELIVERY = smt.Symbol("the past of q has the delivery of k.t at d", (P, P, N, P), smt.BOOL)
+SEND_BEFORE = smt.Symbol("the past of q.u has the send of k.t", (P, N, P, N), smt.BOOL)
+DELIVERY_BEFORE = smt.Symbol("the past of q.u has the delivery of k.t at d", (P, N, P, N, P), smt.BOOL)
 
 
 def unproved_goals(given, goals, works=(200_000, 1_000_000, 1_000_000, 5_000_000)):
     attempts = list(enumerate(works))
-    assert not check_implication(given, f.FALSE, resource_limit=50_000).follows
+    assert not check_implication(given, smt.FALSE, resource_limit=50_000).follows
     return [
         i
         for i, goal in enumerate(goals)
@@ -56,13 +56,13 @@ def for_all_sent(bound, formula):
 
 ADDRESSES = forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d)))))
 LOADS = {
-    "multicast": f.TRUE,
+    "multicast": smt.TRUE,
     "unicast": forall([k, t, d, q], implies(and_(DEST(k, t, d), DEST(k, t, q)), eq(d, q))),
     "broadcast": forall([k, t, d], implies(and_(le(ONE, t), not_(eq(k, d))), DEST(k, t, d))),
 }
 VECTORS = [
     forall([q, k], and_(le(ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
-    for_all_sent([k], and_(le(ZERO, CLOCK(q, u, k)), implies(eq(k, q), eq(CLOCK(q, u, k), f.plus(u, -1))))),
+    for_all_sent([k], and_(le(ZERO, CLOCK(q, u, k)), implies(eq(k, q), eq(CLOCK(q, u, k), smt.plus(u, -1))))),
     forall([d, q, u, k], implies(within(u, KNOWN(d, q)), le(CLOCK(q, u, k), KNOWN(d, k)))),
     for_all_sent([k, t, d], implies(within(t, CLOCK(q, u, k)), le(CLOCK(k, t, d), CLOCK(q, u, d)))),
 ]
@@ -80,7 +80,7 @@ def as_definitions(functions):
 
 
 def expand_sets(term):
-    return f.expand(term, as_definitions(SETS))
+    return smt.expand(term, as_definitions(SETS))
 
 
 def is_missing(k, t):
@@ -91,7 +91,7 @@ IS_DUE = forall([k, t], not_(is_missing(k, t)))
 GUARDS = {
     "start": [],
     "send": [
-        eq(NUMBER, f.plus(KNOWN(ME, ME), 1)),
+        eq(NUMBER, smt.plus(KNOWN(ME, ME), 1)),
         forall([k], eq(CLOCK(ME, NUMBER, k), KNOWN(ME, k))),
         exists([d], DEST(ME, NUMBER, d)),
     ],
@@ -102,13 +102,13 @@ GUARDS = {
     ],
 }
 UPDATES = {
-    "start": {KNOWN: lambda *_: ZERO, HAS_SEND: lambda *_: f.FALSE, HAS_DELIVERY: lambda *_: f.FALSE},
+    "start": {KNOWN: lambda *_: ZERO, HAS_SEND: lambda *_: smt.FALSE, HAS_DELIVERY: lambda *_: smt.FALSE},
     "send": {
-        KNOWN: lambda q, k: ite(f.all_equal((q, k), (ME, ME)), NUMBER, KNOWN(q, k)),
-        HAS_SEND: lambda *x: or_(HAS_SEND(*x), f.all_equal(x, (ME, ME, NUMBER))),
-        SEND_BEFORE: lambda *x: ite(f.all_equal(x[:2], (ME, NUMBER)), HAS_SEND(ME, *x[2:]), SEND_BEFORE(*x)),
+        KNOWN: lambda q, k: ite(smt.all_equal((q, k), (ME, ME)), NUMBER, KNOWN(q, k)),
+        HAS_SEND: lambda *x: or_(HAS_SEND(*x), smt.all_equal(x, (ME, ME, NUMBER))),
+        SEND_BEFORE: lambda *x: ite(smt.all_equal(x[:2], (ME, NUMBER)), HAS_SEND(ME, *x[2:]), SEND_BEFORE(*x)),
         DELIVERY_BEFORE: lambda *x: ite(
-            f.all_equal(x[:2], (ME, NUMBER)), HAS_DELIVERY(ME, *x[2:]), DELIVERY_BEFORE(*x)
+            smt.all_equal(x[:2], (ME, NUMBER)), HAS_DELIVERY(ME, *x[2:]), DELIVERY_BEFORE(*x)
         ),
     },
     "receive": {
@@ -116,11 +116,11 @@ UPDATES = {
             eq(q, ME), network_axioms.to_global(clock_axioms.PAST_AFTER["receive"].known(k)), KNOWN(q, k)
         ),
         HAS_SEND: lambda q, *x: or_(
-            HAS_SEND(q, *x), and_(eq(q, ME), or_(SEND_BEFORE(SENDER, NUMBER, *x), f.all_equal(x, (SENDER, NUMBER))))
+            HAS_SEND(q, *x), and_(eq(q, ME), or_(SEND_BEFORE(SENDER, NUMBER, *x), smt.all_equal(x, (SENDER, NUMBER))))
         ),
         HAS_DELIVERY: lambda q, *x: or_(
             HAS_DELIVERY(q, *x),
-            and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), f.all_equal(x, network_axioms.THIS))),
+            and_(eq(q, ME), or_(DELIVERY_BEFORE(SENDER, NUMBER, *x), smt.all_equal(x, network_axioms.THIS))),
         ),
     },
 }
@@ -130,9 +130,9 @@ def preservation_goals(step):
     goals = list(VECTORS)
     for symbol, meaning in as_definitions(SETS).items():
         sender, number, *_ = symbol.axes
-        is_sent = within(number, KNOWN(sender, sender)) if number.sort == N else f.TRUE
+        is_sent = within(number, KNOWN(sender, sender)) if number.sort == N else smt.TRUE
         goals.append(forall(symbol.axes, implies(is_sent, eq(symbol(*symbol.axes), meaning))))
-    return [expand_sets(f.expand(goal, as_definitions(UPDATES[step]))) for goal in goals]
+    return [expand_sets(smt.expand(goal, as_definitions(UPDATES[step]))) for goal in goals]
 
 
 @pytest.mark.parametrize("step", UPDATES)
@@ -150,10 +150,10 @@ def test_counts_do_not_describe_pasts_after_an_early_delivery():
 
 def recursion(k, t, d):
     """The definitions of `latest` and `amount`, at t >= 1."""
-    before = k, f.plus(t, -1), d
+    before = k, smt.plus(t, -1), d
     return and_(
         eq(LATEST(k, t, d), ite(DEST(k, t, d), t, LATEST(*before))),
-        eq(COUNT_TO(k, t, d), ite(DEST(k, t, d), f.plus(COUNT_TO(*before), 1), COUNT_TO(*before))),
+        eq(COUNT_TO(k, t, d), ite(DEST(k, t, d), smt.plus(COUNT_TO(*before), 1), COUNT_TO(*before))),
     )
 
 
@@ -161,22 +161,22 @@ def recursion(k, t, d):
 @pytest.mark.parametrize("load", ["multicast", "broadcast"])
 def test_the_axioms_of_latest_and_amount_follow_by_induction(load):
     to_all = [
-        implies(le(ZERO, t), eq(s(k, t, d), f.expand(s(k, t, d), clock_axioms.BROADCAST_DEFINITIONS)))
+        implies(le(ZERO, t), eq(s(k, t, d), smt.expand(s(k, t, d), clock_axioms.BROADCAST_DEFINITIONS)))
         for s in clock_axioms.BROADCAST_DEFINITIONS
     ]
     axioms = [forall([k, t, d], one) for one in to_all] if load == "broadcast" else clock_axioms.COUNTER_AXIOMS
 
     def up_to(n):
-        opened = (f.open_binder(not_(axiom)) for axiom in axioms)
+        opened = (smt.open_binder(not_(axiom)) for axiom in axioms)
         return [not_(exists(bound, and_(wrong, *(le(x, n) for x in bound if x.sort == N)))) for bound, wrong in opened]
 
     given = [
         ADDRESSES,
         LOADS[load],
-        forall([k, d], f.all_equal((LATEST(k, ZERO, d), COUNT_TO(k, ZERO, d)), (ZERO, ZERO))),
+        forall([k, d], smt.all_equal((LATEST(k, ZERO, d), COUNT_TO(k, ZERO, d)), (ZERO, ZERO))),
     ]
     assert unproved_goals(given, up_to(ZERO)) == []
-    given += [le(ONE, NUMBER), forall([k, d], recursion(k, NUMBER, d)), *up_to(f.plus(NUMBER, -1))]
+    given += [le(ONE, NUMBER), forall([k, d], recursion(k, NUMBER, d)), *up_to(smt.plus(NUMBER, -1))]
     assert unproved_goals(given, up_to(NUMBER)) == []
 
 
@@ -201,12 +201,12 @@ def underived_goals(step, load, goals):
             else [x for x in (*pasts, *clock_axioms.COUNTER_AXIOMS) if x.symbols <= symbols]
         )
         if goal.op == "not" and goal.args[0].op == "exists" and {STATE_PAST.followed, COPY_PAST.followed} & symbols:
-            bound, wrong = f.open_binder(goal.args[0])  # lead Z3 to the latest message of each process in the goal
+            bound, wrong = smt.open_binder(goal.args[0])  # lead Z3 to the latest message of each process in the goal
             latest = [CLOCK(p, cut.known(p), p) for p in bound if p.sort == P for cut in (STATE_PAST, COPY_PAST)]
-            goal, used = not_(wrong), [*used, *(eq(f.fresh(N), one) for one in latest)]
+            goal, used = not_(wrong), [*used, *(eq(smt.fresh(N), one) for one in latest)]
         given = [network_axioms.to_global(x) for x in (ADDRESSES, LOADS[load], *VECTORS, *GUARDS.get(step, ()), *used)]
-        given = [f.expand(x, clock_axioms.BROADCAST_DEFINITIONS) for x in given] if load == "broadcast" else given
-        failed += [i for _ in unproved_goals(given, f.conjuncts(network_axioms.to_global(goal)))]
+        given = [smt.expand(x, clock_axioms.BROADCAST_DEFINITIONS) for x in given] if load == "broadcast" else given
+        failed += [i for _ in unproved_goals(given, smt.conjuncts(network_axioms.to_global(goal)))]
     return failed
 
 
@@ -215,8 +215,10 @@ def underived_goals(step, load, goals):
 @pytest.mark.parametrize("load", LOADS)
 def test_every_other_axiom_follows_from_the_definitions(step, load):
     """Only the axioms that number the processes from 1 to n are left out."""
-    done = [*clock_axioms.COUNTER_AXIOMS, *(clock_axioms.axioms(step, "multicast") if load != "multicast" else ())]
-    goals = [axiom for axiom in clock_axioms.axioms(step, load) if axiom not in done and f.RANK not in axiom.symbols]
+    done = [*clock_axioms.COUNTER_AXIOMS, *(clock_axioms.step_axioms(step, "multicast") if load != "multicast" else ())]
+    goals = [
+        axiom for axiom in clock_axioms.step_axioms(step, load) if axiom not in done and smt.RANK not in axiom.symbols
+    ]
     assert goals and underived_goals(step, load, goals) == []
 
 
@@ -236,6 +238,6 @@ def test_due_and_required_agree_with_their_set_definitions():
         eq(IS_DUE, network_axioms.DELIVERABLE),
         eq(forall([t], not_(is_missing(SENDER, t))), clock_axioms.IN_FIFO_ORDER),
         eq(expand_sets(required), STATE_PAST.required(k, t, d)),
-        *(implies(is_last, part) for part in f.conjuncts(clock_axioms.last_missing(k, t))),
+        *(implies(is_last, part) for part in smt.conjuncts(clock_axioms.last_missing(k, t))),
     ]
     assert underived_goals("receive", "multicast", goals) == []

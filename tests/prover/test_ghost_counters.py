@@ -12,7 +12,7 @@ from precede.checker.prover.invariants.ghost_counters.conditions import GhostCon
 from precede.checker.prover.invariants.ghost_counters.sampling import KNOWN, PACKETS, GhostObserver
 from precede.checker.prover.invariants.network import axioms as network_axioms
 from precede.checker.prover.invariants.network.sampling import bind_queue_heads, bind_solutions, random_events
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.symexec.algorithm import DEST, NUMBER
 from precede.checker.prover.symexec.prompt_protocol import translate_prompt
 
@@ -40,8 +40,8 @@ def interpretation_at(counted, end, p, transit=None):
     """Return the finite interpretation at a process. Immutable functions get their values from the run's `end`."""
     world = counted.interpret(p, transit)
     world.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
-    behind, everyone = world.tables[axioms.PACKET_PAST], world.domains[f.PROCESS]
-    world.domains[f.INT] = numbers = range(-1, max(world.domains[f.INT]) + 2)
+    behind, everyone = world.tables[axioms.PACKET_PAST], world.domains[smt.PROCESS]
+    world.domains[smt.INT] = numbers = range(-1, max(world.domains[smt.INT]) + 2)
     world.tables[axioms.PACKET_PAST] = {
         (q, d, u, k): behind.get((q, d, min(u, end.counters[PACKETS].get((q, d), 0)), k), 0)
         for q, d, u, k in product(everyone, everyone, numbers, everyone)
@@ -50,7 +50,7 @@ def interpretation_at(counted, end, p, transit=None):
 
 
 def axioms_hold(conditions, world, step, kind=None):
-    given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), f.TRUE, ""), USED)
+    given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), smt.TRUE, ""), USED)
     assert set(given) >= set(axioms.ghost_axioms(step))
     given += conditions.token.consequences(step, kind) if conditions.token else ()
     return all(world.evaluate(conditions.finalise(x)) for x in given)
@@ -98,10 +98,10 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
         if waiting := after.run.in_transit.values():
             oldest = min(waiting, key=lambda one: sum(after.at_departure[one.number][THEN[0]].values()))
             offered = interpretation_at(after, end, oldest.packet.to, oldest)
-            assert offered.evaluate(f.and_(axioms.EARLIER_DELIVERED, axioms.EARLIER_TAKEN))
-        place = f.fresh(f.INT)
+            assert offered.evaluate(smt.and_(axioms.EARLIER_DELIVERED, axioms.EARLIER_TAKEN))
+        place = smt.fresh(smt.INT)
         assert all(
-            other.evaluate(f.exists([place], axioms.first_own_above(f.constant(x), place))) for x in range(-1, 4)
+            other.evaluate(smt.exists([place], axioms.first_own_above(smt.constant(x), place))) for x in range(-1, 4)
         )
         seen.add(handler.name)
     assert seen >= {"send", "receive", "signal"}

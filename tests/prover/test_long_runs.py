@@ -156,7 +156,9 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
 
 
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
-    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, way, samples: (self.outcome.names, []))
+    monkeypatch.setattr(
+        theorem._ProofAttempt, "_prove_by_induction", lambda self, way, samples: (self.outcome.names, [])
+    )
     found = prove(Crowded, sends=2, effort=100, trace=tmp_path / "trace.json")
     assert (found.verdict, found.exit_code) == ("violated", 12) and (tmp_path / "trace.json").exists()
     assert "in a long run (random traffic) of 22 processes" in str(found) and found.explanation in str(found)

@@ -107,7 +107,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     attempts = {"ks": None, "jang": None, "ks-hardware": None, "prs": 3, "bss-groups": None}.get(
         name, 2
     )  # enough for the unchanged model
-    monkeypatch.setattr(houdini, "ATTEMPTS", houdini.ATTEMPTS[:attempts])
+    monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:attempts])
     assert is_proved(build_problem(name), facts)
     for number, (change, source) in enumerate(mutants(source_of(name))):
         model = write_mutant(tmp_path, number, source, name)
@@ -181,7 +181,7 @@ def is_implied(conditions, condition, facts):
 def is_contradictory(formula):
     answers = (
         check_implication([formula], terms.FALSE, resource_limit=w, seed=s).follows
-        for s, w in enumerate(houdini.ATTEMPTS)
+        for s, w in enumerate(houdini.RESOURCE_LIMITS)
     )
     return next((answer for answer in answers if answer is not None), False)
 

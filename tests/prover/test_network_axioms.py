@@ -11,7 +11,7 @@ from precede.checker.prover.invariants.base.axioms import CLOCK, COUNT_TO
 from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.invariants.network.conditions import NetworkConditions
 from precede.checker.prover.invariants.network.sampling import Observer, bind_solutions, random_events
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.symexec.algorithm import DEST, NUMBER, SENDER
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.protocol import translate_protocol
@@ -29,7 +29,7 @@ class Chatty(provable_protocols.Numbers):
 def describes(conditions, step, world, after):
     """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
     given = [
-        *axioms.called(conditions.protocol, step.handler),
+        *axioms.call_hypotheses(conditions.protocol, step.handler),
         *conditions.step_hypotheses(step),
         *(x for _, x in step.copy_constraints),
     ]
@@ -45,7 +45,7 @@ def describes(conditions, step, world, after):
             for s in changed
             for at in product(*(world.domains[sort] for sort in s.takes))
         )
-        for _ in bind_solutions(world, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(f.and_(*given)))
+        for _ in bind_solutions(world, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(smt.and_(*given)))
     )
 
 

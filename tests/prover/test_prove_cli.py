@@ -69,7 +69,7 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     pytest.param("Forgetful", "CausalOrder", "one copy of the message to each destination", marks=sweep),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(prove, monkeypatch, model, name, reason):
-    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, "--dests=broadcast")
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and reason in found["properties"][name]["reason"]
     assert [lost["step"] for lost in found["lost"][:1]] == ["send"] * (model == "Byte")
@@ -82,11 +82,11 @@ def test_nothing_is_proved_without_a_send_or_without_time(prove):
 
 @pytest.mark.parametrize("stop", [TimeoutError, KeyboardInterrupt])
 def test_a_model_is_not_outside_the_subset_while_a_theory_is_left_to_try(prove, monkeypatch, stop):
-    def approaches(*_):
+    def choose_strategies(*_):
         yield theorem.Unsupported("the first theory does not fit")
         raise stop
 
-    monkeypatch.setattr(theorem, "approaches", approaches)
+    monkeypatch.setattr(theorem, "choose_strategies", choose_strategies)
     found = prove("bss")
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and found["stopped"]
 
@@ -105,7 +105,7 @@ def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(prove, mon
 
 @sweep
 def test_contradictory_axioms_prove_nothing(prove, monkeypatch):
-    monkeypatch.setattr(axioms, "axioms", lambda step, load: [terms.FALSE])
+    monkeypatch.setattr(axioms, "step_axioms", lambda step, load: [terms.FALSE])
     found = prove("bss")
     assert found["verdict"] == "open" and "contradict" in found["stopped"]
 
@@ -113,7 +113,7 @@ def test_contradictory_axioms_prove_nothing(prove, monkeypatch):
 @sweep
 def test_a_false_invariant_is_caught_by_the_exploration(prove, monkeypatch):
     false = houdini.Conjunct("state", terms.le(axioms.STATE_PAST.known(axioms.ME), terms.ONE), "at most one send")
-    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    monkeypatch.setattr(theorem._ProofAttempt, "_prove_by_induction", lambda self, *_: (self.outcome.names, [false]))
     found = prove("bss")
     assert found["verdict"] == "open" and "false in a run" in found["stopped"]
 
@@ -142,7 +142,7 @@ def test_a_usage_error_is_one_line(capsys, words):
 
 @sweep
 def test_every_claim_leads_to_its_formulas():
-    from precede.checker.prover.claim_text import describe_claim
+    from precede.checker.prover.claim_proofs import describe_claim
     from precede.proofs.catalog import THEOREMS
 
     for claim in THEOREMS:

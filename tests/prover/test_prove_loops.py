@@ -13,7 +13,7 @@ from precede import prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import sampling
-from precede.checker.prover.invariants.network.loop_conditions import LOOP_TERMINATES, NONE_DELIVERABLE
+from precede.checker.prover.invariants.network.conditions import LOOP_TERMINATES, NONE_DELIVERABLE
 from precede.checker.prover.invariants.network.sampling import IteratingObserver, sample_protocol
 from precede.checker.prover.smt import terms
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
@@ -55,7 +55,7 @@ def test_each_python_step_is_a_move_followed_by_iterations(model):
 
 def test_a_wrong_order_of_the_copies_of_one_step_differs_from_python(monkeypatch):
     assert compare_with_python(loops.Window).calls > 30
-    monkeypatch.setattr(sampling, "in_order", lambda move: terms.TRUE)
+    monkeypatch.setattr(sampling, "transmits_in_order", lambda move: terms.TRUE)
     with pytest.raises(Unsupported, match="signal differ from Python"):
         compare_with_python(loops.Window)
 
@@ -106,16 +106,18 @@ def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, 
 @pytest.mark.parametrize(("name", "old", "new", "proved", "named"), [
     ("Walrus", "(p, clock)]", "(p, clock) or p.message.number == 1000]", [], "as long as causal order demands"),
     ("Matrix", "max(sent[k][d], stamp[k][d])", "max(sent[k][d], stamp[k][d] % 256)", [], "lost at a turn"),
-    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return", SAFE, NONE_DELIVERABLE),
+    ("Progress", "    progress = True\n        return", "    progress = p.sender < 50\n        return",
+     SAFE, NONE_DELIVERABLE),
     ("Helpers", "if not deliverable", "if packet.to == 50 or not deliverable", SAFE, NONE_DELIVERABLE),
-    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}", SAFE, LOOP_TERMINATES),
+    ("Walrus", "buffer -= {packet}", "if packet.to == 50: continue\n            buffer -= {packet}",
+     SAFE, LOOP_TERMINATES),
     ("Walrus", "        while ready := [p for p in buffer if deliverable(p, clock)]:\n",
      "        turns = 0\n        while ready := [p for p in buffer if deliverable(p, clock) and turns < 100]:\n"
      "            turns += 1\n", SAFE, NONE_DELIVERABLE),
     ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
-    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 

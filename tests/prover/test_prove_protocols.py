@@ -7,7 +7,7 @@ from precede import prove
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.network import axioms
 from precede.checker.prover.smt import terms
-from precede.checker.prover.symexec import queues
+from precede.checker.prover.symexec import item_order
 from precede.checker.support.errors import UsageError
 
 sweep = pytest.mark.sweep
@@ -48,17 +48,17 @@ def test_correct_protocols_are_proved_without_hints(words):
     ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
-    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 
 
 def test_a_symbolic_execution_bug_is_caught_by_comparison_with_python(monkeypatch):
-    monkeypatch.setattr(queues.HeadChoices, "sliced", lambda self, queue, start, stop: queue)
+    monkeypatch.setattr(item_order.HeadChoices, "get_slice", lambda self, queue, start, stop: queue)
     assert "internal differ from Python" in prove(protocols.Outbox, sends=1)
 
 
 @sweep
 def test_contradictory_hypotheses_prove_nothing(monkeypatch):
-    monkeypatch.setattr(axioms, "called", lambda protocol, handler: (terms.FALSE,))
+    monkeypatch.setattr(axioms, "call_hypotheses", lambda protocol, handler: (terms.FALSE,))
     assert "contradict" in prove(protocols.Flag, sends=2).stopped

@@ -126,7 +126,7 @@ class Wrapping(signals.Ledger):
     (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
-    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
 
@@ -171,19 +171,21 @@ def test_a_recursion_is_supported_only_if_it_is_a_sequence_of_iterations(tmp_pat
 
 @sweep
 def test_lost_iterations_are_caught_by_comparison_with_python(monkeypatch):
-    monkeypatch.setattr(recursion, "stored_in", lambda *args, old=recursion.stored_in: _without_iterations(old, *args))
+    monkeypatch.setattr(
+        recursion, "find_result_fields", lambda *args, old=recursion.find_result_fields: _without_iterations(old, *args)
+    )
     assert "differ from Python" in run_prove("sa")
 
 
-def _without_iterations(stored_in, use, *rest):
+def _without_iterations(find_result_fields, use, *rest):
     use.recursion.iterations = []
-    return stored_in(use, *rest)
+    return find_result_fields(use, *rest)
 
 
 @sweep
 def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
     false = Conjunct(SYSTEM, terms.FALSE, "")
-    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda self, *_: (self.outcome.names, [false]))
+    monkeypatch.setattr(theorem._ProofAttempt, "_prove_by_induction", lambda self, *_: (self.outcome.names, [false]))
     assert "false in a run" in run_prove("Floor").stopped
 
 

@@ -10,7 +10,7 @@ from precede import prove
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
-from precede.checker.prover.invariants.strategies import approaches
+from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order import axioms
 from precede.checker.prover.invariants.weak_order.sampling import sample_weak
 from precede.checker.prover.smt import terms
@@ -80,9 +80,9 @@ def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch
     question = parse_problem(words)
     found = theorem.prove_model(question, seeds=1)
     assert found.verdict == "violated" and found.trace
-    monkeypatch.setattr(houdini, "ATTEMPTS", houdini.ATTEMPTS[:2])
-    (way,) = approaches(found.question, (), lambda text: None)
-    proved, _ = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(way, way.sample_runs())
+    monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:2])
+    (way,) = choose_strategies(found.question, (), lambda text: None)
+    proved, _ = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._prove_by_induction(way, way.sample_runs())
     assert not set(proved) & set(found.violated)
 
 
@@ -121,10 +121,10 @@ def test_a_random_run_reports_a_dependency_on_a_later_event():
 @sweep
 @pytest.mark.parametrize("holder", axioms.VIEWS)
 def test_a_false_invariant_is_caught_by_the_exploration(holder, monkeypatch):
-    k, induction = terms.fresh(terms.PROCESS), theorem._ProofAttempt._induction
+    k, induction = terms.fresh(terms.PROCESS), theorem._ProofAttempt._prove_by_induction
     nothing = terms.forall([k], terms.eq(axioms.VIEWS[holder].awaited.known(k), terms.ZERO))
     false = [houdini.Conjunct(holder, nothing, "no message is awaited")]
-    monkeypatch.setattr(theorem._ProofAttempt, "_induction", lambda *args: (induction(*args)[0], false))
+    monkeypatch.setattr(theorem._ProofAttempt, "_prove_by_induction", lambda *args: (induction(*args)[0], false))
     found = prove(own.Transposed, sends=2, seeds=1)
     assert found.verdict == "open" and "false in a run" in found.stopped
 
@@ -146,6 +146,6 @@ def test_minimality_is_refused_under_semantic_order():
     (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
 ])  # fmt: skip
 def test_a_bug_that_only_long_runs_show_leaves_the_theorem_open(model, reason, monkeypatch):
-    monkeypatch.setattr(theorem, "SOUGHT_RUNS", 2)
+    monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, property="CausalOrder" if model.semantic else "C-KS-L8").result
     assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

@@ -10,23 +10,23 @@ from random import Random
 
 import pytest
 
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.evaluation import Interpretation
-from precede.checker.prover.smt.groups import MEMBER, group
 from precede.checker.prover.smt.solver import check_implication, is_valid, operator_axioms
+from precede.checker.prover.smt.terms import MEMBER, group
 from precede.checker.prover.symexec import shapes
 from precede.checker.prover.symexec.concrete import ValueReader, tabulate
 from precede.checker.prover.symexec.interpreter import Interpreter
 from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
 from precede.checker.prover.symexec.values import Unsupported
 
-NUMBER, PROCESS = Scalar(f.INT), Scalar(f.PROCESS)
+NUMBER, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR = Vector(tuple, NUMBER)
 PAIRS = Entries(frozenset, Fields(tuple, (PROCESS, NUMBER)))
 ARGUMENTS = Fields(
     tuple,
     (
-        Fixed(f.PROCESS_COUNT),
+        Fixed(smt.PROCESS_COUNT),
         PROCESS,
         PROCESS,
         VECTOR,
@@ -59,7 +59,7 @@ def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1
         arguments, tables = (n, *chance.choices(everyone, k=2), V, W, tuple(M), D, S), {}
         tabulate(ARGUMENTS, arguments, "in", tables)
         world = Interpretation(n, numbers, tables, {})
-        if all(world.evaluate(f.forall(list(o.formula.free), o.formula)) for o in obligations):
+        if all(world.evaluate(smt.forall(list(o.formula.free), o.formula)) for o in obligations):
             assert ValueReader(cells, world).read(shape, "out") == code(*arguments), arguments
             count += 1
     return count
@@ -246,23 +246,30 @@ def test_random_programs_are_translated_exactly_or_refused(tmp_path, count):
 
 
 def test_z3_reads_the_operators_as_python_does():
-    x, y = f.fresh(f.INT), f.fresh(f.INT)
+    x, y = smt.fresh(smt.INT), smt.fresh(smt.INT)
     for op, wanted in {"+": -4, "-": -10, "*": -21, "div": -3, "mod": 2, "max": 3, "min": -7}.items():
         assert is_valid(
-            f.implies(f.eq(x, f.constant(-7)), f.eq(f.arithmetic(op, x, f.constant(3)), f.constant(wanted)))
+            smt.implies(
+                smt.eq(x, smt.constant(-7)), smt.eq(smt.arithmetic(op, x, smt.constant(3)), smt.constant(wanted))
+            )
         )
-    member = f.Symbol("member", (f.INT,), f.BOOL)
-    top = f.greatest(y, member(y))
-    assert is_valid(f.implies(member(x), f.and_(member(top), f.le(x, top))))
+    member = smt.Symbol("member", (smt.INT,), smt.BOOL)
+    top = smt.greatest(y, member(y))
+    assert is_valid(smt.implies(member(x), smt.and_(member(top), smt.le(x, top))))
     assert check_implication((), member(top), resource_limit=10**5).follows is False
-    assert check_implication((), f.implies(member(x), member(top)), resource_limit=1).follows is None
+    assert check_implication((), smt.implies(member(x), member(top)), resource_limit=1).follows is None
 
 
 def test_the_axioms_of_sums_groups_and_numbers_are_true_of_random_values():
-    p, q, x = f.fresh(f.PROCESS), f.fresh(f.PROCESS), f.fresh(f.INT)
-    M, chance = f.Symbol("M", (f.PROCESS, f.PROCESS), f.INT), Random(0)
-    test = f.lt(x, M(p, q))
-    operators = [f.sum_([p], M(p, q)), f.sum_([p], f.ite(test, f.ONE, f.ZERO)), f.process_of(x), group(p, test)]
+    p, q, x = smt.fresh(smt.PROCESS), smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+    M, chance = smt.Symbol("M", (smt.PROCESS, smt.PROCESS), smt.INT), Random(0)
+    test = smt.lt(x, M(p, q))
+    operators = [
+        smt.sum_([p], M(p, q)),
+        smt.sum_([p], smt.ite(test, smt.ONE, smt.ZERO)),
+        smt.process_of(x),
+        group(p, test),
+    ]
     axioms = [axiom for term in operators for axiom in operator_axioms(term)]
     assert len(axioms) == 9
     for n in (1, 2, 3, 4) * 10:
@@ -271,6 +278,6 @@ def test_the_axioms_of_sums_groups_and_numbers_are_true_of_random_values():
 
 
 def test_a_quantifier_over_many_variables_finds_the_members_of_a_group():
-    g, p, q = map(f.fresh, (f.GROUP, f.PROCESS, f.PROCESS))
-    two = f.exists([g, p, q], f.and_(MEMBER(g, p), MEMBER(g, q), f.not_(f.eq(p, q))))
+    g, p, q = map(smt.fresh, (smt.GROUP, smt.PROCESS, smt.PROCESS))
+    two = smt.exists([g, p, q], smt.and_(MEMBER(g, p), MEMBER(g, q), smt.not_(smt.eq(p, q))))
     assert [Interpretation(n, [0], {}, {}).evaluate(two) for n in (1, 2)] == [False, True]

@@ -23,7 +23,7 @@ from precede.checker.prover.invariants.strategies import (
     DeltaStrategy,
     NetworkStrategy,
     WeakOrderStrategy,
-    approaches,
+    choose_strategies,
 )
 from precede.checker.prover.invariants.weak_order.conditions import WeakConditions
 from precede.checker.prover.long_runs import run_long
@@ -92,8 +92,8 @@ def conditions_of(question, way):
 
 def prove_original(case):
     found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
-    way = next(way for way in approaches(found.question, (), lambda text: None) if type(way) is case.strategy)
-    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._induction(
+    way = next(way for way in choose_strategies(found.question, (), lambda text: None) if type(way) is case.strategy)
+    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._prove_by_induction(
         way, way.sample_runs()
     )
     assert found.verdict == "proved", found.reasons

@@ -15,7 +15,7 @@ from cpython_comparison import compare_function, compare_model, load
 from precede.checker.core.loading import load_model
 from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants.base.user_properties import translate_property
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.solver import is_valid
 from precede.checker.prover.symexec.algorithm import CONTROL, NUMBER, translate_direct
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
@@ -48,7 +48,10 @@ def test_a_wrong_model_is_refused_at_its_line(name):
 def test_the_formulas_of_a_cached_method_reset_the_stamp_at_message_256():
     cells = translate_direct(load_model(f"{CASES}/a1_cached_method.py:M").model).send.cells
     (stamp,) = (cell.value for cell in cells if cell.symbol.name == CONTROL)
-    assert [is_valid(f.implies(f.eq(NUMBER, f.constant(x)), f.eq(stamp, f.ZERO))) for x in (255, 256)] == [False, True]
+    assert [is_valid(smt.implies(smt.eq(NUMBER, smt.constant(x)), smt.eq(stamp, smt.ZERO))) for x in (255, 256)] == [
+        False,
+        True,
+    ]
 
 
 @pytest.mark.parametrize("loader", [lambda x: runpy.run_path(x)["M"](), lambda x: load_model(f"{x}:M").model])
@@ -67,13 +70,13 @@ def test_a_function_whose_assertions_pytest_rewrites_is_accepted():
         assert x > 0
 
     (run := Interpreter()).call(positive, [NUMBER], {})
-    assert [one.formula for one in run.obligations] == [f.lt(f.ZERO, NUMBER)]
+    assert [one.formula for one in run.obligations] == [smt.lt(smt.ZERO, NUMBER)]
 
 
 def test_a_function_that_a_notebook_compiles_apart_from_its_imports_is_accepted():
     definition = "\ndef code(x): return operator.add(x, 1)"
     code = load("import operator" + definition, definition, operator=__import__("operator")).code
-    assert Interpreter().call(code, [f.ZERO], {}) is f.ONE
+    assert Interpreter().call(code, [smt.ZERO], {}) is smt.ONE
 
 
 REFUSED = {

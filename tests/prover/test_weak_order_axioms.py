@@ -14,14 +14,14 @@ from precede.checker.core.semantics import Run
 from precede.checker.prover.invariants.base import axioms as clock_axioms
 from precede.checker.prover.invariants.weak_order import axioms as w
 from precede.checker.prover.invariants.weak_order.conditions import WAIT_RULES
-from precede.checker.prover.invariants.weak_order.interpretations import EventGraph, InterpretationBuilder
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.invariants.weak_order.sampling import EventGraph, InterpretationBuilder
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.evaluation import Interpretation
 from precede.checker.prover.symexec.algorithm import DEPENDS_ON, DEST, ME, NUMBER, SENDER, translate_direct
 from precede.models import Model, Packet, Step
 
 k, t = clock_axioms.k, clock_axioms.t
-ODD = f.eq(f.arithmetic("mod", DEPENDS_ON, f.constant(2)), f.ONE)
+ODD = smt.eq(smt.arithmetic("mod", DEPENDS_ON, smt.constant(2)), smt.ONE)
 IMMUTABLE_SYMBOLS = (DEST, clock_axioms.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
 OF_STATE, OF_COPY = w.view_symbols("state"), [*w.view_symbols("control"), w.COPY_DEPENDS_ON.data, w.IS_BARRIER.data]
 
@@ -97,7 +97,7 @@ def check_run(seed, order):
     """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
     chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
     question = build_problem(Anything, count, 6 + seed % 7, dests=load)
-    barriers = w.Barriers(chance.choice((ODD, f.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
+    barriers = w.Barriers(chance.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
     run, worlds = (
         Run(question.calls, question.bounds),
         InterpretationBuilder(EventGraph(question.calls, translate_direct(Anything()), count), barriers),
@@ -145,11 +145,14 @@ def check_run(seed, order):
 def check_copy(world, sent, missing, order):
     def messages(term):
         return {
-            (q, n) for q in world.domains[f.PROCESS] for n in world.domains[f.INT] if world.evaluate(term, {k: q, t: n})
+            (q, n)
+            for q in world.domains[smt.PROCESS]
+            for n in world.domains[smt.INT]
+            if world.evaluate(term, {k: q, t: n})
         }
 
     assert messages(w.DEPENDS(SENDER, w.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
-    assert messages(f.and_(w.COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t))) == missing
+    assert messages(smt.and_(w.COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t))) == missing
     lacking = missing & messages(w.COPY_VIEW.awaited.has_message_to(k, t, ME))
     if order != "any":
         assert definitions_match(

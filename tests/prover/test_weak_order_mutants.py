@@ -16,7 +16,7 @@ from precede.checker.core.problem import build_problem
 from precede.checker.prover.invariants import theorem
 from precede.checker.prover.invariants.base import houdini
 from precede.checker.prover.invariants.outcome import Outcome
-from precede.checker.prover.invariants.strategies import approaches
+from precede.checker.prover.invariants.strategies import choose_strategies
 from precede.checker.prover.invariants.weak_order.conditions import WeakConditions
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.prover.symexec.values import Unsupported
@@ -33,7 +33,7 @@ CHECKED_PROPERTIES = {
 @cache
 def proof_of(name):
     found = Outcome(build_problem(name, sends=2, properties=CHECKED_PROPERTIES[name]), 1)
-    (way,) = approaches(found.question, (), lambda text: None)
+    (way,) = choose_strategies(found.question, (), lambda text: None)
     theorem._ProofAttempt(found, (), 1, None, way.on_progress)._try_strategy(way)
     assert found.verdict == "proved"
     return way.weak_search.plan, found.invariant
@@ -50,7 +50,7 @@ def is_proved(model, name, properties):
 @pytest.mark.parametrize("name", CHECKED_PROPERTIES)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
     counts, _ = Counter(), proof_of(name)
-    monkeypatch.setattr(houdini, "ATTEMPTS", houdini.ATTEMPTS[: None if name == "gk-ks" else 2])
+    monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[: None if name == "gk-ks" else 2])
     assert is_proved(name, name, CHECKED_PROPERTIES[name])
     for number, (change, source) in enumerate(changes.mutants(changes.source_of(name))):
         model = changes.write_mutant(tmp_path, number, source, name)

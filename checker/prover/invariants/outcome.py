@@ -8,15 +8,10 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core import report
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
-from precede.checker.core.report import (
-    CHANNEL_TEXT,
-    describe_bounds,
-    format_table,
-    unchecked_order_suffix,
-    warning_lines,
-)
+from precede.checker.core.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
 from precede.checker.core.result import SendingReport
 from precede.checker.core.trace import Trace
 from precede.checker.core.trace.text import format_run
@@ -159,20 +154,20 @@ class Outcome:
         else:
             word = "proved" if self.verdict == "proved" else "open: neither proved nor refuted"
             order = ", ordering only messages that depend on each other" * loaded.model.semantic
-            yield f"{word} for {scope}, no self-addressed messages, no faults{order}{unchecked_order_suffix(self.names)}"
+            order += report.unchecked_order_suffix(self.names)
+            yield f"{word} for {scope}, no self-addressed messages, no faults{order}"
             yield from warning_lines(self.warnings)
             yield ""
             yield from format_table(
-                [name, verdict, self._why_unproved(name) or ""] for name, verdict in self.verdicts.items()
+                [name, word, self._why_unproved(name) or ""] for name, word in self.verdicts.items()
             )
         if self.stopped:
             yield f"\nincomplete: {self.stopped}"
         if self.proved:
             if self.hypotheses:
                 yield "\nhypotheses (assumed, not proved)"
-                yield from (
-                    f"  {'for Delivery: ' * (text != TERMINATION_HYPOTHESIS)}{text}" for text in self.hypotheses
-                )
+                for text in self.hypotheses:
+                    yield f"  {'for Delivery: ' * (text != TERMINATION_HYPOTHESIS)}{text}"
             yield from _format_conjuncts("the invariant", self.invariant, self.notes)
             yield from self._format_trusted_base()
         if self.verdict != "proved" and self.holds_within_bound:
@@ -208,9 +203,8 @@ class Outcome:
             if len(self.lost) > 3:
                 yield f"  and {len(self.lost) - 3} more, which --json lists"
         elif self.reasons and not self.proved:
-            yield from _format_conjuncts(
-                "true in the sampled runs, and not enough for a proof", self.guessed, self.notes
-            )
+            title = "true in the sampled runs, and not enough for a proof"
+            yield from _format_conjuncts(title, self.guessed, self.notes)
         yield f"\nnothing is violated in the runs of {describe_bounds(self.question.bounds)}"
         if self.reasons:
             yield (
@@ -231,14 +225,9 @@ class Outcome:
             stopped=self.stopped,
             warnings=self.warnings,
             sending=self.sending and self.sending._asdict(),
-            properties={
-                name: {"verdict": found, "reason": self._why_unproved(name)} for name, found in self.verdicts.items()
-            },
+            properties={name: {"verdict": x, "reason": self._why_unproved(name)} for name, x in self.verdicts.items()},
             invariant=[{"about": conjunct.holder, "text": conjunct.text} for conjunct in self.invariant],
-            lost=[
-                {"text": conjunct.text, "step": step.step, **_location_json(step.place)}
-                for conjunct, step in self.lost.items()
-            ],
+            lost=[{"text": c.text, "step": x.step, **_location_json(x.place)} for c, x in self.lost.items()],
             outside=outside and {"what": outside.what, "instead": outside.instead, **_location_json(outside.place)},
             trace_length=len(trace.steps) if trace else None,
             explanation=self.explanation,

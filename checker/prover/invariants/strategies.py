@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from precede.checker.core.problem import Problem
@@ -40,7 +41,7 @@ from .weak_order.sampling import WeakSamples, sample_weak
 from .weak_order.user_properties import WeakPropertyInterpreter
 
 
-def approaches(
+def choose_strategies(
     problem: Problem, hints: Sequence[UserProperty], on_progress: Callable[[str], None]
 ) -> Iterator[Strategy[Any] | Unsupported]:
     """Yield the strategies that fit the model, best first; an Unsupported error for one whose translation fails.
@@ -92,18 +93,11 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
         """Create the search in the base theory of causal pasts."""
-        hints = [
-            *hints,
-            *incremental_templates.find_candidates(self.encoding.state, self.encoding.control, samples.interpretations),
-        ]
-        return InvariantSearch(
-            DirectConditions(self.encoding, self.bounds),
-            self.create_generators(samples),
-            hints,
-            self.on_progress,
-            effort,
-            deadline,
+        more = incremental_templates.find_candidates(
+            self.encoding.state, self.encoding.control, samples.interpretations
         )
+        conditions, generators = DirectConditions(self.encoding, self.bounds), self.create_generators(samples)
+        return InvariantSearch(conditions, generators, [*hints, *more], self.on_progress, effort, deadline)
 
 
 class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
@@ -118,17 +112,14 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
     ) -> InvariantSearch:
         """Create the search in the weak-order theory."""
         assert isinstance(samples, WeakSamples)
-        self.weak_search = WeakSearch(
-            self.problem, self.encoding, samples, list(hints), self.on_progress, effort, deadline
-        )
+        self.weak_search = WeakSearch(self.problem, self.encoding, samples, hints, self.on_progress, effort, deadline)
         self.notes, self.lemmas = self.weak_search.notes(), self.weak_search.lemmas()
         return self.weak_search
 
     def translate_property(self, user_property: UserProperty) -> Conjunct:
         """Translate a user's property into a conjunct of the weak-order theory."""
-        return user_properties.translate_property(
-            user_property, self.loaded.model, self.encoding, WeakPropertyInterpreter(self.loaded.model)
-        )
+        interpreter = WeakPropertyInterpreter(self.loaded.model)
+        return user_properties.translate_property(user_property, self.loaded.model, self.encoding, interpreter)
 
     def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
         """Build the interpretations under the proof plan that the search has chosen."""
@@ -160,28 +151,16 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
         """Create the search in the network theory."""
-        skipped = [
-            path for path, shape in find_collections(self.encoding.state) if find_message_axis(shape) is not None
-        ]
+        skipped = [at for at, shape in find_collections(self.encoding.state) if find_message_axis(shape) is not None]
         skipped += self.skipped_paths
         with defer_signals():
             conditions = NetworkConditions(self.encoding, self.bounds)
-        return NetworkSearch(
-            conditions,
-            samples.global_states,
-            lambda: self.create_generators(samples, skipped),
-            hints,
-            self.on_progress,
-            effort,
-            deadline,
-        )
+        generators = partial(self.create_generators, samples, skipped)
+        return NetworkSearch(conditions, samples.global_states, generators, hints, self.on_progress, effort, deadline)
 
     def check_global_states(self, conjuncts: Sequence[Conjunct], sends: int) -> Iterator[bool]:
         """Evaluate the global conjuncts in all reachable states, in breadth-first order."""
-        formulas = [
-            *basic_invariants(self.encoding).values(),
-            *(conjunct.formula for conjunct in conjuncts if not self.is_local(conjunct)),
-        ]
+        formulas = [*basic_invariants(self.encoding).values(), *(c.formula for c in conjuncts if not self.is_local(c))]
         bounds = replace(self.bounds, sends=sends, sends_per_process=None)
         for level in explore_batches(IteratingObserver(self.loaded, self.encoding, bounds), self.on_progress):
             yield from [all(map(level.holds, formulas))] * len(level.tables)

@@ -36,13 +36,13 @@ from .base.conditions import Condition, Theory
 from .base.sampling import Samples
 from .base.strategy import Strategy
 from .outcome import INTERNAL_ERROR, Outcome
-from .strategies import approaches
+from .strategies import choose_strategies
 from .weak_order.houdini import needs_causal_order
 
 PROVABLE = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 SEARCH_BOUNDS = ((3, 12), (4, 8), (6, 8))
 """The numbers of processes and sends at which a counterexample is searched for when no proof is found."""
-SOUGHT_RUNS = 60
+SEARCH_RUNS = 60
 INITIAL_STATE_LIMIT = 100_000
 """Signals can blow up the state space. More states are explored only if the model can be translated."""
 
@@ -83,11 +83,8 @@ def prove_model(
     try:
         _ProofAttempt(outcome, hints, effort, None if seconds is None else started + seconds, on_text).run()
     except (TimeoutError, KeyboardInterrupt) as stop:
-        outcome.stopped = (
-            Stopped("the time limit was reached", StopReason.TIME_LIMIT)
-            if isinstance(stop, TimeoutError)
-            else INTERRUPTED
-        )
+        timed_out = Stopped("the time limit was reached", StopReason.TIME_LIMIT)
+        outcome.stopped = timed_out if isinstance(stop, TimeoutError) else INTERRUPTED
         outcome.outside = None  # one theory may have refused the model, but another was still being tried
     except Unsupported as error:
         outcome.outside = error
@@ -95,7 +92,7 @@ def prove_model(
     return outcome
 
 
-def _build_export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
+def _export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
     usable = [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
     name = f"{condition.step}: {condition.text}"
     return Query(name, verdict, lambda: render_terms(*theory.build_query(condition, usable)))
@@ -131,7 +128,7 @@ class _ProofAttempt:
     def run(self) -> None:
         outcome, problem = self.outcome, self.problem
         properties = [*problem.properties, *(h for h in self.hints if h.name not in outcome.names)]
-        strategies, lookahead = tee(approaches(problem, self.hints, self._report_progress))
+        strategies, lookahead = tee(choose_strategies(problem, self.hints, self._report_progress))
         first = self._model_check(problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
         if first.result.verdict == "incomplete" and first.result.stop_reason is StopReason.STATE_LIMIT:
             if all(isinstance(strategy, Unsupported) for strategy in lookahead):
@@ -149,11 +146,9 @@ class _ProofAttempt:
         outcome.holds_within_bound = True
         untried = copy(outcome)
         self._try_strategy(next(strategies))
-        while (
-            outcome.verdict not in ("proved", "violated")
-            and not outcome.stopped
-            and (strategy := next(strategies, None))
-        ):
+        while outcome.verdict not in ("proved", "violated") and not outcome.stopped:
+            if not (strategy := next(strategies, None)):
+                break
             other = replace(untried, reasons={}, uses={})
             _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
             if not other.outside and (outcome.outside or other.violated or len(other.proved) > len(outcome.proved)):
@@ -167,11 +162,8 @@ class _ProofAttempt:
     def _search_blocked_sender(self) -> None:
         """Look beyond the bound for a blocked sender, which would make the theorem true but useless."""
         sending = self.outcome.sending
-        if (
-            sending
-            and not sending.blocked
-            and (explanation := find_blocked_sender(self.problem.calls, self._report_progress))
-        ):
+        calls = self.problem.calls
+        if sending and not sending.blocked and (explanation := find_blocked_sender(calls, self._report_progress)):
             self.outcome.sending = sending._replace(blocked=True, explanation=explanation)
 
     def _try_strategy(self, strategy: Strategy[Any] | Unsupported) -> None:
@@ -180,7 +172,7 @@ class _ProofAttempt:
             if isinstance(strategy, Unsupported):
                 raise strategy
             if self._check_samples(samples := strategy.sample_runs()):
-                proved, conjuncts = self._induction(strategy, samples)
+                proved, conjuncts = self._prove_by_induction(strategy, samples)
                 if proved and self._recheck_by_exploration(strategy, conjuncts) and self._holds_in_long_runs(proved):
                     self.outcome.proved, self.outcome.invariant = proved, conjuncts
         except Unsupported as error:
@@ -198,7 +190,7 @@ class _ProofAttempt:
                 return False
         return True
 
-    def _induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
+    def _prove_by_induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
         """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
         outcome, model = self.outcome, self.loaded.model
         own = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
@@ -219,9 +211,7 @@ class _ProofAttempt:
                 proof = search.find_invariant(goals.get(name, ()), wanted.get(name, ()))
                 if failed := proof.failed or search.recheck(proof, goals.get(name, ()), outcome.seeds):
                     outcome.reasons[name] = f"not shown at {failed.where}: {failed.text}"
-                    queries.setdefault(
-                        failed, _build_export_query(search.conditions, failed, search.candidates(), "open")
-                    )
+                    queries.setdefault(failed, _export_query(search.conditions, failed, search.candidates(), "open"))
                     if name == "CausalOrder":
                         break
                 else:
@@ -229,7 +219,7 @@ class _ProofAttempt:
                     conjuncts += proof.conjuncts
                     decided |= proof.uses
                     queries |= {
-                        c: _build_export_query(search.conditions, c, search.confirmed[c], "proved") for c in proof.uses
+                        c: _export_query(search.conditions, c, search.confirmed[c], "proved") for c in proof.uses
                     }
             if proved and search.is_vacuous(conjuncts):
                 outcome.stopped, proved = f"the hypotheses of the proof contradict each other; {INTERNAL_ERROR}", []
@@ -244,12 +234,7 @@ class _ProofAttempt:
         def holds(holder: str, **about: Any) -> bool:
             interpretations = strategy.build_interpretations(**about)
             self.outcome.explored += 1
-            return all(
-                interpretation.evaluate(conjunct.formula)
-                for interpretation in interpretations
-                for conjunct in conjuncts
-                if conjunct.holder == holder
-            )
+            return all(x.evaluate(c.formula) for x in interpretations for c in conjuncts if c.holder == holder)
 
         wrong = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
         for is_true in strategy.check_global_states(conjuncts, self.outcome.global_sends):
@@ -287,10 +272,8 @@ class _ProofAttempt:
         left = tuple(p for p, name in zip(self.problem.properties, outcome.names, strict=True) if name not in settled)
         for processes, sends in SEARCH_BOUNDS if left else ():
             bounds = replace(self.bounds, processes=processes, sends=sends, sends_per_process=None)
-            runs = SOUGHT_RUNS * self.effort
-            found = find_violations(
-                self.loaded, bounds, left, runs=runs, seconds=self._seconds_left(), on_text=self.on_text
-            )
+            runs, seconds = SEARCH_RUNS * self.effort, self._seconds_left()
+            found = find_violations(self.loaded, bounds, left, runs=runs, seconds=seconds, on_text=self.on_text)
             if found.violations:
                 outcome.violated, outcome.trace = list(found.violations), found.shortest
                 outcome.violation_code = found.exit_code

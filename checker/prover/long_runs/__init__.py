@@ -77,9 +77,8 @@ class LongRuns:
             with suppress(ConfigurationError):
                 bounds = replace(calls.bounds, processes=run.processes, sends=run.messages, sends_per_process=None)
                 witness, larger = Counterexample(self.schedule, str(self.violation)), ModelCalls(calls.loaded, bounds)
-                return record_trace(
-                    larger, bounds, self.schedule, property=name, witness=witness, source="precede prove"
-                )
+                source = "precede prove"
+                return record_trace(larger, bounds, self.schedule, property=name, witness=witness, source=source)
         return None
 
 

@@ -62,9 +62,7 @@ class ModelCode:
             parts = (value.func, getattr(value, "args", ()), getattr(value, "keywords", ()))
         elif isinstance(value, FunctionType):
             parts = self._read_function(value)
-        elif _is_user_module(
-            value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", "builtins")
-        ):
+        elif _is_user_module(value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", None)):
             self._owners.append(value)
             parts = (type(value), *map(getattr(value, "__dict__", {}).get, ("__wrapped__", "_field_defaults")))
         for part in parts:

@@ -109,17 +109,13 @@ class Monitor:
     def on_refusal(self, packet: Packet) -> None:
         """Check that causal order justifies the wait of a packet."""
         if "NoNeedlessDelay" in self._names and self._is_deliverable(packet.message, packet.to):
-            raise Violation(
-                "NoNeedlessDelay", f"{format_message_id(packet.message[:2])} waits needlessly at process {packet.to}"
-            )
+            raise Violation("NoNeedlessDelay", f"{_label(packet.message)} waits needlessly at process {packet.to}")
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
         """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
         if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_deliverable(m, p)}):
             for message in sorted(due.difference(*(step.delivered for step in internal(p)))):
-                raise Violation(
-                    "NoNeedlessDelay", f"process {p} holds {format_message_id(message[:2])} back needlessly"
-                )
+                raise Violation("NoNeedlessDelay", f"process {p} holds {_label(message)} back needlessly")
 
     def on_step(self, p: int, step: Step) -> None:
         """Check the deliveries, the new state and the packets of a step."""
@@ -142,20 +138,17 @@ class Monitor:
         """Check Delivery in a state in which only sends are possible."""
         for p, mask in self.undelivered.items():
             if mask and "Delivery" in self._names:
-                raise Violation("Delivery", f"process {p} never delivers {self._format_oldest(mask)}")
+                raise Violation("Delivery", f"process {p} never delivers {self._oldest(mask)}")
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
         record = self._get_record(message)
         if p not in message.dests:
-            raise ModelError(f"process {p} delivers {format_message_id(message[:2])}, which is not addressed to it")
+            raise ModelError(f"process {p} delivers {_label(message)}, which is not addressed to it")
         if p not in record.lacking:
             if "Integrity" in self._names:
-                raise Violation("Integrity", f"process {p} delivers {format_message_id(message[:2])} twice")
+                raise Violation("Integrity", f"process {p} delivers {_label(message)} twice")
         elif "CausalOrder" in self._names and (missing := record.predecessors & self.undelivered[p]):
-            raise Violation(
-                "CausalOrder",
-                f"process {p} delivers {format_message_id(message[:2])} before {self._format_oldest(missing)}",
-            )
+            raise Violation("CausalOrder", f"process {p} delivers {_label(message)} before {self._oldest(missing)}")
         self._add_event(p, step, record.predecessors | 1 << record.index)
         self.undelivered[p] &= ~(1 << record.index)
         self._held[p].discard(message)
@@ -173,7 +166,7 @@ class Monitor:
             for packet, sent in copies:
                 if sent and frozenset(self._call("packet_facts", packet)) != required_on_copy(sent, packet.to):
                     raise Violation(
-                        item, f"the facts on {format_message_id(sent.id)} to {packet.to} are not the required ones"
+                        item, f"the facts on {_label(sent.message)} to {packet.to} are not the required ones"
                     )
         elif item.kind == "state":
             if not self._holds(item, process=p, state=step.state, past=self._pasts[p]):
@@ -181,9 +174,7 @@ class Monitor:
         else:
             for packet, sent in copies:
                 if not self._holds(item, packet=packet, past=sent and sent.past):
-                    raise Violation(
-                        item, f"{item.name} is false of {format_message_id(packet.message[:2])} to {packet.to}"
-                    )
+                    raise Violation(item, f"{item.name} is false of {_label(packet.message)} to {packet.to}")
 
     def _holds(self, item: UserProperty, **values: Any) -> bool:
         values["model"] = self._model
@@ -198,5 +189,9 @@ class Monitor:
             raise ModelError(f"the model delivers or transmits {message!r}, which was never sent")
         return self._records[message]
 
-    def _format_oldest(self, mask: int) -> str:
-        return format_message_id(self.messages[(mask & -mask).bit_length() - 1][:2])
+    def _oldest(self, mask: int) -> str:
+        return _label(self.messages[(mask & -mask).bit_length() - 1])
+
+
+def _label(message: Message) -> str:
+    return format_message_id(message[:2])

@@ -26,7 +26,7 @@ MAX_IDLE_ROUNDS = 50
 
 
 class Simulator:
-    """A seeded run. Its methods raise ShrunkViolation, ModelError, PropertyError, and whatever `poll` raises.
+    """A seeded run. Its methods raise Violation, ModelError, PropertyError, and whatever `poll` raises.
 
     `poll` is called regularly. The channels in `delayed` transport nothing, and the processes in `reversing` are
     offered the newest packet first where the channel allows that.
@@ -35,12 +35,8 @@ class Simulator:
     def __init__(
         self, calls: ModelCalls, processes: int, properties: Sequence[str | UserProperty], poll: Callable[[], None]
     ) -> None:
-        self.model, self.load, self._channel_rule, self._poll = (
-            calls.model,
-            calls.bounds.dests,
-            calls.channel_rule,
-            poll,
-        )
+        self.model, self.load = calls.model, calls.bounds.dests
+        self._channel_rule, self._poll = calls.channel_rule, poll
         self.processes, self.random = range(1, processes + 1), Random(processes)
         self.monitor = Monitor(self.model, self._call, self.processes, properties)
         self.schedule: list[Event] = []

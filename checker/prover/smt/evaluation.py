@@ -8,28 +8,12 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import product
 from typing import Any
 
-from . import terms as t
-from .groups import MEMBER, to_bitmask
-from .terms import (
-    BOOL,
-    FIRST_PROCESS,
-    GROUP,
-    INT,
-    PROCESS,
-    PROCESS_COUNT,
-    PROCESS_OF,
-    RANK,
-    TRUE,
-    Binder,
-    Symbol,
-    Term,
-    maximum_candidates,
-    with_args,
-)
+from . import terms as smt
+from .terms import BOOL, GROUP, INT, MEMBER, PROCESS, RANK, TRUE, Binder, Symbol, Term, to_bitmask, with_args
 
 Assignment = dict[Term, int]
 Finder = Callable[[Any, Assignment], Iterable[Assignment]]
@@ -46,9 +30,8 @@ def compile_enumerator(
 
     def candidates(interpretation: Any, values: Assignment) -> list[tuple[int, ...]]:
         found = {tuple([one[x] for x in bound]) for one in find(interpretation, values)}
-        return sorted(
-            at for at in found if all(y in interpretation.domains[x.sort] for x, y in zip(bound, at, strict=True))
-        )
+        domains = interpretation.domains
+        return sorted(at for at in found if all(y in domains[x.sort] for x, y in zip(bound, at, strict=True)))
 
     return candidates
 
@@ -59,13 +42,14 @@ def _plan_search(
 ) -> Finder:
     """Build a finder for the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
     left = [x for x in wanted if x in unknown]
-    parts = [part for part in t.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
+    parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
 
     def rest(known: Iterable[Term]) -> Finder:
         return _plan_search(unknown.difference(known), wanted, test, compiler)
 
     def instead(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
-        return _plan_search(unknown.union(more), wanted, t.and_(other, *(x for x in parts if x is not part)), compiler)
+        replaced = smt.and_(other, *(x for x in parts if x is not part))
+        return _plan_search(unknown.union(more), wanted, replaced, compiler)
 
     for x, value in (sides for part in parts if part.op == "=" for sides in (part.args, part.args[::-1])):
         if x in unknown and unknown.isdisjoint(value.free):
@@ -75,7 +59,7 @@ def _plan_search(
             return _by_table(part, unknown, rest(part.args))
     for part in parts:
         if part.op == "exists":
-            more, body = t.open_binder(part)
+            more, body = smt.open_binder(part)
             return instead(part, body, more)
     for part in [part for part in parts if part.op == "or"][:1]:
         parts = [x for x in parts if x.op != "or"]
@@ -110,12 +94,7 @@ OPERATORS = {
     "+": operator.add, "-": operator.sub, "*": operator.mul, "div": operator.floordiv, "mod": operator.mod,
     "max": max, "min": min, "=": operator.eq, "<=": operator.le,
 }  # fmt: skip
-_REDUCERS: dict[str, Any] = {
-    "exists": any,
-    "sum": sum,
-    "group": to_bitmask,
-    "greatest": lambda items: max(items, default=0),
-}
+_FOLDS: dict[str, Any] = {"exists": any, "sum": sum, "group": to_bitmask, "greatest": partial(max, default=0)}
 _EMPTY: dict[tuple[int, ...], int] = {}
 
 
@@ -126,14 +105,27 @@ class Interpretation:
         everyone = range(1, processes + 1)
         self.domains: dict[str, Sequence[int]] = {PROCESS: everyone, INT: numbers, BOOL: (False, True)}
         self.domains[GROUP] = range(2**processes)
-        self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, PROCESS_COUNT.data: {(): processes}}
-        self.tables[FIRST_PROCESS.data] = {(): 1}
+        self.tables: Tables = {**tables, RANK: {(p,): p for p in everyone}, smt.PROCESS_COUNT.data: {(): processes}}
+        self.tables[smt.FIRST_PROCESS.data] = {(): 1}
         self.variables = dict(variables)
         self.cache: dict[Any, int] = {}
 
     def evaluate(self, term: Term, more: Mapping[Term, int] | None = None) -> Any:
         """Evaluate a term; `more` has values for further variables."""
         return compile_term(term)(self, {**self.variables, **more} if more else self.variables)
+
+    def holds_universally(self, formula: Term) -> bool:
+        """Return whether a formula holds for all values of the variables that have none here."""
+        return bool(self.evaluate(smt.forall([x for x in formula.free if x not in self.variables], formula)))
+
+    def add_numbers(self, numbers: Iterable[int]) -> None:
+        """Let integer quantifiers range over these numbers too."""
+        self.domains[INT] = sorted({*self.domains[INT], *numbers})
+
+
+def holds_in_all(formula: Term, interpretations: Iterable[Interpretation]) -> bool:
+    """Return whether the formula is true in every interpretation."""
+    return all(one.evaluate(formula) for one in interpretations)
 
 
 Compiled = Callable[[Interpretation, dict[Term, int]], Any]
@@ -149,7 +141,7 @@ def compile_term(term: Term) -> Compiled:
         return lambda w, v: v[term]
     if data == MEMBER:
         return lambda w, v: bool(parts[0](w, v) >> (parts[1](w, v) - 1) & 1)
-    if data == PROCESS_OF:
+    if data == smt.PROCESS_OF:
         return lambda w, v: x if (x := parts[0](w, v)) in w.domains[PROCESS] else 1
     if op == "apply":
         if len(parts) > 1 and all(a.op == "var" for a in term.args):
@@ -180,16 +172,11 @@ def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
     op, binder = term.op, term.data
     whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
     whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
-    found = maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [whole]
-    cases = [
-        (
-            (*binder.params, *bound),
-            compile_enumerator(bound, test, compile_term),
-            compile_term(test),
-            compile_term(item),
-        )
-        for bound, test, item in found
-    ]
+    found = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [whole]
+    cases = []
+    for bound, test, item in found:
+        choices = compile_enumerator(bound, test, compile_term)
+        cases.append(((*binder.params, *bound), choices, compile_term(test), compile_term(item)))
 
     def hits(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
         for names, choices, test, item in cases:
@@ -202,7 +189,7 @@ def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
         args = tuple([p(w, v) for p in parts])
         key = op, binder, args
         if key not in w.cache:
-            w.cache[key] = _REDUCERS[op](hits(w, args))
+            w.cache[key] = _FOLDS[op](hits(w, args))
         return w.cache[key]
 
     return value

@@ -15,7 +15,7 @@ from typing import Any
 import z3
 
 from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
-from . import terms as t
+from . import terms as smt
 from .evaluation import OPERATORS, Tables
 from .terms import BOOL, INT, PROCESS, Symbol, Term
 from .vectorised import InterpretationBatch
@@ -26,7 +26,7 @@ Cases = dict[int, int]
 """The possible values of a term, each with the literal that is true when the term has that value."""
 MAX_GATES = 400_000
 MAX_CONFLICTS = 10_000
-_open_binder = lru_cache(maxsize=4096)(t.open_binder)
+_open_binder = lru_cache(maxsize=4096)(smt.open_binder)
 
 
 class SmallScope:
@@ -142,36 +142,33 @@ class SmallScope:
         return self._encoded[key]
 
     def _encode_uncached(self, term: Term, values: dict[Term, int]) -> Cases:
-        if term.sort == t.GROUP or (isinstance(term.data, t.Binder) and t.GROUP in (x.sort for x in term.data.bound)):
+        variables = term.data.bound if isinstance(term.data, smt.Binder) else ()
+        if any(x.sort == smt.GROUP for x in (term, *variables)):
             raise Undecided("the question is about groups")
         if term.op in ("and", "or", "not"):
             parts = (self._encode(a, values).get(term.op != "not", FALSE_LITERAL) for a in term.args)
             return _boolean_cases(self._or_gate(parts) if term.op == "or" else self._and_gate(parts))
-        if term.op == "const" or term is t.PROCESS_COUNT:
-            return {len(self.domains[PROCESS]) if term is t.PROCESS_COUNT else term.data: TRUE_LITERAL}
+        if term.op == "const" or term is smt.PROCESS_COUNT:
+            return {len(self.domains[PROCESS]) if term is smt.PROCESS_COUNT else term.data: TRUE_LITERAL}
         if term.op == "var":
             value = values.get(term, self.fixed.get(term))
             return self._encode_unknown(term, ()) if value is None else {value: TRUE_LITERAL}
         if term.op == "ite":
             tests = self._encode(term.args[0], values).items()
-            return self._merge_cases(
-                term.sort, (((when,), self._encode(term.args[2 - x], values)) for x, when in tests)
-            )
+            branches = (((when,), self._encode(term.args[2 - x], values)) for x, when in tests)
+            return self._merge_cases(term.sort, branches)
         args = [self._encode(a, values) for a in term.args]
         if term.op == "exists" and any(len(a) > 1 for a in args):  # or else the body is built for each value of them
             bound, body = _open_binder(term)
             choices = (dict(zip(bound, x, strict=True)) for x in product(*(self.domains[x.sort] for x in bound)))
-            return _boolean_cases(
-                self._or_gate(self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
-            )
-        options = [
-            ([a[x] for a, x in zip(args, at, strict=True)], self._encode_application(term, at)) for at in product(*args)
-        ]
+            instances = (self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
+            return _boolean_cases(self._or_gate(instances))
+        options = [([a[x] for a, x in zip(args, at, strict=True)], self._encode_at(term, at)) for at in product(*args)]
         return options[0][1] if len(options) == 1 else self._merge_cases(term.sort, options)
 
-    def _encode_application(self, term: Term, at: tuple[int, ...]) -> Cases:
-        if term.data == t.PROCESS_OF:
-            ranks = {p: self._encode_unknown(t.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
+    def _encode_at(self, term: Term, at: tuple[int, ...]) -> Cases:
+        if term.data == smt.PROCESS_OF:
+            ranks = {p: self._encode_unknown(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
             return self._last_true(PROCESS, ranks)
         if term.op == "apply":
             return self._encode_unknown(term.data, at)

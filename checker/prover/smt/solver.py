@@ -15,25 +15,7 @@ import z3
 
 from precede.proofs.framework.solver import DeadlineExceeded, Undecided, has_model
 from . import terms
-from .groups import MEMBER
-from .terms import (
-    BOOL,
-    FALSE,
-    ONE,
-    PROCESS_COUNT,
-    PROCESS_OF,
-    RANK,
-    TRUE,
-    ZERO,
-    Binder,
-    Term,
-    and_,
-    eq,
-    forall,
-    implies,
-    le,
-    not_,
-)
+from .terms import BOOL, ONE, PROCESS_COUNT, PROCESS_OF, RANK, TRUE, ZERO, Term, and_, eq, forall, implies, le, not_
 
 
 def operator_axioms(term: Term) -> Iterator[Term]:
@@ -45,7 +27,7 @@ def operator_axioms(term: Term) -> Iterator[Term]:
     elif term.op == "group":
         whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
         (p,), test = terms.open_binder(whole)
-        yield forall([*whole.args, p], eq(MEMBER(whole, p), test))
+        yield forall([*whole.args, p], eq(terms.MEMBER(whole, p), test))
     elif term.data == PROCESS_OF:
         p, x = terms.fresh(terms.PROCESS), terms.fresh(terms.INT)
         yield forall([p], and_(le(ONE, RANK(p)), le(RANK(p), PROCESS_COUNT)))
@@ -69,9 +51,8 @@ def _sum_axioms(term: Term) -> Iterator[Term]:
     whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
     bound, item = terms.open_binder(whole)
     yield forall(whole.args, implies(forall(bound, le(item, ZERO)), le(whole, ZERO)))
-    yield forall(
-        whole.args, implies(forall(bound, le(ZERO, item)), and_(le(ZERO, whole), forall(bound, le(item, whole))))
-    )
+    bounds_items = and_(le(ZERO, whole), forall(bound, le(item, whole)))
+    yield forall(whole.args, implies(forall(bound, le(ZERO, item)), bounds_items))
     if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:  # a size
         q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
         two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
@@ -124,7 +105,7 @@ class Script:
                 self.lines.append(f"(assert {self.render(axiom)})")
         return self._names[key]
 
-    def _define_binder(self, name: str, op: str, binder: Binder) -> str:
+    def _define_binder(self, name: str, op: str, binder: terms.Binder) -> str:
         params, bound = (" ".join(f"({v.data} {v.sort})" for v in part) for part in binder[:2])
         body = self.render(binder.body, (*binder.params, *binder.bound))
         if op == "exists":
@@ -189,4 +170,4 @@ def _run_solver(formulas: tuple[Term, ...], optional: int, deadline: float | Non
 @lru_cache(maxsize=4096)
 def is_valid(formula: Term) -> bool:
     """Return whether Z3 proves the formula valid within a small resource limit."""
-    return formula is not FALSE and check_implication((), formula, resource_limit=100_000).follows is True
+    return formula is not terms.FALSE and check_implication((), formula, resource_limit=100_000).follows is True

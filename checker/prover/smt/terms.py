@@ -1,6 +1,7 @@
 """SMT terms over Booleans, integers and processes, with constructors that simplify.
 
-Terms are hash-consed: equal terms are one object, so `is` compares them.
+Terms are hash-consed: equal terms are one object, so `is` compares them. A *group* is a set of processes as one
+value, so that it can be a key. In a finite interpretation it is an integer whose bit p - 1 says if p is a member.
 """
 
 from __future__ import annotations
@@ -12,7 +13,7 @@ from weakref import WeakValueDictionary
 
 BOOL, INT, PROCESS = "Bool", "Int", "Process"
 GROUP = "Group"
-"""The sort of a set of processes that is the key of an entry: see `groups`."""
+"""The sort of a set of processes that is the key of an entry."""
 
 
 class Term:
@@ -245,9 +246,8 @@ def exists(bound: Sequence[Term], body: Term) -> Term:
     if body.op == "or":
         return or_(*(exists(bound, part) for part in body.args))
     inner = [part for part in conjuncts(body) if any(v in part.free for v in bound)]
-    return and_(
-        *(part for part in conjuncts(body) if part not in inner), make_binder("exists", BOOL, bound, and_(*inner))
-    )
+    outer = (part for part in conjuncts(body) if part not in inner)
+    return and_(*outer, make_binder("exists", BOOL, bound, and_(*inner)))
 
 
 def forall(bound: Sequence[Term], body: Term) -> Term:
@@ -347,3 +347,37 @@ def find_applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
             todo.extend([open_binder(t)[1]] if isinstance(t.data, Binder) else t.args)
             if t.op == "apply" and t.data in wanted:
                 yield t
+
+
+DEST = Symbol("dest", (PROCESS, INT, PROCESS), BOOL)
+"""dest(k, t, d): message t of process k goes to d."""
+MEMBER = Symbol("member", (GROUP, PROCESS), BOOL)
+_K, _T, _P = fresh(PROCESS), fresh(INT), fresh(PROCESS)
+_MESSAGE_GROUP = make_binder("group", GROUP, [_P], or_(DEST(_K, _T, _P), eq(_P, _K)))
+
+
+def message_group(sender: Term, number: Term) -> Term:
+    """Return the group of a message: its sender and its destinations."""
+    return substitute(_MESSAGE_GROUP, {_K: sender, _T: number})
+
+
+def group(p: Term, test: Term) -> Term:
+    """Return the group of all p that satisfy the test."""
+    if test.data == MEMBER and test.args[1] is p and p not in test.args[0].free:
+        return test.args[0]
+    for goes, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
+        if goes.data == DEST and goes.args[2] is p and is_sender in (eq(p, goes.args[0]), eq(goes.args[0], p)):
+            found = message_group(*goes.args[:2])  # one term, however the model writes it
+            if p not in found.free:
+                return found
+    return make_binder("group", GROUP, [p], test)
+
+
+def to_bitmask(processes: Iterable[int]) -> int:
+    """Encode a set of processes as a concrete group."""
+    return sum(1 << (p - 1) for p in set(processes))
+
+
+def from_bitmask(group_bits: int) -> frozenset[int]:
+    """Return the processes of a concrete group."""
+    return frozenset(p + 1 for p in range(group_bits.bit_length()) if group_bits >> p & 1)

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from . import terms as t
+from . import terms as smt
 from .evaluation import OPERATORS, Tables
 from .terms import BOOL, INT, PROCESS, Symbol, Term
 
@@ -46,7 +46,7 @@ class InterpretationBatch:
         self, bound: Sequence[Term], test: Term, assignments: Assignments | None = None
     ) -> Assignments:
         """Extend each of the `assignments`, or each interpretation, by all values of `bound` that satisfy `test`."""
-        assignments, parts = assignments or Assignments(np.arange(len(self.tables)), {}), list(t.conjuncts(test))
+        assignments, parts = assignments or Assignments(np.arange(len(self.tables)), {}), list(smt.conjuncts(test))
         for x in (None, *bound):
             if x is not None:
                 count, domain = len(assignments.interpretation), self.domains[x.sort]
@@ -58,15 +58,14 @@ class InterpretationBatch:
             for part in (part for part in parts if part.op == "apply" and x in part.free):  # an early, partial test
                 known = {i: a for i, a in enumerate(part.args) if a.free.keys() <= assignments.variables.keys()}
                 args = self.evaluate(list(known.values()), assignments)
-                assignments = assignments.select(
-                    self._look_up(part.data, assignments.interpretation, args, tuple(known))
-                )
+                has_entry = self._look_up(part.data, assignments.interpretation, args, tuple(known))
+                assignments = assignments.select(has_entry)
         assert not parts
         return assignments
 
     def holds(self, formula: Term) -> bool:
         """Return whether a formula without free variables is true in every interpretation."""
-        return not len(self.find_assignments((), t.not_(formula)).interpretation)
+        return not len(self.find_assignments((), smt.not_(formula)).interpretation)
 
     def evaluate(self, terms: Sequence[Term], assignments: Assignments) -> list[Any]:
         """Return an array for each term, with its value under each assignment. Maxima and sums are not supported."""
@@ -77,14 +76,13 @@ class InterpretationBatch:
                 args = [visit(a) for a in term.args]
                 if term.op == "const":
                     done[term] = np.full(len(assignments.interpretation), term.data)
-                elif term.data in (t.RANK, t.PROCESS_OF):
+                elif term.data in (smt.RANK, smt.PROCESS_OF):
                     done[term] = np.where(np.isin(args[0], self.domains[PROCESS]), args[0], 1)
-                elif term is t.PROCESS_COUNT:
+                elif term is smt.PROCESS_COUNT:
                     done[term] = np.full(len(assignments.interpretation), len(self.domains[PROCESS]))
                 elif term.op in ("apply", "exists"):
-                    done[term] = (self._look_up if term.op == "apply" else self._exists)(
-                        term.data, assignments.interpretation, args
-                    )
+                    compute = self._look_up if term.op == "apply" else self._exists
+                    done[term] = (compute)(term.data, assignments.interpretation, args)
                 else:
                     done[term] = FUNCTIONS[term.op](*args)
             return done[term]
@@ -104,16 +102,14 @@ class InterpretationBatch:
             self._sorted[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
         (keys, values), wanted = self._sorted[symbol, axes], _fingerprints([interpretation, *args])
         at = np.searchsorted(keys[:-1], wanted)
-        if symbol.sort == PROCESS and args:  # in the place of None, `shapes.cells` stores the process itself
+        if symbol.sort == PROCESS and args:  # in the place of None, `shapes.to_cells` stores the process itself
             return np.where((keys[at] == wanted) & (values[at] > 0), values[at], args[0])
         return values[at] * (keys[at] == wanted)
 
-    def _exists(self, binder: t.Binder, interpretation: Any, args: list[Any]) -> Any:
+    def _exists(self, binder: smt.Binder, interpretation: Any, args: list[Any]) -> Any:
         _, first, back = np.unique(_fingerprints([interpretation, *args]), return_index=True, return_inverse=True)
-        distinct, row = (
-            Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first),
-            t.fresh(INT),
-        )
+        distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
+        row = smt.fresh(INT)
         distinct.variables[row], found = np.arange(len(first)), np.zeros(len(first), bool)
         found[self.find_assignments(binder.bound, binder.body, distinct).variables[row]] = True
         return found[back]

@@ -2,6 +2,6 @@
 
 The entry points are `algorithm.translate_direct` for a direct model (no buffers, relays or signals) and
 `protocol.translate_protocol` for any other. The interpreter is a chain of subclasses, from `operators` through
-`aggregates`, `library`, `expressions` and `statements` to `interpreter`, over the symbolic `values`. Z3, Python and TLC
+`library`, `expressions` and `statements` to `interpreter`, over the symbolic `values`. Z3, Python and TLC
 can all read the resulting terms. Code that cannot be translated exactly raises `Unsupported`.
 """

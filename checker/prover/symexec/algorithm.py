@@ -11,26 +11,25 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from precede.models import Message, Model, Packet, Signal, Step
-from ..smt import terms as t
-from ..smt.groups import DEST as DEST
+from ..smt import terms as smt
 from ..smt.solver import is_valid
+from ..smt.terms import DEST as DEST
 from ..smt.terms import INT, PROCESS, RANK, Term
 from . import shapes
-from . import values as v
-from .caches import forget_checked_caches
+from . import values as sym
 from .classes import is_record
 from .interpreter import Interpreter
 from .operators import Obligation
-from .preconditions import are_confusable
+from .preconditions import are_confusable, forget_checked_caches
 from .shapes import Cell, Shape
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-ME, SENDER, TO = (t.variable(name, PROCESS) for name in ("me", "sender", "to"))
-NUMBER = t.variable("number", INT)
+ME, SENDER, TO = (smt.variable(name, PROCESS) for name in ("me", "sender", "to"))
+NUMBER = smt.variable("number", INT)
 """ME takes the step. A copy is that of message NUMBER of SENDER to TO. ME is the sender, or else the destination."""
-DEPENDS_ON = t.variable("depends_on", INT)
+DEPENDS_ON = smt.variable("depends_on", INT)
 """Under semantic order a step has one alternative for each value of this variable that passes its guard."""
-PROCESS_CONSTANTS = (RANK(ME), t.plus(RANK(ME), -1), t.PROCESS_COUNT)
+PROCESS_CONSTANTS = (RANK(ME), smt.plus(RANK(ME), -1), smt.PROCESS_COUNT)
 """The numbers that a state may store without ever changing them."""
 STATE, CONTROL = "state", "control"
 METHODS = ("start", "send", "receive")
@@ -45,7 +44,7 @@ class Action:
 
     name: str
     location: tuple[str, int]
-    guard: Term = t.TRUE
+    guard: Term = smt.TRUE
     state: Value = None
     control: Value = None
     cells: list[Cell] = field(default_factory=list)
@@ -73,16 +72,15 @@ class SymbolicAlgorithm:
 
 def symbolic_message(sender: Term, number: Term) -> SymTuple:
     """Return the symbolic Message with this sender and number."""
-    d = t.fresh(PROCESS)
+    d = smt.fresh(PROCESS)
     dests = SymCollection(frozenset, (Branch((d,), DEST(sender, number, d), RANK(d)),), distinct=True)
     return SymTuple(Message, (RANK(sender), number, dests))
 
 
 def symbolic_packet(control: Shape, to: Term) -> SymTuple:
     """Return an arbitrary symbolic copy to this process."""
-    return SymTuple(
-        Packet, (RANK(SENDER), RANK(to), symbolic_message(SENDER, NUMBER), shapes.arbitrary_value(control, CONTROL))
-    )
+    metadata = shapes.arbitrary_value(control, CONTROL)
+    return SymTuple(Packet, (RANK(SENDER), RANK(to), symbolic_message(SENDER, NUMBER), metadata))
 
 
 def source_location(function: Any) -> tuple[str, int]:
@@ -132,7 +130,7 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
                     action.cells += shapes.to_cells(control, action.control, CONTROL, interpreter.require)
         action.obligations = interpreter.obligations
     start, send, receive, *more = (action for action, _ in actions)
-    internal = next((one for one in more if one.guard is not t.FALSE), None)
+    internal = next((one for one in more if one.guard is not smt.FALSE), None)
     return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic)
 
 
@@ -161,85 +159,76 @@ def _execute_method(interpreter: Interpreter, model: Model, action: Action, stat
     """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
     method = interpreter.attribute(model, action.name)
     if action.name == "start":
-        action.state = interpreter.call(method, [RANK(ME), t.PROCESS_COUNT], {})
+        action.state = interpreter.call(method, [RANK(ME), smt.PROCESS_COUNT], {})
         return
     argument = symbolic_message(ME, NUMBER) if action.name == "send" else symbolic_packet(control, ME)
-    result = interpreter.call(
-        method, [shapes.arbitrary_value(state, STATE), *[argument] * (action.name != "internal")], {}
-    )
+    arguments = [shapes.arbitrary_value(state, STATE), *[argument] * (action.name != "internal")]
+    result = interpreter.call(method, arguments, {})
     if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
-        action.guard, action.state = t.FALSE, shapes.arbitrary_value(state, STATE)
+        action.guard, action.state = smt.FALSE, shapes.arbitrary_value(state, STATE)
         return
     action.guard, step = _extract_single_step(interpreter, result, model.semantic)
     with interpreter.assuming(action.guard):
         action.state, packets, delivered, depends_on, _ = map(interpreter.unwrap, step.items)
-        if (depends_on is not None) != model.semantic or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
+        if (depends_on is not None) != model.semantic or not sym.is_a(packets, tuple) or not sym.is_a(delivered, tuple):
             raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
         if action.name == "send":
-            interpreter.require(t.not_(v.to_bool(delivered)), "send delivers nothing")
+            interpreter.require(smt.not_(sym.to_bool(delivered)), "send delivers nothing")
             action.control = _extract_control(interpreter, packets, argument)
         elif action.name == "internal":
-            interpreter.require(
-                t.not_(t.or_(v.to_bool(packets), v.to_bool(delivered))), "internal transmits and delivers nothing"
-            )
+            has_effect = smt.or_(sym.to_bool(packets), sym.to_bool(delivered))
+            interpreter.require(smt.not_(has_effect), "internal transmits and delivers nothing")
         else:
-            interpreter.require(t.not_(v.to_bool(packets)), "receive transmits nothing")
-            interpreter.require(
-                v.equal(delivered, v.tuple_of(argument.items[2])), "receive delivers the message of the packet"
-            )
+            interpreter.require(smt.not_(sym.to_bool(packets)), "receive transmits nothing")
+            delivers_own = sym.equal(delivered, sym.tuple_of(argument.items[2]))
+            interpreter.require(delivers_own, "receive delivers the message of the packet")
 
 
 def _extract_single_step(interpreter: Interpreter, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
-    has_result, result = v.split_optional(result)
-    steps = (
-        []
-        if result is None
-        else list(v.branches(v.tuple_of(result) if v.is_a(result, Step) else interpreter.iterate(result)))
-    )
-    if not steps or not all(v.is_a(b.item, Step) for b in steps):
+    has_result, result = sym.split_optional(result)
+    steps: list[Branch] = []
+    if result is not None:
+        steps += sym.branches(sym.tuple_of(result) if sym.is_a(result, Step) else interpreter.iterate(result))
+    if not steps or not all(sym.is_a(b.item, Step) for b in steps):
         raise Unsupported("the method gives no Step", "return a Step, or None while it has to wait")
     if semantic:
         steps = [_select_by_dependency(b) for b in steps]
         with interpreter.assuming(has_result):
-            interpreter.require(
-                t.not_(v.has_several(steps)), "there is at most one alternative for each value of depends_on"
-            )
+            text = "there is at most one alternative for each value of depends_on"
+            interpreter.require(smt.not_(sym.has_several(steps)), text)
     elif any(
-        b.bound or not all(is_valid(t.not_(t.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
+        b.bound or not all(is_valid(smt.not_(smt.and_(a.test, b.test))) for a in steps[:i]) for i, b in enumerate(steps)
     ):
         raise Unsupported("the method gives several alternatives", "make each a reading, and prove them one by one")
-    return t.and_(has_result, t.or_(*(b.test for b in steps))), v.merge_cases([(b.test, b.item) for b in steps])
+    return smt.and_(has_result, smt.or_(*(b.test for b in steps))), sym.merge_cases([(b.test, b.item) for b in steps])
 
 
 def _select_by_dependency(steps: Branch) -> Branch:
     """Select the alternative that depends on event DEPENDS_ON."""
-    solution, test = t.solve(steps.bound, t.and_(t.eq(v.to_int(steps.item.items[3]), DEPENDS_ON), steps.test))
+    solution, test = smt.solve(steps.bound, smt.and_(smt.eq(sym.to_int(steps.item.items[3]), DEPENDS_ON), steps.test))
     if len(solution) < len(steps.bound):
-        raise Unsupported(
-            "depends_on does not tell the alternatives apart", "write Step(..., depends_on=p) for p in ..."
-        )
-    return Branch((), test, v.substitute(steps.item, solution))
+        what = "depends_on does not tell the alternatives apart"
+        raise Unsupported(what, "write Step(..., depends_on=p) for p in ...")
+    return Branch((), test, sym.substitute(steps.item, solution))
 
 
 def _extract_control(interpreter: Interpreter, packets: Value, sent: SymTuple) -> Value:
     """Return the control information of the copy to TO."""
     text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
-    for bound, test, item, _ in v.branches(packets):
-        if not v.is_a(item, Packet):
-            raise Unsupported(f"send transmits {v.describe(item)}", "transmit one Packet for each destination")
+    for bound, test, item, _ in sym.branches(packets):
+        if not sym.is_a(item, Packet):
+            raise Unsupported(f"send transmits {sym.describe(item)}", "transmit one Packet for each destination")
         sender, to, copy, control = item.items
-        if are_confusable(v.tuple_of(sender, to, copy), v.tuple_of(RANK(ME), RANK(TO), sent)):
-            raise Unsupported(
-                "a packet has a process or a message of another type", "pass the Message on as it was given"
-            )
-        fits = t.and_(v.equal(sender, RANK(ME)), v.contains(sent.items[2], to), v.equal(copy, sent))
-        interpreter.require(t.implies(test, fits), text)
-        solution, goes = t.solve(bound, t.and_(test, v.equal(to, RANK(TO))))
+        if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), sent)):
+            what = "a packet has a process or a message of another type"
+            raise Unsupported(what, "pass the Message on as it was given")
+        fits = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(sent.items[2], to), sym.equal(copy, sent))
+        interpreter.require(smt.implies(test, fits), text)
+        solution, goes = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):
-            raise Unsupported(
-                "the copies are not made by one loop over the destinations", "write `for d in message.dests`"
-            )
-        interpreter.require(t.not_(t.and_(goes, t.or_(*(other for other, _ in cases)))), text)
-        cases.append((goes, v.substitute(control, solution)))
-    interpreter.require(t.implies(DEST(ME, NUMBER, TO), t.or_(*(goes for goes, _ in cases))), text)
-    return v.merge_cases(cases) if cases else None
+            what = "the copies are not made by one loop over the destinations"
+            raise Unsupported(what, "write `for d in message.dests`")
+        interpreter.require(smt.not_(smt.and_(goes, smt.or_(*(other for other, _ in cases)))), text)
+        cases.append((goes, sym.substitute(control, solution)))
+    interpreter.require(smt.implies(DEST(ME, NUMBER, TO), smt.or_(*(goes for goes, _ in cases))), text)
+    return sym.merge_cases(cases) if cases else None

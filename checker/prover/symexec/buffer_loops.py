@@ -16,16 +16,15 @@ from functools import partial
 from itertools import product
 
 from precede.models import Model
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
 from . import loop_variables, scopes, shapes
-from . import values as v
+from . import values as sym
 from .algorithm import CONTROL, ME, NUMBER, PROCESS_CONSTANTS, SENDER, STATE, locate_errors
 from .interpreter import modified_names, mutated_names
-from .loop_iteration import ONE_ENTRY_ADVICE, Iteration
-from .loop_results import RESULT_PREFIX, VARIABLE_PREFIX, ResultLists
-from .loop_variables import PartPath, recast, split_parts, symbols_in, with_parts
-from .paths import PathInterpreter, explore_paths
+from .item_order import HeadChoices
+from .loop_variables import RESULT_PREFIX, VARIABLE_PREFIX, PartPath, recast, split_parts, symbols_in, with_parts
+from .paths import ONE_ENTRY_ADVICE, Iteration, PathInterpreter, explore_paths
 from .protocol import (
     FROM,
     ITERATION,
@@ -38,15 +37,13 @@ from .protocol import (
     translate_protocol,
     widen_shapes,
 )
-from .queues import HeadChoices
 from .statements import FALLS_THROUGH, Flow
-from .unsupported import Unsupported
-from .values import Branch, SymCollection, Value
+from .values import Branch, SymCollection, Unsupported, Value
 from .while_rewriting import body_with_test, normalise_loops
 
 Loop = ast.While | ast.For
 PRE_STATE = "before"
-OUTER_VARIABLES = {x: t.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
+OUTER_VARIABLES = {x: smt.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
 """The names by which an iteration refers to the variables of the call in which its loop runs."""
 OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
 STATE_ADVICE = "let the loop use only what the method stores in the state afterwards"
@@ -84,7 +81,7 @@ class MethodPath(PathInterpreter):
             stops = any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body))
             items = self.evaluate(node.iter) if stops and isinstance(node.iter, ast.Name | ast.Attribute) else None
             self.queue = next((at for at, part in self.loop_carried(node).items() if part is items), None)
-            if self.queue is None or not v.is_a(items, tuple) or not v.is_ordered(items):
+            if self.queue is None or not sym.is_a(items, tuple) or not sym.is_ordered(items):
                 return super().execute(node)
         self.loop_location, self.initial_parts = self.location, self.loop_carried(node)
         self.at_loop(self, node)
@@ -122,12 +119,11 @@ class StepwiseInterpreter(MethodInterpreter):
                     handlers.append(translator.translate(partial(call, path.decisions)))
                     translator.require_no_duplicates(path, path.initial_parts)
                     if shape == protocol.state:
-                        translator.need_storable_start(path)
+                        translator.require_storable_start(path)
             self.obligations += path.obligations
             then = handlers[-1][0] if path.loop_location else None
-            handler.moves += [
-                replace(move, guard=t.and_(path.guard, move.guard), next_loop=then) for move in path.moves
-            ]
+            for move in path.moves:
+                handler.moves.append(replace(move, guard=smt.and_(path.guard, move.guard), next_loop=then))
         return handlers
 
 
@@ -135,17 +131,14 @@ class _LoopTranslator:
     """Translates the loop on one path. The method runs once to find the homes, and again for the iterations."""
 
     def __init__(self, protocol: SymbolicProtocol, load: str, location: tuple[str, int]) -> None:
-        self.protocol, self.handler, self.interpreter = (
-            protocol,
-            Handler(ITERATION, None, location),
-            MethodInterpreter(load, location),
-        )
+        self.protocol, self.handler = protocol, Handler(ITERATION, None, location)
+        self.interpreter = MethodInterpreter(load, location)
         self.interpreter.choices, self.state = HeadChoices([ME]), shapes.arbitrary_value(protocol.state, STATE)
         self.probes: dict[PartPath, Value] = {}
         """An arbitrary value for each part that may have a home, to trace where the method stores it."""
         self.shapes: dict[PartPath, shapes.Shape] = {}
         """The shapes of the probes. They are widened until they cover the result of every iteration."""
-        self.results = ResultLists()
+        self.results = loop_variables.ResultLists()
         self.lists: dict[PartPath, SymCollection] = {}
         """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[PartPath, PartPath] = {}
@@ -189,9 +182,8 @@ class _LoopTranslator:
         for formula, text, location in last.obligations:
             if any(s.name.startswith((VARIABLE_PREFIX, RESULT_PREFIX)) for s in formula.symbols):
                 raise Unsupported(f"the code after a loop relies on this: {text}", "move it into the loop").at(location)
-        packets, delivered = (
-            self.results.by_iteration(one, len(self.iterations)) for one in (result.packets, result.delivered)
-        )
+        count = len(self.iterations)
+        packets, delivered = (self.results.by_iteration(one, count) for one in (result.packets, result.delivered))
         self.handler.moves = list(map(self._build_move, self.iterations, packets, delivered))
         for choice in self.interpreter.choices.made.values() if self.interpreter.choices else ():
             if _abstract_outer_values(choice.formula) is not choice.formula:
@@ -201,22 +193,19 @@ class _LoopTranslator:
     def require_no_duplicates(self, run: PathInterpreter, values: dict[PartPath, Value]) -> None:
         """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
         for at, home in self.homes.items():
-            if v.is_a(self.fields[home], *v.SETS) and v.is_a(values[at], list, tuple):
+            if sym.is_a(self.fields[home], *sym.SETS) and sym.is_a(values[at], list, tuple):
                 bag = replace(values[at], kind=tuple, ascending=True)
                 list(shapes.to_cells(shapes.infer_shape(bag), bag, VARIABLE_PREFIX, run.require))
 
-    def need_storable_start(self, call: MethodPath) -> None:
+    def require_storable_start(self, call: MethodPath) -> None:
         """Require that the variables enter the loop with values that the state can hold.
 
         Only for such values is the code after the loop known to store them unchanged: it may drop repeated entries.
         """
-        stored, entering = list[tuple[t.Term, str]](), list[tuple[t.Term, str]]()
+        stored, entering = list[tuple[smt.Term, str]](), list[tuple[smt.Term, str]]()
         list(shapes.to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
-        list(
-            shapes.to_cells(
-                self.protocol.state, self._state_with(call, call.initial_parts), STATE, lambda *x: entering.append(x)
-            )
-        )
+        initial = self._state_with(call, call.initial_parts)
+        list(shapes.to_cells(self.protocol.state, initial, STATE, lambda *x: entering.append(x)))
         for condition, text in entering:
             if (condition, text) not in stored:
                 call.require(condition, text)
@@ -226,7 +215,8 @@ class _LoopTranslator:
         new = {}
         for at, home in self.homes.items():
             value, field = values[at], self.fields[home]
-            new[home] = recast(run.iterate(value) if v.is_a(value, *v.SETS) and field.kind is tuple else value, field)
+            is_listed = sym.is_a(value, *sym.SETS) and field.kind is tuple
+            new[home] = recast(run.iterate(value) if is_listed else value, field)
         return with_parts(self.state, new)
 
     def _insert_probes(self, call: MethodPath, node: Loop) -> None:
@@ -237,7 +227,7 @@ class _LoopTranslator:
         }  # fmt: skip
         for at, part in carried.items():
             is_stored = isinstance(part, SymCollection) and (part.vector or any(map(_is_stored, part.branches)))
-            if v.is_a(part, tuple, list) and not is_stored:
+            if sym.is_a(part, tuple, list) and not is_stored:
                 self.lists[at] = loop_variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
             elif part not in PROCESS_CONSTANTS:
                 with suppress(Unsupported):
@@ -254,37 +244,34 @@ class _LoopTranslator:
                 if at in self.homes or not _has_same_contents(field, self.probes[at]):
                     raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
                 self.homes[at] = home
-            self.constants |= {
-                at: self.fields[home] for at, x in constants.items() if x == field and symbols_in(field) and not own
-            }
+            if symbols_in(field) and not own:
+                self.constants |= {at: self.fields[home] for at, x in constants.items() if x == field}
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
         scope, first = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
         persistent = {str(at[0]) for at in (*self.homes, *self.lists)}
-        numbers = {at: x for at, x in first.items() if at in self.probes and isinstance(x, t.Term) and len(at) == 1}
+        numbers = {at: x for at, x in first.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
-        flags = {at: x for at, x in numbers.items() if x in (t.TRUE, t.FALSE) and at[0] in set(tested) - persistent}
+        flags = {at: x for at, x in numbers.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - persistent}
         kept = {*persistent, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
         gone = [name for name in modified_names(node) if name not in kept]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
-        unknown: dict[PartPath, Value] = {
-            (n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in gone
-        }
+        unknown: dict[PartPath, Value] = {}
+        unknown |= {(n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in gone}
         start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
-        any_values = {at: t.fresh(x.sort) if isinstance(x, t.Term) else x for at, x in self.probes.items()}
+        any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.lists | flags
 
         def take(decisions: list[bool]) -> Iteration:
             scope.variables, scope.owned = dict(before), dict(owned)
             call.set_parts(self.constants | start | unknown)
-            iteration = Iteration(
-                call, body_with_test(node) if isinstance(node, ast.While) else node.body, persistent, decisions
-            )
+            body = body_with_test(node) if isinstance(node, ast.While) else node.body
+            iteration = Iteration(call, body, persistent, decisions)
             iteration.choices = self.interpreter.choices
             queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
-            if queue is None or iteration.fork(v.to_bool(queue)):
+            if queue is None or iteration.fork(sym.to_bool(queue)):
                 if isinstance(node, ast.For):
                     iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
                 iteration.run()
@@ -297,17 +284,15 @@ class _LoopTranslator:
                 if at in self.probes and not loop_variables.has_type_of(value, start[at]):
                     raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
             if iteration.continues and isinstance(node, ast.While):
-                if not iteration.fork(t.and_(*(t.eq(iteration.results[at], x) for at, x in flags.items()))):
-                    iteration.require(
-                        t.not_(iteration.evaluate_test(node.test)), "the loop ends when its flag has changed"
-                    )
+                if not iteration.fork(smt.and_(*(smt.eq(iteration.results[at], x) for at, x in flags.items()))):
+                    ends = smt.not_(iteration.evaluate_test(node.test))
+                    iteration.require(ends, "the loop ends when its flag has changed")
                     iteration.continues = False
             elif iteration.continues and not _has_same_contents(
-                iteration.results[call.queue], iteration.sliced(queue, t.ONE, None)
+                iteration.results[call.queue], iteration.get_slice(queue, smt.ONE, None)
             ):
-                raise Unsupported(
-                    "the result depends on where the loop stops", "remove the head of the queue in each turn"
-                )
+                what = "the result depends on where the loop stops"
+                raise Unsupported(what, "remove the head of the queue in each turn")
             return iteration
 
         self.iterations = list(explore_paths(take))
@@ -320,9 +305,8 @@ class _LoopTranslator:
         before = dict(self.shapes)
         for iteration, (at, probe) in product(self.iterations, self.probes.items()):
             if at in iteration.results:
-                self.shapes[at] = shapes.join(
-                    self.shapes[at], loop_variables.variable_shape(recast(iteration.results[at], probe))
-                )
+                after = loop_variables.variable_shape(recast(iteration.results[at], probe))
+                self.shapes[at] = shapes.join(self.shapes[at], after)
         if self.shapes != before:
             raise _Widened
 
@@ -332,13 +316,14 @@ class _LoopTranslator:
         for at, start in self.lists.items():
             added = [loop_variables.appended_items(start, iteration.results[at]) for iteration in self.iterations]
             more = [self.results.abstract(b, i) for i, some in enumerate(added * 2) for b in some]
-            found[at] = SymCollection(start.kind, (*v.branches(first[at]), *more), ordered=True) if more else first[at]
+            items = (*sym.branches(first[at]), *more) if more else ()
+            found[at] = SymCollection(start.kind, items, ordered=True) if more else first[at]
         for iteration, (at, part) in product(self.iterations, first.items()):
             value: Value = iteration.results.get(at, part)
             if at not in self.lists and at not in self.probes and value != part:
-                if not (_is_empty_set(part) and v.is_a(value, part.kind)):
+                if not (_is_empty_set(part) and sym.is_a(value, part.kind)):
                     raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
-                if any(v.branches(value)):
+                if any(sym.branches(value)):
                     found[at], self.fills_set = value, True
         return found
 
@@ -348,10 +333,9 @@ class _LoopTranslator:
         self.require_no_duplicates(iteration, iteration.results)
         if iteration.offered:
             self._require_others_stay(iteration, iteration.offered, move.state)
-        whole = v.map_terms(v.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
-        self.interpreter.obligations += [
-            one._replace(formula=_abstract_outer_values(one.formula)) for one in iteration.obligations
-        ]
+        whole = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
+        for one in iteration.obligations:
+            self.interpreter.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
         heads = [x for choice in iteration.choices.made.values() for x in choice.names] if iteration.choices else []
         bound = tuple(x for x in loop_variables.free_variables(whole) if x is not ME and x not in heads)
         return replace(Move(bound, *whole.items), next_loop=self.handler if iteration.continues else None)
@@ -359,17 +343,15 @@ class _LoopTranslator:
     def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
         if set(loop_variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
-        after = {
-            cell.symbol: cell.value for cell in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)
-        }
-        other, later = offered.freshen(), partial(t.expand, definitions=after)
-        stays = t.and_(later(other.test), v.equal(other.item, v.map_terms(other.item, later)))
-        with iteration.assuming(t.and_(other.test, t.not_(t.all_equal(other.bound, offered.bound)))):
+        after = {c.symbol: c.value for c in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)}
+        other, later = offered.freshen(), partial(smt.expand, definitions=after)
+        stays = smt.and_(later(other.test), sym.equal(other.item, sym.map_terms(other.item, later)))
+        with iteration.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, offered.bound)))):
             iteration.require(stays, OTHER_ENTRIES_STAY)
 
 
 def _is_empty_set(value: Value) -> bool:
-    return v.is_a(value, *v.SETS) and not value.branches
+    return sym.is_a(value, *sym.SETS) and not value.branches
 
 
 def _is_stored(branch: Branch) -> bool:
@@ -377,36 +359,32 @@ def _is_stored(branch: Branch) -> bool:
 
 
 def _only_move(call: MethodPath) -> Move:
-    if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), t.TRUE)]:
+    if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), smt.TRUE)]:
         raise Unsupported("the method does not always give one Step after its loop", "return one Step there")
     return call.moves[0]
 
 
 def _has_same_contents(field: Value, value: Value) -> bool:
-    if (
-        isinstance(field, SymCollection)
-        and isinstance(value, SymCollection)
-        and len(field.branches) != len(value.branches)
-    ):
+    are_collections = isinstance(field, SymCollection) and isinstance(value, SymCollection)
+    if are_collections and len(field.branches) != len(value.branches):
         return False
     both, shape = (field, recast(value, field)), shapes.infer_shape(field)
     if shapes.infer_shape(both[1]) != shape:
         return False
     first, second = (shapes.to_cells(shape, one, VARIABLE_PREFIX, lambda *_: None) for one in both)
-    return all(is_valid(t.implies(a.present, t.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
+    return all(is_valid(smt.implies(a.present, smt.eq(a.value, b.value))) for a, b in zip(first, second, strict=True))
 
 
-def _abstract_outer_values(term: t.Term) -> t.Term:
+def _abstract_outer_values(term: smt.Term) -> smt.Term:
     """Replace the scalars from outside the state by variables. Raises Unsupported for other outside values."""
-    foreign = [
-        s for s in term.symbols if s.name.startswith((PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL))
-    ]
+    prefixes = (PRE_STATE, VARIABLE_PREFIX, RESULT_PREFIX, CONTROL, SIGNAL)
+    foreign = [s for s in term.symbols if s.name.startswith(prefixes)]
     if any(s.name.startswith(RESULT_PREFIX) for s in foreign):
         raise Unsupported("the loop reads the list in which it collects results", "only append to it")
     if any(s.takes for s in foreign):
         raise Unsupported("the loop reads a vector or a set that is not in the state", STATE_ADVICE)
-    term = t.expand(term, {s: t.variable(f"outer {s.name}", s.sort) for s in foreign})
-    return t.substitute(term, OUTER_VARIABLES)
+    term = smt.expand(term, {s: smt.variable(f"outer {s.name}", s.sort) for s in foreign})
+    return smt.substitute(term, OUTER_VARIABLES)
 
 
 def translate_with_loops(
@@ -433,8 +411,7 @@ def _canonical_form(loop: Handler) -> object:
             found += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
         for one in move.deliveries:
             found += ["delivery", *one.bound, one.test, *one.item.items]
-    free = dict.fromkeys(
-        x for term in found if isinstance(term, t.Term) for x in term.free if x not in OUTER_VARIABLES.values()
-    )
-    names = {x: t.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
-    return tuple(t.substitute(x, names) if isinstance(x, t.Term) else x for x in found)
+    terms = (term for term in found if isinstance(term, smt.Term))
+    free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
+    names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
+    return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in found)

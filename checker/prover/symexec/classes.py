@@ -10,7 +10,7 @@ from functools import cache
 from types import FunctionType, MemberDescriptorType
 from typing import Any
 
-from .unsupported import Unsupported
+from .values import Unsupported
 
 CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""

@@ -6,11 +6,9 @@ from itertools import combinations
 from typing import Any
 
 from ..smt.evaluation import Interpretation, Tables, compile_enumerator, compile_term
-from ..smt.groups import from_bitmask, to_bitmask
-from ..smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term
+from ..smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term, from_bitmask, to_bitmask
 from .shapes import AnyOrder, Entries, Fields, Fixed, Scalar, Shape, Vector, field_names, non_key_shape, order_symbol
-from .strings import Words
-from .values import Maybe
+from .values import Maybe, Words
 
 Arguments = tuple[tuple[int, str], ...]
 """The arguments of a function that are fixed so far, each with its sort."""
@@ -43,13 +41,8 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
             tabulate(Scalar(BOOL), True, path, tables, key)
             tabulate(rest, item, f"{path}.entry", tables, key)
         for a, b in combinations(value, 2) if shape.kind is tuple else ():
-            tabulate(
-                Scalar(BOOL),
-                True,
-                order_symbol(shape, path).name,
-                tables,
-                at + entry_key(shape, a) + entry_key(shape, b),
-            )
+            both = at + entry_key(shape, a) + entry_key(shape, b)
+            tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, both)
 
 
 def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
@@ -63,9 +56,8 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
     if isinstance(shape, Fields):
         parts = field_values(value)
         return len(parts) == len(shape.parts) and all(map(has_shape, shape.parts, parts, [processes] * len(parts)))
-    return (isinstance(shape, Entries) or len(value) == processes) and all(
-        has_shape(shape.item, x, processes) for x in value
-    )
+    has_length = isinstance(shape, Entries) or len(value) == processes
+    return (has_length) and all(has_shape(shape.item, x, processes) for x in value)
 
 
 def integers_in(value: Any) -> set[int]:
@@ -118,12 +110,10 @@ class ValueReader:
         if shape.item is None:
             return () if shape.kind in (tuple, sorted, AnyOrder) else frozenset()
         axes, has = self._by_name[path]
-        keys = compile_enumerator(axes[len(at) :], has, compile_term)(
-            self.interpretation, self.interpretation.variables | dict(zip(axes, at, strict=False))
-        )
-        found = {
-            x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in keys if self._evaluate(path, at + x)
-        }
+        known = self.interpretation.variables | dict(zip(axes, at, strict=False))
+        keys = compile_enumerator(axes[len(at) :], has, compile_term)(self.interpretation, known)
+        present = (x for x in keys if self._evaluate(path, at + x))
+        found = {x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in present}
         if shape.kind is AnyOrder:
             return AnyOrder(found.values())
         if shape.kind is not tuple:

@@ -14,12 +14,12 @@ from functools import lru_cache
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, Step, Steps
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.evaluation import Interpretation, Tables
 from ..smt.solver import is_valid
 from ..smt.terms import RANK, Term
 from . import shapes
-from . import values as v
+from . import values as sym
 from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, source_location
 from .concrete import ValueReader, integers_in, tabulate
 from .protocol import Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
@@ -46,29 +46,26 @@ class Decoder:
     node: ast.expr
     value: Value
 
-    def decode_symbolically(self, before: Value, packet: v.SymTuple) -> Value:
+    def decode_symbolically(self, before: Value, packet: sym.SymTuple) -> Value:
         """Compute the new value from a symbolic old value and a symbolic copy."""
         sender, to, message, control = packet.items
-        names = {SENDER: t.process_of(sender), ME: t.process_of(to), NUMBER: message.items[1]}
-        given = (self.shape, v.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
+        names = {SENDER: smt.process_of(sender), ME: smt.process_of(to), NUMBER: message.items[1]}
+        given = (self.shape, sym.vector(tuple, lambda _: before), self.path), (self.control, control, CONTROL)
         definitions = {
-            cell.symbol: cell.value for s, x, path in given for cell in shapes.to_cells(s, x, path, _ignore_obligation)
+            c.symbol: c.value for s, x, path in given for c in shapes.to_cells(s, x, path, _ignore_obligation)
         }
-        return v.map_terms(v.substitute(self.value, names), lambda term: t.expand(term, definitions))
+        return sym.map_terms(sym.substitute(self.value, names), lambda term: smt.expand(term, definitions))
 
 
 @lru_cache(maxsize=4)
-def _definitions(decoder: Decoder) -> t.Definitions:
-    return {
-        cell.symbol: cell.value
-        for cell in shapes.to_cells(decoder.shape.item, decoder.value, "new", _ignore_obligation)
-    }
+def _definitions(decoder: Decoder) -> smt.Definitions:
+    return {c.symbol: c.value for c in shapes.to_cells(decoder.shape.item, decoder.value, "new", _ignore_obligation)}
 
 
 @lru_cache(maxsize=1 << 14)
 def _decode(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
     tables: Tables = {}
-    tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, t.PROCESS),))
+    tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, smt.PROCESS),))
     tabulate(decoder.control, packet.control, CONTROL, tables)
     names = {SENDER: packet.sender, ME: packet.to, NUMBER: packet.message.number}
     interpretation = Interpretation(processes, sorted(integers_in((0, before, packet))), tables, names)
@@ -125,9 +122,8 @@ class DecodingModel(Model):
     def _add_decoded_values(self, step: Any, old: tuple[Any, ...]) -> Step:
         new = {p.to: self.decode(old[p.to - 1], p, len(old)) for p in step.packets}
         packets = tuple(p._replace(control=ExtendedControl(p.control, new[p.to])) for p in step.packets)
-        return Step(
-            ExtendedState(step.state, tuple(new.get(d, x) for d, x in enumerate(old, 1))), packets, step.delivered
-        )
+        rebuilt_by = tuple(new.get(d, x) for d, x in enumerate(old, 1))
+        return Step(ExtendedState(step.state, rebuilt_by), packets, step.delivered)
 
     def _wrap_steps(self, state: ExtendedState, steps: Steps) -> Steps:
         return [step._replace(state=state._replace(state=step.state)) for step in _alternatives(steps)]
@@ -154,23 +150,20 @@ class _DecodingInterpreter(MethodInterpreter):
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         if function is _as_steps:
             args = [self.unwrap(args[0])]
-            return v.tuple_of(*args) if v.is_a(args[0], Step) else args[0]
+            return sym.tuple_of(*args) if sym.is_a(args[0], Step) else args[0]
         if function is DecodingModel.decode:
             return args[0].decoder.decode_symbolically(*args[1:3])
         if function is DecodingModel.receive:
             model, state, packet = args
             *head, control = packet.items
             before, (sent, rebuilt) = state.items[0].items[model.index].at(SENDER), control.items
-            self._replaced = (
-                model.decoder.node,
-                model.decoder.decode_symbolically(before, v.tuple_of(*head, sent)),
-                rebuilt,
-            )
+            decoded = model.decoder.decode_symbolically(before, sym.tuple_of(*head, sent))
+            self._replaced = (model.decoder.node, decoded, rebuilt)
         return super().call(function, args, keywords)
 
     def evaluate(self, node: ast.expr) -> Value:
         found = super().evaluate(node)
-        if self._replaced and node is self._replaced[0] and is_valid(v.equal(found, self._replaced[1])):
+        if self._replaced and node is self._replaced[0] and is_valid(sym.equal(found, self._replaced[1])):
             return self._replaced[2]
         return found
 
@@ -186,9 +179,8 @@ def add_decoded_values(
         return None
     try:
         for decoder in _find_decoders(model, load):
-            found = translate_protocol(
-                extended := DecodingModel(model, decoder, decoder.index), load, _DecodingInterpreter
-            )
+            extended = DecodingModel(model, decoder, decoder.index)
+            found = translate_protocol(extended, load, _DecodingInterpreter)
             for handler in found.handlers:
                 handler.location = source_location(getattr(model, handler.name))
             return extended, found
@@ -200,29 +192,26 @@ def add_decoded_values(
 def _per_sender_fields(protocol: SymbolicProtocol) -> Iterator[tuple[int, str, Vector]]:
     """Yield the state fields that have a collection for each process and that only `receive` changes."""
     others = [move for h in protocol.handlers if h.name not in ("start", "receive") for move in h.moves]
-    is_tuple = isinstance(protocol.state, Fields) and v.is_sequence(shapes.arbitrary_value(protocol.state, STATE))
+    is_tuple = isinstance(protocol.state, Fields) and sym.is_sequence(shapes.arbitrary_value(protocol.state, STATE))
     for index, (path, shape) in enumerate(protocol.state.with_paths(STATE) if is_tuple else ()):
         if isinstance(shape, Vector) and isinstance(shape.item, Vector | Entries):
             cells = [c for move in others for c in move.cells if _is_under(c.symbol, path)]
-            if all(is_valid(t.implies(c.present, t.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
+            if all(is_valid(smt.implies(c.present, smt.eq(c.value, c.symbol(*c.symbol.axes)))) for c in cells):
                 yield index, path, shape
 
 
-def _is_under(symbol: t.Symbol, path: str) -> bool:
+def _is_under(symbol: smt.Symbol, path: str) -> bool:
     return f"{symbol.name}.".startswith(f"{path}.")
 
 
 def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
-    computed: dict[ast.expr, v.SymCollection] = {}
+    computed: dict[ast.expr, sym.SymCollection] = {}
 
     class Recording(MethodInterpreter):
         def evaluate(self, node: ast.expr) -> Value:
             found = super().evaluate(node)
-            if (
-                isinstance(found, v.SymCollection)
-                and found.kind in (tuple, frozenset)
-                and not isinstance(node, ast.Name)
-            ):
+            is_storable = isinstance(found, sym.SymCollection) and found.kind in (tuple, frozenset)
+            if is_storable and not isinstance(node, ast.Name):
                 seen.setdefault(node, found)
             return found
 
@@ -231,19 +220,16 @@ def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
             seen.clear()
             return super().split(handler, protocol)
 
-    seen: dict[ast.expr, v.SymCollection] = {}
+    seen: dict[ast.expr, sym.SymCollection] = {}
     protocol = translate_protocol(model, load, Recording)
     for index, path, shape in _per_sender_fields(protocol):
-        old, p = shapes.arbitrary_value(shape, path), t.fresh(t.PROCESS)
+        old, p = shapes.arbitrary_value(shape, path), smt.fresh(smt.PROCESS)
         for node, value in computed.items():
             if _is_decoded(value, path, shape):
-                new = v.merge(t.eq(p, SENDER), value, old.at(p))
-                if all(
-                    is_valid(
-                        t.implies(move.guard, t.or_(t.eq(SENDER, ME), v.equal(move.state.items[index].at(p), new)))
-                    )
-                    for move in protocol.handler("receive").moves
-                ):
+                new = sym.merge(smt.eq(p, SENDER), value, old.at(p))
+                moves, is_own = protocol.handler("receive").moves, smt.eq(SENDER, ME)
+                stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)
+                if all(is_valid(smt.implies(guard, smt.or_(is_own, is_stored))) for guard, is_stored in stores):
                     yield Decoder(index, path, shape, protocol.control, node, value)
 
 
@@ -255,11 +241,11 @@ def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
         cells = list(shapes.to_cells(shape.item, value, "new", _ignore_obligation))
     except Unsupported:
         return False
-    symbols = frozenset().union(*(term.symbols for term in v.terms_of(value)))
+    symbols = frozenset().union(*(term.symbols for term in sym.terms_of(value)))
     own, carried = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
     return (
         bool(own and carried)
-        and symbols <= own | carried | {RANK, t.PROCESS_OF, t.PROCESS_COUNT.data, t.FIRST_PROCESS.data}
+        and symbols <= own | carried | {RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data}
         and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
-        and all(read.args[0] is SENDER for cell in cells for read in t.find_applications(cell.value, own))
+        and all(read.args[0] is SENDER for cell in cells for read in smt.find_applications(cell.value, own))
     )

@@ -12,9 +12,9 @@ from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType,
 from typing import Any
 
 from precede.models import Model
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import Term
-from . import values as v
+from . import values as sym
 from .classes import CACHED_FUNCTION, is_descriptor, is_plain_enum
 from .item_order import flatten
 from .library import EMPTY_TUPLE, Library
@@ -79,13 +79,13 @@ class Expressions(Library):
         """Return the formula "this expression is true"."""
         with self.at_node(node):
             if not isinstance(node, ast.BoolOp):
-                return v.to_bool(self._evaluate(node))
+                return sym.to_bool(self._evaluate(node))
             is_and = isinstance(node.op, ast.And)
-            so_far = t.constant(is_and)
+            so_far = smt.constant(is_and)
             for part in node.values:
-                if so_far is not t.constant(not is_and):
-                    with self.assuming(so_far if is_and else t.not_(so_far)):
-                        so_far = (t.and_ if is_and else t.or_)(so_far, self.evaluate_test(part))
+                if so_far is not smt.constant(not is_and):
+                    with self.assuming(so_far if is_and else smt.not_(so_far)):
+                        so_far = (smt.and_ if is_and else smt.or_)(so_far, self.evaluate_test(part))
             return so_far
 
     def _evaluate(self, node: ast.expr) -> Value:
@@ -99,22 +99,21 @@ class Expressions(Library):
             case ast.Attribute(owner, name):
                 return self.attribute(self.unwrap(self.evaluate(owner)), name)
             case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
-                row = self.concatenate(
-                    list if isinstance(node, ast.List) else tuple, list(map(self._evaluate_element, parts))
-                )
+                elements = list(map(self._evaluate_element, parts))
+                row = self.concatenate(list if isinstance(node, ast.List) else tuple, elements)
                 return self.to_set(row, set) if isinstance(node, ast.Set) else row
             case ast.Dict(keys, values) if not assigned_names([node]):
                 result = SymCollection(dict, ())
                 for key, item in zip(keys, map(self.evaluate, values), strict=True):
-                    if key is None and not v.is_a(item := self.unwrap(item), dict):
-                        raise Unsupported(f"** is applied to {v.describe(item)}", "put dict(...) around it")
-                    more = item if key is None else v.tuple_of(v.tuple_of(self.evaluate(key), item))
+                    if key is None and not sym.is_a(item := self.unwrap(item), dict):
+                        raise Unsupported(f"** is applied to {sym.describe(item)}", "put dict(...) around it")
+                    more = item if key is None else sym.tuple_of(sym.tuple_of(self.evaluate(key), item))
                     result = self.merge_dicts(result, self.to_dict(more))
                 return result
             case ast.Subscript(owner, ast.Slice(lower, upper, None)):
                 whole = self.unwrap(self.evaluate(owner))
-                start, stop = (v.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
-                return self.sliced(whole, start, stop)
+                start, stop = (sym.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
+                return self.get_slice(whole, start, stop)
             case ast.Subscript(owner, index):
                 whole = self.unwrap(self.evaluate(owner))
                 if any(whole is kind for kind in (frozenset, set, tuple, list, dict)):
@@ -124,18 +123,17 @@ class Expressions(Library):
             case ast.BinOp(left, op, right):
                 return self.binary(type(op), self.evaluate(left), self.evaluate(right))
             case ast.UnaryOp(ast.Not(), operand):
-                return t.not_(self.evaluate_test(operand))
+                return smt.not_(self.evaluate_test(operand))
             case ast.UnaryOp(ast.USub(), operand):
-                return self.binary(ast.Sub, t.ZERO, self.evaluate(operand))
+                return self.binary(ast.Sub, smt.ZERO, self.evaluate(operand))
             case ast.BoolOp(junction, parts):
                 return self._short_circuit(junction, parts)
             case ast.Compare(left, ops, others) if not assigned_names(others[1:]):
                 sides = [self.evaluate(side) for side in (left, *others)]
-                return t.and_(*map(self.compare, map(type, ops), sides, sides[1:]))
+                return smt.and_(*map(self.compare, map(type, ops), sides, sides[1:]))
             case ast.IfExp(test, yes, no):
-                return self._conditional(
-                    self.evaluate_test(test), lambda: self.evaluate(yes), lambda: self.evaluate(no)
-                )
+                holds = self.evaluate_test(test)
+                return self._conditional(holds, lambda: self.evaluate(yes), lambda: self.evaluate(no))
             case ast.GeneratorExp(element, loops):
                 return self.make_iterator(self._comprehension(loops, lambda: self.evaluate(element)))
             case ast.ListComp(element, loops):
@@ -143,9 +141,8 @@ class Expressions(Library):
             case ast.SetComp(element, loops):
                 return self.to_set(self._comprehension(loops, lambda: self.evaluate(element)), set)
             case ast.DictComp(left, right, loops):
-                return self.to_dict(
-                    self._comprehension(loops, lambda: v.tuple_of(self.evaluate(left), self.evaluate(right)))
-                )
+                pairs = self._comprehension(loops, lambda: sym.tuple_of(self.evaluate(left), self.evaluate(right)))
+                return self.to_dict(pairs)
             case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
                 return self.format_values([self.evaluate(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
             case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
@@ -160,7 +157,7 @@ class Expressions(Library):
 
     def _evaluate_element(self, node: ast.expr) -> Value:
         if not isinstance(node, ast.Starred):
-            return v.tuple_of(self.evaluate(node))
+            return sym.tuple_of(self.evaluate(node))
         value = self.evaluate(node.value)
         return value if isinstance(value, Slice) else self.iterate(value)
 
@@ -181,7 +178,7 @@ class Expressions(Library):
         return Closure(node, self.scope, {arg.arg: self.evaluate(default) for arg, default in defaults})
 
     def _check_annotation(self, node: ast.expr) -> None:
-        """Raise Unsupported unless a type expression reads only global names, and Python evaluates it without an error."""
+        """Raise Unsupported unless a type expression reads only global names, and evaluates without an error."""
         function = self.scope.function
         local = {*function.__code__.co_varnames, *function.__code__.co_cellvars, *self.scope.local_names}
         if local.isdisjoint(mentioned_names(node)) and not any(isinstance(x, ast.Call) for x in ast.walk(node)):
@@ -195,36 +192,36 @@ class Expressions(Library):
             return yes() if test.data else no()
         with self.assuming(test):
             first = yes()
-        with self.assuming(t.not_(test)):
-            return v.merge(test, first, no())
+        with self.assuming(smt.not_(test)):
+            return sym.merge(test, first, no())
 
     def _short_circuit(self, op: ast.boolop, parts: Sequence[ast.expr]) -> Value:
         first = self.evaluate(parts[0])
         if len(parts) == 1:
             return first
-        goes_on = v.to_bool(first) if isinstance(op, ast.And) else t.not_(v.to_bool(first))
-        if goes_on is t.FALSE:
+        goes_on = sym.to_bool(first) if isinstance(op, ast.And) else smt.not_(sym.to_bool(first))
+        if goes_on is smt.FALSE:
             return first
         with self.assuming(goes_on):
             rest = self._short_circuit(op, parts[1:])
-        if isinstance(first, Term) and first.sort == t.BOOL:
-            first = t.constant(isinstance(op, ast.Or))
-        elif isinstance(first, v.Maybe) and isinstance(op, ast.Or):
+        if isinstance(first, Term) and first.sort == smt.BOOL:
+            first = smt.constant(isinstance(op, ast.Or))
+        elif isinstance(first, sym.Maybe) and isinstance(op, ast.Or):
             first = first.value
         try:
-            return v.merge(goes_on, rest, first)
+            return sym.merge(goes_on, rest, first)
         except Unsupported:
-            return v.TruthOnly(t.ite(goes_on, v.to_bool(rest), t.constant(isinstance(op, ast.Or))))
+            return sym.TruthOnly(smt.ite(goes_on, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
 
     def _comprehension(self, loops: Sequence[ast.comprehension], element: Callable[[], Value]) -> Value:
         def passing(level: int, tests: Sequence[ast.expr]) -> Value:
             if tests:
-                return self._conditional(
-                    self.evaluate_test(tests[0]), lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE
-                )
+                holds = self.evaluate_test(tests[0])
+                return self._conditional(holds, lambda: passing(level, tests[1:]), lambda: EMPTY_TUPLE)
             if level + 1 < len(loops):
                 return loop(level + 1, self.evaluate(loops[level + 1].iter))
-            return v.tuple_of(v.substitute(element(), {}))  # refuses lambdas and iterators, which read variables later
+            # `substitute` refuses lambdas and iterators, which read variables later.
+            return sym.tuple_of(sym.substitute(element(), {}))
 
         def loop(level: int, iterable: Value) -> Value:
             def iterate(item: Value) -> Value:
@@ -278,7 +275,7 @@ class Expressions(Library):
         if isinstance(owner, SymTuple) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]
         if isinstance(owner, SymTuple | SymCollection) and any(name in vars(base) for base in owner.kind.__mro__):
-            if name == "_replace" or owner.kind in (tuple, list, range, dict, *v.SETS):
+            if name == "_replace" or owner.kind in (tuple, list, range, dict, *sym.SETS):
                 return BoundMethod(name, owner)
             return self._bind_member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
         plain = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
@@ -287,10 +284,8 @@ class Expressions(Library):
             if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
                 return to_symbolic(member)
             if member is not Unsupported:
-                return (
-                    self._bind_member(member, owner, type(owner)) if plain else self._bind_member(member, None, owner)
-                )
-        raise Unsupported(f"the attribute {name} of {v.describe(owner)} is read")
+                return self._bind_member(member, owner if plain else None, type(owner) if plain else owner)
+        raise Unsupported(f"the attribute {name} of {sym.describe(owner)} is read")
 
     def _bind_member(self, member: Any, instance: Value, kind: type) -> Value:
         if type(member) is staticmethod:
@@ -311,11 +306,8 @@ class Expressions(Library):
         """Evaluate `super().name`."""
         code = self.scope.function.__code__
         instance = self.look_up_name(code.co_varnames[0]) if code.co_argcount else None
-        if (
-            isinstance(instance, Model)
-            and self.scope.outer is None
-            and isinstance(instance, self.look_up_name("__class__"))
-        ):
+        is_method = isinstance(instance, Model) and self.scope.outer is None
+        if is_method and isinstance(instance, self.look_up_name("__class__")):
             bases = type(instance).__mro__
             for base in bases[bases.index(self.look_up_name("__class__")) + 1 :]:
                 if name in vars(base):

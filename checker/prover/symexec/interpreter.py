@@ -1,7 +1,14 @@
 """The top layer of the symbolic interpreter, which adds `for` loops.
 
 A loop of known length is unrolled. Any other is executed once, for an arbitrary item, and `LoopSummary` derives the
-effect of all iterations from that one.
+effect of all iterations from that one. Z3 confirms that their order is irrelevant.
+
+These kinds of loops are supported:
+- Each iteration has its own indexes, as in `V[k] = max(V[k], T[k])`: no other iteration reads or writes them.
+- Iterations share indexes, and the one with the greatest number wins: `top[k] = max(top.get(k, 0), t)`.
+- Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
+- Iterations add to a number, as in `if late: count += 1`.
+- Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
 """
 
 from __future__ import annotations
@@ -10,17 +17,20 @@ import ast
 from dataclasses import replace
 from itertools import count
 
-from ..smt import terms as t
+from ..smt import terms as smt
+from ..smt.solver import is_valid
+from ..smt.terms import Symbol, Term
 from . import scopes, shapes
-from . import values as v
+from . import values as sym
 from .item_order import flatten
 from .library import MUTATING_METHODS
-from .loop_summaries import ORDER_ADVICE, LoopSummary
 from .preconditions import components
 from .scopes import YIELDED, Exit
+from .shapes import Cell
 from .statements import Flow, Statements, guard_exits
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
+ORDER_ADVICE = "let each turn read and change only its own items, or use a comprehension with max, any or all"
 _serial = count()
 
 
@@ -34,7 +44,7 @@ class Interpreter(Statements):
         changed, read = modified_names(node), scopes.mentioned_names(node.iter)
         inherited = self.iterators[: self.scope.iterators_before]
         sources = (x for name in read for x in components(self.scope.variables.get(name)))
-        lazy = [x for x in sources if isinstance(x, v.Transient) and x not in inherited]
+        lazy = [x for x in sources if isinstance(x, sym.Transient) and x not in inherited]
         if lazy and any(name in self.scope.variables for name in changed):
             raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
         items = self.iterate(self.evaluate(node.iter))
@@ -43,28 +53,29 @@ class Interpreter(Statements):
         if isinstance(items, SymCollection) and len(items.branches) > 1 and self._only_accumulates(node):
             for branch in items.branches:
                 self._summarise_loop(node, replace(items, branches=(branch,)))
-            return t.TRUE, []
+            return smt.TRUE, []
         if isinstance(items, SymCollection):
             return self._summarise_loop(node, items)
         if set(read) & set(changed):
             raise Unsupported("the loop changes what it iterates over", "iterate over a copy with another name")
-        reached, exits = t.TRUE, []
+        reached, exits = smt.TRUE, []
         for item in items.items:
-            if reached is not t.FALSE:
+            if reached is not smt.FALSE:
                 with self.assuming(reached):
                     falls_through, more = self._execute_iteration(node, item)
                 exits += guard_exits(reached, more)
-                reached = t.and_(reached, falls_through)
+                reached = smt.and_(reached, falls_through)
         return self._join_jumps((reached, exits), ast.Break)
+
+    def order_error(self, name: str, advice: str = ORDER_ADVICE) -> Unsupported:
+        """Return the error for reading a variable whose value depends on the order of the current loop."""
+        return Unsupported(f"{name} depends on the order of this loop", advice).at(self.location)
 
     def _accumulators(self, node: ast.For) -> list[str]:
         """Return the collections to which the loop adds, and which it never reads."""
         own = self.scope.variables
-        return [
-            n
-            for n in modified_names(node)
-            if v.is_a(own.get(n), tuple, list, *v.SETS) and _only_grows(n, node, self.scope)
-        ]
+        collections = (n for n in modified_names(node) if sym.is_a(own.get(n), tuple, list, *sym.SETS))
+        return [n for n in collections if _only_grows(n, node, self.scope)]
 
     def _only_accumulates(self, node: ast.For) -> bool:
         """Return whether no iteration affects another, so that the loop may be split into several."""
@@ -81,39 +92,36 @@ class Interpreter(Statements):
     def _join_jumps(self, flow: Flow, kind: type[ast.stmt]) -> Flow:
         """Merge the paths that reach the end of a block with those that leave it by `continue`, or by `break`."""
         ends = [(one.test, one.value) for one in flow[1] if one.kind is kind]
-        if flow[0] is not t.FALSE:
+        if flow[0] is not smt.FALSE:
             ends.append((flow[0], (self.scope.variables, self.scope.owned)))
         self.merge_branches(ends)
-        return t.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
+        return smt.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
 
     def _summarise_loop(self, node: ast.For, items: SymCollection) -> Flow:
         """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables."""
         scope, prefix, noted = self.scope, f"loop{next(_serial)} ", len(self.obligations)
         before, owned, changed = dict(scope.variables), dict(scope.owned), modified_names(node)
         if not items.branches:
-            return t.TRUE, []
+            return smt.TRUE, []
         collected = self._accumulators(node)
         targets = scopes.assigned_names([node.target])
         carried = _widen_shapes({n: None for n in changed if n in before and n not in (*collected, *targets)}, before)
-        unknown = {
-            n: Unsupported(f"{n} depends on the order of this loop", ORDER_ADVICE).at(self.location) for n in changed
-        }
+        unknown = {n: self.order_error(n) for n in changed}
         for _ in range(8):  # until the shapes, and what may be changed in place, reach a fixed point
             del self.obligations[noted:]
             scope.variables, scope.owned = before | unknown, dict(owned)
             scope.variables |= {n: shapes.arbitrary_value(shape, prefix + n) for n, shape in carried.items()}
-            scope.variables |= {
-                n: (SymCollection if v.is_a(before[n], *v.SETS) else SymTuple)(before[n].kind, ()) for n in collected
-            }
+            for n in collected:
+                scope.variables[n] = (SymCollection if before[n].kind in sym.SETS else SymTuple)(before[n].kind, ())
             if set(scopes.mentioned_names(node.iter)) & set(changed):  # Python may read the items while the loop runs
                 items = self.iterate(self.evaluate(node.iter))
-                is_stable = v.is_vector(items) or _is_snapshot(node.iter, scope) or not mutated_names(node)
+                is_stable = sym.is_vector(items) or _is_snapshot(node.iter, scope) or not mutated_names(node)
                 if not is_stable or not isinstance(items, SymCollection):
                     raise Unsupported("the loop changes what it iterates over", "iterate over a copy with another name")
             iteration = _one_branch(items)
             with self.assuming(iteration.test, loops=1):
                 flow = self._execute_iteration(node, iteration.item)
-                stops = t.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
+                stops = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
                 falls_through, returns = self._join_jumps(flow, ast.Break)
             wider = _widen_shapes(dict(carried), scope.variables)
             still = {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
@@ -122,46 +130,44 @@ class Interpreter(Statements):
             carried, owned = wider, still
         else:
             raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
-        if (stops is not t.FALSE and collected) or (returns and (stops is not t.FALSE or YIELDED in collected)):
+        if (stops is not smt.FALSE and collected) or (returns and (stops is not smt.FALSE or YIELDED in collected)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
         after = {n: self.look_up_name(n) for n in (*carried, *collected)}
-        with self.assuming(t.and_(iteration.test, falls_through)):
+        with self.assuming(smt.and_(iteration.test, falls_through)):
             last = {n: list(shapes.to_cells(s, after[n], prefix + n, self.require)) for n, s in carried.items()}
         first = [c for n, s in carried.items() for c in shapes.to_cells(s, before[n], prefix + n, self.require)]
         summary = LoopSummary(iteration, first, last, stops)
-        self.obligations[noted:] = [
-            o._replace(formula=summary.in_iteration(o.formula)) for o in self.obligations[noted:]
-        ]
-        test, _ = v.map_terms(
-            v.tuple_of(iteration.test, iteration.item), summary.in_iteration
-        ).items  # items are independent
+        body_obligations = self.obligations[noted:]
+        self.obligations[noted:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
+        # This also checks that no iteration changes the item of another.
+        test, _ = sym.map_terms(sym.tuple_of(iteration.test, iteration.item), summary.in_iteration).items
         scope.variables, scope.owned = before | unknown, owned
         for name, shape in carried.items():
             if name in summary.summarised:
-                self.bind(name, v.map_terms(shapes.arbitrary_value(shape, prefix + name), summary.at_end))
+                self.bind(name, sym.map_terms(shapes.arbitrary_value(shape, prefix + name), summary.at_end))
         for name in collected:
-            if not v.is_a(after[name], before[name].kind):
+            if not sym.is_a(after[name], before[name].kind):
                 raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
-            each = Branch(iteration.bound, test, v.map_terms(after[name], summary.in_iteration), iteration.ahead)
+            each = Branch(iteration.bound, test, sym.map_terms(after[name], summary.in_iteration), iteration.ahead)
             more, old = flatten(replace(items, branches=(each,))), before[name]
-            if old.kind in v.SETS:
+            if old.kind in sym.SETS:
                 self.bind(name, self.binary(ast.BitOr, old, self.to_set(more)))
             else:
                 self.bind(name, self.concatenate(old.kind, (old, more)))
         if not returns:
-            return t.TRUE, []
-        result = v.map_terms(v.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
-        if any(x in term.free for term in v.terms_of(result) for x in iteration.bound):
+            return smt.TRUE, []
+        result = sym.map_terms(sym.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
+        if any(x in term.free for term in sym.terms_of(result) for x in iteration.bound):
             raise Unsupported("what is returned depends on the order of the loop", "return None, True or False there")
-        leaves = t.exists(iteration.bound, t.and_(test, summary.in_iteration(t.or_(*(one.test for one in returns)))))
-        return t.not_(leaves), [Exit(ast.Return, leaves, result)]
+        does_return = summary.in_iteration(smt.or_(*(one.test for one in returns)))
+        leaves = smt.exists(iteration.bound, smt.and_(test, does_return))
+        return smt.not_(leaves), [Exit(ast.Return, leaves, result)]
 
 
 def _one_branch(items: SymCollection) -> Branch:
     if len(items.branches) != 1:
-        raise Unsupported(
-            "the loop goes through several collections in a row", "write one loop for each, or make a set"
-        )
+        what = "the loop goes through several collections in a row"
+        raise Unsupported(what, "write one loop for each, or make a set")
     return items.branches[0].freshen()
 
 
@@ -173,9 +179,7 @@ def _widen_shapes(known: dict[str, shapes.Shape | None], variables: dict[str, Va
             found[name] = shapes.join(shape, shapes.infer_shape(variables[name]))
         except (Unsupported, KeyError):
             continue
-    return {
-        name: shape for name, shape in found.items() if not shapes.has_queue(shape) and not shapes.has_optional(shape)
-    }
+    return {name: x for name, x in found.items() if not shapes.has_queue(x) and not shapes.has_optional(x)}
 
 
 def _is_snapshot(node: ast.expr, scope: scopes.Scope) -> bool:
@@ -214,3 +218,124 @@ def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:
             case ast.Assign([ast.Name(target)], ast.BinOp(ast.Name(left), ast.Add() | ast.BitOr())):
                 additions += 2 * (target == left == name)
     return additions == scopes.mentioned_names(loop).count(name) and name not in scope.captured
+
+
+class LoopSummary:
+    """A loop's effect. `first` has the cells before the loop, and `last` each variable's cells after one iteration.
+
+    `stops` is the condition of `break`. `summarised` names the variables whose final values could be derived.
+    """
+
+    def __init__(self, iteration: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
+        self.iteration, self.stops = iteration, stops
+        self.first = {cell.symbol: cell.value for cell in first}
+        cells = [cell for own in last.values() for cell in own]
+        self.changing = {cell.symbol: cell for cell in cells if not self._is_unchanged(cell, smt.TRUE)}
+        self.keys = {symbol: self._find_write_key(cell) for symbol, cell in self.changing.items()}
+        self.final = dict(self.first)
+        self.summarised = set()
+        for name, own in last.items():
+            moving = [cell for cell in own if cell.symbol in self.changing]
+            results = {
+                cell.symbol: self._summarise_keyed_write(cell, moving)
+                or self._summarise_flag(cell)
+                or self._summarise_sum(cell)
+                or self._summarise_grouping(cell, own)
+                for cell in moving
+            }
+            if all(results.values()):
+                self.summarised.add(name)
+                self.final |= {symbol: smt.expand(term, self.first) for symbol, term in results.items() if term}
+
+    def at_end(self, term: Term) -> Term:
+        """Return the value of a term over the cells after the loop."""
+        return smt.expand(term, self.final)
+
+    def in_iteration(self, term: Term) -> Term:
+        """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
+        if not self._reads_own(term, self.iteration.bound):
+            raise Unsupported("a turn of this loop reads what another turn changes", ORDER_ADVICE)
+        return smt.expand(term, self.first)
+
+    def _is_unchanged(self, cell: Cell, case: Term) -> bool:
+        same = smt.eq(cell.value, cell.symbol(*cell.symbol.axes))
+        return is_valid(smt.implies(smt.and_(self.iteration.test, cell.present, case), same))
+
+    def _find_write_key(self, cell: Cell) -> dict[Term, int]:
+        """Return the loop variables that determine where an iteration writes, each with its axis."""
+        key: dict[Term, int] = {}
+        for x in self.iteration.bound:
+            for i, axis in enumerate(cell.symbol.axes):
+                free = x not in key and i not in key.values() and axis.sort == x.sort
+                if free and self._is_unchanged(cell, smt.not_(smt.eq(axis, x))):
+                    key[x] = i
+        return key
+
+    def _reads_own(self, term: Term, key: tuple[Term, ...]) -> bool:
+        """Return whether the term reads only indexes that no iteration with another key writes."""
+        reads = smt.find_applications(term, self.changing)
+        return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
+
+    def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
+        axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
+        value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
+        if self.stops is not smt.FALSE or not self._reads_own(value, tuple(key)):
+            return None
+        if rest := [x for x in self.iteration.bound if x not in key]:
+            if len(rest) > 1 or rest[0].sort != smt.INT or not self._greatest_wins(rest[0], cell.symbol, group):
+                return None
+            value, test = smt.substitute(value, {rest[0]: smt.greatest(rest[0], test)}), smt.exists(rest, test)
+        return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
+
+    def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
+        """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
+        smaller = {number: smt.fresh(smt.INT)}
+        high = {cell.symbol: cell.value for cell in group}
+        low = {s: smt.substitute(value, smaller) for s, value in high.items()}
+        others = self.changing.keys() - high.keys()
+        if any(self.keys[s].keys() != self.keys[symbol].keys() or high[s].symbols & others for s in high):
+            return False
+        test = self.iteration.test
+        both = smt.and_(test, smt.substitute(test, smaller), smt.lt(smaller[number], number))
+        same = (
+            smt.implies(cell.present, smt.eq(smt.expand(second[cell.symbol], earlier), cell.value))
+            for cell in group
+            for earlier, second in ((low, high), (high, low))
+        )
+        return is_valid(smt.implies(both, smt.and_(*same)))
+
+    def _summarise_flag(self, cell: Cell) -> Term | None:
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        old = symbol(*symbol.axes)
+        reads_others = set(smt.find_applications(cell.value, self.changing)) - {old}
+        if symbol.sort != smt.BOOL or cell.present is not smt.TRUE or reads_others:
+            return None
+        for target in (smt.TRUE, smt.FALSE):
+            value = smt.expand(cell.value, {symbol: smt.not_(target)})
+            switches = value if target is smt.TRUE else smt.not_(value)
+            exact = smt.and_(smt.eq(cell.value, smt.ite(switches, target, old)), smt.implies(self.stops, switches))
+            if is_valid(smt.implies(test, exact)):
+                return smt.ite(smt.exists(bound, smt.and_(test, switches)), target, old)
+        return None
+
+    def _summarise_sum(self, cell: Cell) -> Term | None:
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        if symbol.sort != smt.INT or cell.present is not smt.TRUE or self.stops is not smt.FALSE:
+            return None
+        old, more = symbol(*symbol.axes), smt.expand(cell.value, {symbol: smt.ZERO})
+        adds = smt.implies(test, smt.eq(cell.value, smt.arithmetic("+", old, more)))
+        if not more.symbols.isdisjoint(self.changing) or not is_valid(adds):
+            return None
+        return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, more, smt.ZERO)))
+
+    def _summarise_grouping(self, cell: Cell, own: list[Cell]) -> Term | None:
+        symbol, (bound, test, *_) = cell.symbol, self.iteration
+        if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
+            return None
+        levels = [c.symbol for c in own if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
+        old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
+        adds = smt.expand(new, dict.fromkeys(levels, smt.FALSE))
+        only_adds = smt.implies(test, smt.eq(new, smt.or_(old, adds)))
+        if not adds.symbols.isdisjoint(self.changing) or not is_valid(only_adds):
+            return None
+        return smt.or_(old, smt.exists(bound, smt.and_(test, adds)))

@@ -1,86 +1,147 @@
-"""Tracks the order of the items of a symbolic collection, also when nested collections are flattened.
+"""Tracks the order of the items of a symbolic collection: when collections are flattened, and at the head of a queue.
 
 A collection is a list of branches. Each is like a comprehension: an item for all values of some bound variables.
+For `queue[0]` and `queue[1:]`, fresh variables name the head, and a formula constrains them.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from itertools import takewhile
+from typing import NamedTuple
 
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import Term
-from . import values as v
-from .values import Branch, SymCollection, SymTuple, Value
+from . import values as sym
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 
 def leaves(value: Value) -> Iterator[Value]:
     """Yield the parts of nested tuples, in the order in which Python compares them."""
-    for part in value.items if v.is_sequence(value) else ():
+    for part in value.items if sym.is_sequence(value) else ():
         yield from leaves(part)
-    if not v.is_sequence(value):
+    if not sym.is_sequence(value):
         yield value
 
 
 def leading_numbers(value: Value) -> list[Term]:
     """Return the numbers with which a value begins. They decide a comparison unless all are equal."""
-    return [v.to_int(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
+    return [sym.to_int(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
 
 
 def begins_with_variables(found: Sequence[Branch]) -> bool:
     """Return whether there is one branch, and its items ascend when its bound variables do."""
     if len(found) != 1 or not (bound := found[0].bound):
         return False
-    return (
-        tuple((t.as_process(x) or t.split_offset(x))[0] for x in leading_numbers(found[0].item)[: len(bound)]) == bound
-    )
+    numbers = leading_numbers(found[0].item)[: len(bound)]
+    return tuple((smt.as_process(x) or smt.split_offset(x))[0] for x in numbers) == bound
 
 
 def is_ordered_by_variables(value: Value) -> bool:
     """Return whether a collection has one branch, whose items come in the ascending order of its variables."""
-    bounds = [b.bound for b in v.branches(value)]
+    bounds = [b.bound for b in sym.branches(value)]
     return bounds == [()] or (len(bounds) == 1 and (value.vector or value.by_variables))
 
 
 def as_integer(variable: Term) -> Term:
     """Convert a variable of any sort to an integer term."""
-    return t.RANK(variable) if variable.sort == t.PROCESS else v.to_int(variable)
+    return smt.RANK(variable) if variable.sort == smt.PROCESS else sym.to_int(variable)
 
 
 def last_item(branch: Branch) -> Value:
     """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty."""
-    solution, test = t.solve(branch.bound, branch.test)
-    item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    solution, test = smt.solve(branch.bound, branch.test)
+    item, left = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     for i, x in enumerate(left):
-        number = t.fresh(t.INT)
-        top = t.greatest(number, t.exists(left[i:], t.and_(test, t.eq(number, as_integer(x)))))
-        value = {x: t.process_of(top) if x.sort == t.PROCESS else v.to_bool(top) if x.sort == t.BOOL else top}
-        test, item = t.substitute(test, value), v.substitute(item, value)
+        number = smt.fresh(smt.INT)
+        top = smt.greatest(number, smt.exists(left[i:], smt.and_(test, smt.eq(number, as_integer(x)))))
+        value = {x: smt.process_of(top) if x.sort == smt.PROCESS else sym.to_bool(top) if x.sort == smt.BOOL else top}
+        test, item = smt.substitute(test, value), sym.substitute(item, value)
     return item
 
 
 def flatten_branch(outer: Branch) -> list[Branch]:
     """Return the branches for the items of all collections that a branch yields."""
-    return [Branch(outer.bound + b.bound, t.and_(outer.test, b.test), b.item) for b in v.branches(outer.item)]
+    return [Branch(outer.bound + b.bound, smt.and_(outer.test, b.test), b.item) for b in sym.branches(outer.item)]
 
 
 def flatten(collections: Value) -> Value:
     """Flatten a collection of collections, and preserve the order where it is known."""
-    outer = list(v.branches(collections))
+    outer = list(sym.branches(collections))
     if all(isinstance(b.item, SymTuple) for b in outer):
         if isinstance(collections, SymTuple):
-            return v.tuple_of(*(item for b in outer for item in b.item.items))
+            return sym.tuple_of(*(item for b in outer for item in b.item.items))
         if collections.vector and len(outer[0].item.items) == 1:
             return SymCollection(tuple, tuple(flatten_branch(outer[0])), vector=True)
-    inner = [list(v.branches(one.item)) for one in outer]
-    if v.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
-        return SymCollection(
-            tuple, tuple(b._replace(ahead=one.ahead) for one in outer for b in flatten_branch(one)), ordered=True
-        )
+    inner = [list(sym.branches(one.item)) for one in outer]
+    if sym.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
+        flat = tuple(b._replace(ahead=one.ahead) for one in outer for b in flatten_branch(one))
+        return SymCollection(tuple, flat, ordered=True)
     found = tuple(b for one in outer for b in flatten_branch(one))
-    in_order = (
-        len(found) == len(outer) == 1
-        and is_ordered_by_variables(collections)
-        and is_ordered_by_variables(outer[0].item)
-    )
+    is_single = len(found) == len(outer) == 1
+    in_order = is_single and is_ordered_by_variables(collections) and is_ordered_by_variables(outer[0].item)
     return SymCollection(tuple, found, ascending=in_order and begins_with_variables(found), by_variables=in_order)
+
+
+class HeadChoice(NamedTuple):
+    """Variables that select the head of `branch`, and their constraint, which is satisfiable in every state."""
+
+    names: tuple[Term, ...]
+    formula: Term
+    branch: Branch
+
+
+class HeadChoices:
+    """The queue heads that one call of a method takes. They may depend on `inputs` and on earlier heads."""
+
+    def __init__(self, inputs: Iterable[Term]) -> None:
+        self._inputs = set(inputs)
+        self.made: dict[tuple[smt.Symbol | None, Term], HeadChoice] = {}
+
+    def _head_key(self, branch: Branch) -> tuple[Term, ...]:
+        """Return the values of a branch's variables at its first item, if any; at any item if it is unordered."""
+        bound, test, _, ahead = branch
+        if not bound:
+            return ()
+        test = smt.and_(*(part for part in smt.conjuncts(test) if not part.free.keys().isdisjoint(bound)))
+        if test.free.keys() - {*bound, *self._inputs} or any(s.name.startswith("loop") for s in test.symbols):
+            raise Unsupported("a loop takes the first item of a collection that varies", "take it before the loop")
+        canonical = {x: smt.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)}
+        key = ahead, smt.substitute(test, canonical)
+        if key not in self.made:
+            names, passes, _, _ = Branch(bound, test, None).freshen()
+            if ahead:
+                leads = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))
+                passes = smt.and_(passes, leads, smt.not_(ahead(*bound, *names)))
+            keys = Branch(bound, test, sym.tuple_of(*bound), ahead)
+            self.made[key] = HeadChoice(names, smt.forall(bound, smt.implies(test, passes)), keys)
+            self._inputs.update(names)
+        return self.made[key].names
+
+    def _heads(self, found: Sequence[Branch]) -> list[tuple[Term, Value]]:
+        """Return for each branch the formula "it has an item", and its first item."""
+        firsts = [dict(zip(b.bound, self._head_key(b), strict=True)) for b in found]
+        return [(smt.substitute(b.test, at), sym.substitute(b.item, at)) for b, at in zip(found, firsts, strict=True)]
+
+    def head(self, found: Sequence[Branch]) -> Value:
+        """Return the first item of these branches, which must not all be empty."""
+        return sym.merge_cases(self._heads(found))
+
+    def get_slice(self, queue: SymCollection, start: Term, stop: Term | None) -> SymCollection:
+        """Evaluate `queue[start:stop]`, where each end is 0 or 1, or the stop is omitted."""
+        if start not in (smt.ZERO, smt.ONE) or stop not in (smt.ZERO, smt.ONE, None) or queue.kind not in (tuple, list):
+            raise Unsupported("a queue is cut elsewhere than behind its head", "use Q[0], Q[1:], or a comprehension")
+        found = list(sym.branches(queue))
+        if not found or stop in (start, smt.ZERO):
+            return replace(queue, branches=())
+        if stop is smt.ONE:
+            return replace(queue, branches=(Branch((), sym.to_bool(queue), self.head(found)),))
+        if start is smt.ZERO:
+            return queue
+        rest, passed = [], smt.FALSE
+        for branch, (has, _) in zip(found, self._heads(found), strict=True):
+            stays = smt.or_(passed, smt.not_(smt.all_equal(branch.bound, self._head_key(branch))))
+            rest.append(branch._replace(test=smt.and_(branch.test, stays)))
+            passed = smt.or_(passed, has)
+        return replace(queue, branches=tuple(b for b in rest if b.test is not smt.FALSE))

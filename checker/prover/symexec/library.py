@@ -9,51 +9,236 @@ import inspect
 import itertools
 import operator
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial, reduce
 from types import GenericAlias, MethodDescriptorType
 from typing import Any, cast
 
 from precede.models import Step
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import Term
-from . import values as v
-from .aggregates import MISSING, Aggregates
-from .caches import require_cacheable
+from . import item_order, preconditions
+from . import values as sym
 from .classes import CACHED_FUNCTION, FORMATTERS, is_generated, is_record
-from .item_order import flatten, flatten_branch
-from .operators import Slice
-from .preconditions import components, is_string, require_data, require_hashable, require_one_type
+from .item_order import as_integer, begins_with_variables, flatten, flatten_branch, leading_numbers, leaves
+from .operators import Operators, Slice
+from .preconditions import components, is_string, require_data, require_hashable, require_one_type, sortable_condition
 from .scopes import OneShotIterator, StarArgument, to_symbolic
 from .shapes import field_names
-from .strings import EnumWord, SymString, possible_words
-from .values import SETS, Branch, SymCollection, SymTuple, Unsupported, Value
+from .values import SETS, Branch, EnumWord, SymCollection, SymString, SymTuple, Unsupported, Value, possible_words
+
+MISSING = object()
+COMPARABLE = "the items can be compared with <"
+LAST = smt.constant(-1)
+
+
+class Aggregates(Operators):
+    """The layer of the interpreter that reduces a collection to one value."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._collection_by_size: dict[Term, SymCollection] = {}
+
+    def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `function(*args, **keywords)`."""
+        raise NotImplementedError
+
+    def map_items(self, items: Value, change: Callable[[Value], Value]) -> Value:
+        """Return the collection with `change` applied to each item."""
+        changed = []
+        for branch in sym.branches(items):
+            with self.assuming(branch.test, loops=1):
+                changed.append(branch._replace(item=change(branch.item)))
+        if isinstance(items, SymTuple):
+            return sym.tuple_of(*(b.item for b in changed))
+        ordered, by_variables = items.ordered, items.by_variables
+        return SymCollection(tuple, tuple(changed), items.vector, ordered=ordered, by_variables=by_variables)
+
+    def _sum(self, iterable: Value, /, start: Value = smt.ZERO) -> Value:
+        items = self.map_items(self.iterate(iterable), self.unwrap)
+        if sym.is_a(start, tuple, list):
+            parts = self.map_items(items, partial(self.binary, ast.Add, SymTuple(start.kind, ())))
+            return self.concatenate(start.kind, (start, flatten(parts)))
+        if not _is_integer(start):
+            raise Unsupported(f"a sum starts with {sym.describe(start)}", "start with a number, () or []")
+        sums = (smt.sum_(b.bound, smt.ite(b.test, sym.to_int(b.item), smt.ZERO)) for b in sym.branches(items))
+        return reduce(partial(smt.arithmetic, "+"), sums, sym.to_int(start))
+
+    def _len(self, value: Value, /) -> Value:
+        value = self.unwrap(value)
+        if not isinstance(value, SymCollection):
+            return smt.constant(len(list(sym.branches(value))))
+        if value.vector:
+            return smt.PROCESS_COUNT
+        size = self._sum(self.map_items(self.iterate(value), lambda _: smt.ONE))
+        if size.op != "const":
+            self._collection_by_size[size] = value
+        return size
+
+    def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """Evaluate `a op b`. Z3 reasons poorly about sums, so comparisons of sizes are rephrased where possible."""
+        if not (isinstance(a, Term) and isinstance(b, Term)) or op not in (ast.Eq, ast.Lt, ast.LtE):
+            return super().compare(op, a, b)
+        found = super().compare(op, self._simplify_size(a, b), self._simplify_size(b, a))
+        A, B = self._collection_by_size.get(a), self._collection_by_size.get(b)
+        if sym.is_process_set(A) and sym.is_process_set(B):
+            return smt.ite(smt.or_(sym.subset(A, B), sym.subset(B, A)), super().compare(op, A, B), found)
+        return found
+
+    def _simplify_size(self, size: Term, other: Term) -> Term:
+        """Return a simpler number that compares with `other` as `size` does."""
+        if (items := self._collection_by_size.get(size)) is None:
+            return size
+        if other is smt.ZERO:
+            return sym.to_int(sym.to_bool(items))
+        if other is smt.ONE:
+            several = sym.has_several(list(sym.branches(self.iterate(items))))
+            return smt.ite(several, smt.constant(2), sym.to_int(sym.to_bool(items)))
+        if other in (smt.PROCESS_COUNT, smt.plus(smt.PROCESS_COUNT, -1)) and sym.is_process_set(items):
+            absent = self.binary(ast.Sub, self.to_set(sym.vector(tuple, lambda p: smt.RANK(p))), items)
+            missing = self._simplify_size(self._len(absent), smt.ZERO if other is smt.PROCESS_COUNT else smt.ONE)
+            return smt.arithmetic("-", smt.PROCESS_COUNT, missing)
+        return size
+
+    def _key_of(self, item: Value, key: Value) -> Value:
+        return item if key is None else self.call(key, [item], {})
+
+    def sort_keys(self, items: Value, key: Value) -> Value:
+        """Return the keys by which Python orders the items. The proof must show that they can be compared."""
+        keys = items if key is None else self.map_items(items, lambda item: self.call(key, [item], {}))
+        self.require(sortable_condition(keys), COMPARABLE)
+        return keys
+
+    def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = smt.FALSE) -> SymCollection:
+        """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
+        items = self.iterate(iterable)
+        keys, found = self.sort_keys(items, key), sym.unordered_branches(items)
+        forwards = sym.to_int(reverse) is smt.ZERO
+        in_order = forwards and begins_with_variables(list(sym.branches(keys)))
+        ascending = not found or (key is None and forwards) or (in_order and begins_with_variables(found))
+        return SymCollection(list, found, ascending=ascending, by_variables=in_order)
+
+    def _min_or_max(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
+        if not args or (len(args) > 1 and default is not MISSING):
+            raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
+        for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
+            if one is smt.ONE and isinstance(size, Term) and size in self._collection_by_size:
+                return self._simplify_size(size, smt.ZERO)
+        items = self.members(args[0]) if len(args) == 1 else sym.tuple_of(*args)
+        if isinstance(items, SymTuple) and items.items:
+            if len(items.items) == 1:
+                self.sort_keys(items, key)  # Python computes the key of a single item too
+            return reduce(partial(self._best_of_two, op, key), map(self.unwrap, items.items))
+        if default is MISSING:
+            self.require(sym.to_bool(items), f"{op} has at least one item")
+        is_process = sym.is_process_set(items) and sym.to_bool(items) is not smt.FALSE
+        if key is None and not is_process and all(_is_integer(b.item) for b in sym.branches(items)):
+            best = _best_number(op, list(sym.branches(items)))
+        elif sym.to_bool(items) is smt.FALSE and default is not MISSING:
+            return default
+        else:
+            with self.assuming(sym.to_bool(items)):
+                best = self._best_item(op, self.iterate(items), key)
+        return best if default is MISSING else sym.merge(sym.to_bool(items), best, default)
+
+    def _best_of_two(self, op: str, key: Value, a: Value, b: Value) -> Value:
+        if key is None and _is_integer(a) and _is_integer(b):
+            return smt.arithmetic(op, a, b)
+        x, y = (_require_comparable(self._key_of(one, key)) for one in (a, b))
+        return sym.merge(self.compare(ast.Lt if op == "max" else ast.Gt, x, y), b, a)
+
+    def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        keyed = self.map_items(items, lambda x: sym.tuple_of(_require_comparable(self._key_of(x, key)), x))
+        self.require(sortable_condition(self.map_items(keyed, lambda both: both.items[0])), COMPARABLE)
+        if len({_nesting(b.item.items[0]) for b in sym.branches(keyed)}) > 1:
+            raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
+        found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(b.item.items[0]))
+        decided = all(isinstance(x, Term) for b in found for x in leaves(b.item.items[0]))
+        best = tuple(b._replace(item=b.item.items[1]) for b in found)
+        if decided and item_order.is_ordered_by_variables(items):  # of several best items, Python takes the first
+            return self.head(SymCollection(tuple, best, by_variables=True))
+        return self.head(SymCollection(tuple, best, ordered=decided and sym.is_ordered(items)))
+
+    def _end_item(self, op: str, items: SymCollection) -> Value:
+        """Return the first (min) or the last (max) item of a sorted sequence."""
+        self.require(sym.to_bool(items), "the sequence has an item")
+        with self.assuming(sym.to_bool(items)):
+            if not (items.vector or items.by_variables):
+                return self._min_or_max(op, items)
+            found = _keep_best(op, list(sym.branches(items)), lambda b: list(map(as_integer, b.bound)))
+            return super().head(SymCollection(tuple, tuple(b._replace(ahead=None) for b in found), ordered=True))
+
+    def head(self, items: Value, alone: bool = False) -> Value:
+        """Return the first item of a sequence."""
+        return self._end_item("min", items) if _is_sorted(items) and not alone else super().head(items, alone)
+
+    def item(self, value: Value, index: Value) -> Value:
+        """Evaluate `value[index]`."""
+        is_last = index is LAST and _is_sorted(value) and not value.vector
+        return self._end_item("max", value) if is_last else super().item(value, index)
+
+    def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
+        """Evaluate `value[start:stop]`."""
+        op = {(smt.ZERO, smt.ONE): "min", (LAST, None): "max"}.get((start or smt.ZERO, stop))
+        if op is None or not _is_sorted(value) or value.vector:
+            return super().get_slice(value, start, stop)
+        with self.assuming(has := sym.to_bool(value)):
+            end = (Branch((), has, self._end_item(op, value)),) if has is not smt.FALSE else ()
+            return replace(value, branches=end)
+
+
+def _is_sorted(value: Value) -> bool:
+    is_sequence = isinstance(value, SymCollection) and value.kind in (tuple, list)
+    return is_sequence and not value.ordered and (value.ascending or value.by_variables or value.vector)
+
+
+def _is_integer(value: Value) -> bool:
+    return isinstance(value, Term) and value.sort == smt.INT
+
+
+def _nesting(value: Value) -> object:
+    return tuple(map(_nesting, value.items)) if sym.is_sequence(value) else None
+
+
+def _require_comparable(value: Value) -> Value:
+    if not leading_numbers(value):
+        what = f"max or min is applied to {sym.describe(value)}"
+        raise Unsupported(what, "apply it to numbers, as in tuple(map(max, V, W))")
+    return value
+
+
+def _best_number(op: str, found: list[Branch]) -> Term:
+    def signed(x: Term) -> Term:
+        return x if op == "max" else smt.arithmetic("-", smt.ZERO, x)
+
+    x = smt.fresh(smt.INT)
+    is_item = sym.any_item(SymCollection(object, tuple(found)), lambda item: smt.eq(x, signed(item)))
+    return signed(smt.greatest(x, is_item))
+
+
+def _keep_best(op: str, found: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
+    """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max)."""
+    if len({len(numbers(b)) for b in found}) > 1:
+        raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
+    for i in range(len(numbers(found[0])) if found else 0):
+        best = _best_number(op, [b._replace(item=numbers(b)[i]) for b in found])
+        found = [b._replace(test=smt.and_(b.test, smt.eq(numbers(b)[i], best))) for b in found]
+    return found
+
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
-MUTATING_METHODS = (
-    "append",
-    "extend",
-    "add",
-    "update",
-    "discard",
-    "remove",
-    "pop",
-    "clear",
-    "setdefault",
-    "difference_update",
-    "intersection_update",
-)
+_ADDING_METHODS = ("append", "extend", "add", "update", "setdefault")
+MUTATING_METHODS = (*_ADDING_METHODS, "discard", "remove", "pop", "clear", "difference_update", "intersection_update")
 """The methods that change a collection in place. They are supported only as statements."""
 EMPTY_TUPLE = SymTuple(tuple, ())
-ADVICE = dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, default)") | {
-    "deque": "use a list",
-    "deepcopy": "write list(V), or [list(row) for row in M]",
-}
+ADVICE = {"deque": "use a list", "deepcopy": "write list(V), or [list(row) for row in M]"}
+ADVICE |= dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, default)")
 KEYWORDS: dict[Any, set[str]] = {
     max: {"key", "default"}, min: {"key", "default"}, sorted: {"key", "reverse"}, sum: {"start"}, zip: {"strict"},
     enumerate: {"start"}, itertools.product: {"repeat"}, print: {"sep", "end", "flush"},
 }  # fmt: skip
 """The keyword arguments that built-in functions may get."""
-STEP_NAME = v.Opaque("the name of a Step")
+STEP_NAME = sym.Opaque("the name of a Step")
 
 
 class Library(Aggregates):
@@ -67,16 +252,15 @@ class Library(Aggregates):
             given = _bind_arguments(function, function.__name__, args, keywords)
             parts = (given[n] if n in given else self._field_default(function, n) for n in field_names(function))
             return _make_record(function, tuple(parts))
-        if type(function) is MethodDescriptorType and args and v.is_a(args[0], function.__objclass__):
+        if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
             return self.call_method(args[0], function.__name__, args[1:], keywords)
         if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
             get = self.item if isinstance(function, operator.itemgetter) else self._getattr
             got = [get(args[0], to_symbolic(key)) for key in function.__reduce__()[1]]
-            return got[0] if len(got) == 1 else v.tuple_of(*got)
-        if type(function) is CACHED_FUNCTION and function.__wrapped__ in gc.get_referents(
-            function
-        ):  # `wraps` may redirect it
-            require_cacheable(function, v.tuple_of(*args, *keywords.values()))
+            return got[0] if len(got) == 1 else sym.tuple_of(*got)
+        # `functools.wraps` may redirect `__wrapped__` to a function that the cache does not call.
+        if type(function) is CACHED_FUNCTION and function.__wrapped__ in gc.get_referents(function):
+            preconditions.require_cacheable(function, sym.tuple_of(*args, *keywords.values()))
             result = self.call(function.__wrapped__, args, keywords)
             if any(isinstance(part, OneShotIterator) for part in components(result)):
                 raise Unsupported("an iterator is cached", "return a tuple")
@@ -84,15 +268,15 @@ class Library(Aggregates):
         known: dict[Any, Callable[..., Value]] = {
             tuple: lambda x=EMPTY_TUPLE, /: self.iterate(x), list: lambda x=EMPTY_TUPLE, /: self.iterate(x, list),
             frozenset: lambda x=EMPTY_TUPLE, /: self.to_set(x), set: lambda x=EMPTY_TUPLE, /: self.to_set(x, set),
-            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: v.to_bool, int: v.to_int,
-            any: lambda x, /: v.any_item(self.members(x), v.to_bool),
-            all: lambda x, /: t.not_(v.any_item(self.members(x), lambda item: t.not_(v.to_bool(item)))),
+            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: sym.to_bool, int: sym.to_int,
+            any: lambda x, /: sym.any_item(self.members(x), sym.to_bool),
+            all: lambda x, /: smt.not_(sym.any_item(self.members(x), lambda item: smt.not_(sym.to_bool(item)))),
             max: partial(self._min_or_max, "max"), min: partial(self._min_or_max, "min"),
-            abs: lambda x, /: t.arithmetic("max", v.to_int(x), t.arithmetic("-", t.ZERO, v.to_int(x))),
+            abs: lambda x, /: smt.arithmetic("max", sym.to_int(x), smt.arithmetic("-", smt.ZERO, sym.to_int(x))),
             len: self._len, range: self._range, enumerate: self._enumerate, zip: self._zip, map: self._map,
             sorted: self._sorted, isinstance: self._isinstance, dataclasses.replace: self._replace_dataclass,
             iter: lambda x, /: self.make_iterator(self.iterate(x)), next: self._next, cast: lambda kind, x, /: x,
-            filter: self._filter, itertools.chain: lambda *parts: self._chain(v.tuple_of(*map(self.iterate, parts))),
+            filter: self._filter, itertools.chain: lambda *parts: self._chain(sym.tuple_of(*map(self.iterate, parts))),
             vars(itertools.chain)["from_iterable"]: self._chain, vars(dict)["fromkeys"]: self._from_keys,
             itertools.combinations: self._combinations,
             itertools.product: self._product, print: self._print,
@@ -105,31 +289,28 @@ class Library(Aggregates):
         }  # fmt: skip
         found = next((ours for theirs, ours in known.items() if theirs is function), None)
         if found is None:
-            raise Unsupported(
-                f"{v.describe(function)} is called",
-                ADVICE.get(v.describe(function), "use comprehensions with max, min, sum, any and all"),
-            )
+            advice = ADVICE.get(sym.describe(function), "use comprehensions with max, min, sum, any and all")
+            raise Unsupported(f"{sym.describe(function)} is called", advice)
         if function is not dataclasses.replace and (unknown := keywords.keys() - KEYWORDS.get(function, set())):
-            raise Unsupported(
-                f"{v.describe(function)} gets the keyword argument {min(unknown)}", "pass arguments by position"
-            )
+            what = f"{sym.describe(function)} gets the keyword argument {min(unknown)}"
+            raise Unsupported(what, "pass arguments by position")
         if function is zip and len(args) == 1 and isinstance(args[0], StarArgument):
             return self._transpose(args[0].items)
-        _bind_arguments(found, v.describe(function), args, keywords)
+        _bind_arguments(found, sym.describe(function), args, keywords)
         return found(*args, **keywords)
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         raise NotImplementedError
 
-    def format_values(self, values: list[Value]) -> v.FormattedString:
+    def format_values(self, values: list[Value]) -> sym.FormattedString:
         """Return a string that shows the values. A `__repr__` or `__str__` of the user is executed: it may raise."""
         for value in values:
             if isinstance(value, StarArgument | Slice):
                 self.format_values([value.items if isinstance(value, StarArgument) else value.items()])
             elif isinstance(value, SymCollection):
                 self.map_items(value, lambda item: self.format_values([item]))
-            elif isinstance(value, v.Maybe):
+            elif isinstance(value, sym.Maybe):
                 with self.assuming(value.test):
                     self.format_values([value.value])
             elif isinstance(value, SymTuple):
@@ -138,9 +319,9 @@ class Library(Aggregates):
             elif isinstance(value, str | SymString):
                 for word in possible_words(value):  # there are finitely many, so Python itself can try them
                     _try_formatting(word.member if isinstance(word, EnumWord) else word)
-            elif not isinstance(value, v.FormattedString) and value is not STEP_NAME:
+            elif not isinstance(value, sym.FormattedString) and value is not STEP_NAME:
                 require_data(value, "formatted")
-        return v.FormattedString()
+        return sym.FormattedString()
 
     def _run_formatters(self, kind: type, value: Value) -> None:
         for name in FORMATTERS:
@@ -169,9 +350,7 @@ class Library(Aggregates):
 
     def _filter(self, function: Value, iterable: Value, /) -> Value:
         def passing(item: Value) -> Value:
-            return v.merge(
-                v.to_bool(item if function is None else self.call(function, [item], {})), v.tuple_of(item), EMPTY_TUPLE
-            )
+            return sym.merge(sym.to_bool(self._key_of(item, function)), sym.tuple_of(item), EMPTY_TUPLE)
 
         return self.make_iterator(flatten(self.map_items(self.iterate(iterable), passing)))
 
@@ -179,126 +358,118 @@ class Library(Aggregates):
         return self.make_iterator(flatten(self.map_items(self.iterate(parts), self.iterate)))
 
     def _from_keys(self, keys: Value, value: Value = None, /) -> Value:
-        return self.to_dict(self.map_items(self.iterate(keys), lambda key: v.tuple_of(key, value)))
+        return self.to_dict(self.map_items(self.iterate(keys), lambda key: sym.tuple_of(key, value)))
 
     def _next(self, iterator: Value, default: Value = MISSING, /) -> Value:
         if not isinstance(iterator, OneShotIterator):
-            raise Unsupported(f"next is applied to {v.describe(iterator)}", "apply it to a generator, or to iter(...)")
+            what = f"next is applied to {sym.describe(iterator)}"
+            raise Unsupported(what, "apply it to a generator, or to iter(...)")
         items = self.iterate(iterator)
         if default is MISSING:
             return self.head(items)
-        with self.assuming(has := v.to_bool(items)):
-            return default if has is t.FALSE else v.merge(has, self.head(items), default)
+        with self.assuming(has := sym.to_bool(items)):
+            return default if has is smt.FALSE else sym.merge(has, self.head(items), default)
 
-    def _range(self, first: Value, second: Value = MISSING, step: Value = t.ONE, /) -> SymCollection:
-        start, stop = map(v.to_int, (t.ZERO, first) if second is MISSING else (first, second))
-        if step is t.constant(-1):
-            return SymCollection(range, self._range(t.plus(stop, 1), t.plus(start, 1)).branches)
-        if step is not t.ONE:
+    def _range(self, first: Value, second: Value = MISSING, step: Value = smt.ONE, /) -> SymCollection:
+        start, stop = map(sym.to_int, (smt.ZERO, first) if second is MISSING else (first, second))
+        if step is smt.constant(-1):
+            return SymCollection(range, self._range(smt.plus(stop, 1), smt.plus(start, 1)).branches)
+        if step is not smt.ONE:
             raise Unsupported("a range skips numbers", "go through all processes, and choose among them with `if`")
-        if start.op == "const" and stop is t.plus(t.PROCESS_COUNT, start.data):
-            return v.vector(range, lambda p: t.plus(t.RANK(p), start.data - 1))
-        if (
-            start.op == "const"
-            and t.split_offset(stop)[0] is t.PROCESS_COUNT
-            and 0 <= t.split_offset(stop)[1] <= min(start.data, 1)
-        ):
-            p = t.fresh(t.PROCESS)
-            item = t.plus(t.RANK(p), t.split_offset(stop)[1] - 1)
-            return SymCollection(range, (Branch((p,), t.le(start, item), item),), ascending=True, by_variables=True)
-        if start is t.ZERO and stop.op == "ite" and stop.args[1:] == (t.ONE, t.ZERO):
+        if start.op == "const" and stop is smt.plus(smt.PROCESS_COUNT, start.data):
+            return sym.vector(range, lambda p: smt.plus(smt.RANK(p), start.data - 1))
+        base, offset = smt.split_offset(stop)
+        if start.op == "const" and base is smt.PROCESS_COUNT and 0 <= offset <= min(start.data, 1):
+            p = smt.fresh(smt.PROCESS)
+            item = smt.plus(smt.RANK(p), offset - 1)
+            return SymCollection(range, (Branch((p,), smt.le(start, item), item),), ascending=True, by_variables=True)
+        if start is smt.ZERO and stop.op == "ite" and stop.args[1:] == (smt.ONE, smt.ZERO):
             return SymCollection(range, (Branch((), stop.args[0], start),), ordered=True)
-        x = t.fresh(t.INT)
-        return SymCollection(
-            range, (Branch((x,), t.and_(t.le(start, x), t.lt(x, stop)), x),), ascending=True, by_variables=True
-        )
+        x = smt.fresh(smt.INT)
+        numbers = Branch((x,), smt.and_(smt.le(start, x), smt.lt(x, stop)), x)
+        return SymCollection(range, (numbers,), ascending=True, by_variables=True)
 
-    def _enumerate(self, iterable: Value, start: Value = t.ZERO) -> Value:
-        items, start = self.iterate(iterable), v.to_int(start)
+    def _enumerate(self, iterable: Value, start: Value = smt.ZERO) -> Value:
+        items, start = self.iterate(iterable), sym.to_int(start)
         if isinstance(items, SymTuple):
-            return self.make_iterator(v.tuple_of(*(v.tuple_of(t.plus(start, i), x) for i, x in enumerate(items.items))))
-        return self._zip(v.vector(tuple, lambda p: t.arithmetic("+", t.plus(t.RANK(p), -1), start)), items)
+            pairs = (sym.tuple_of(smt.plus(start, i), x) for i, x in enumerate(items.items))
+            return self.make_iterator(sym.tuple_of(*pairs))
+        return self._zip(sym.vector(tuple, lambda p: smt.arithmetic("+", smt.plus(smt.RANK(p), -1), start)), items)
 
     def _zip(self, *iterables: Value, strict: Value = None) -> Value:
         parts = [self.iterate(one) for one in iterables]
         if len(parts) == 1:
-            return self.make_iterator(self.map_items(parts[0], v.tuple_of))
-        if parts and all(map(v.is_vector, parts)):
-            return self.make_iterator(v.vector(tuple, lambda p: v.tuple_of(*(part.at(p) for part in parts))))
+            return self.make_iterator(self.map_items(parts[0], sym.tuple_of))
+        if parts and all(map(sym.is_vector, parts)):
+            return self.make_iterator(sym.vector(tuple, lambda p: sym.tuple_of(*(part.at(p) for part in parts))))
         if all(isinstance(part, SymTuple) for part in parts) and len({len(part.items) for part in parts}) == 1:
-            return self.make_iterator(v.tuple_of(*map(v.tuple_of, *(part.items for part in parts))))
-        raise Unsupported(
-            "items are paired by their positions", "zip and enumerate tuples with one item for each process"
-        )
+            return self.make_iterator(sym.tuple_of(*map(sym.tuple_of, *(part.items for part in parts))))
+        what = "items are paired by their positions"
+        raise Unsupported(what, "zip and enumerate tuples with one item for each process")
 
     def _transpose(self, rows: SymCollection) -> Value:
-        if not rows.vector or not v.is_vector(rows.branches[0].item):
+        if not rows.vector or not sym.is_vector(rows.branches[0].item):
             raise Unsupported("zip(*rows) is applied to something other than a matrix over the processes")
-        return self.make_iterator(v.vector(tuple, lambda q: v.vector(tuple, lambda p: rows.at(p).at(q))))
+        return self.make_iterator(sym.vector(tuple, lambda q: sym.vector(tuple, lambda p: rows.at(p).at(q))))
 
     def _map(self, function: Value, /, *iterables: Value) -> Value:
         rows = self.iterate(self._zip(*iterables))
         return self.make_iterator(self.map_items(rows, lambda row: self.call(function, list(row.items), {})))
 
-    def _product(self, *iterables: Value, repeat: Value = t.ONE) -> Value:
-        parts = [self.iterate(one) for one in iterables] * {t.ONE: 1, t.constant(2): 2}.get(repeat, 0)
+    def _product(self, *iterables: Value, repeat: Value = smt.ONE) -> Value:
+        parts = [self.iterate(one) for one in iterables] * {smt.ONE: 1, smt.constant(2): 2}.get(repeat, 0)
         if len(parts) != 2:
             raise Unsupported("a product has not two factors", "write nested loops")
-        pairs = itertools.product(*map(v.branches, parts))
-        both = (Branch(a.bound + b.bound, t.and_(a.test, b.test), v.tuple_of(a.item, b.item)) for a, b in pairs)
+        pairs = itertools.product(*map(sym.branches, parts))
+        both = (Branch(a.bound + b.bound, smt.and_(a.test, b.test), sym.tuple_of(a.item, b.item)) for a, b in pairs)
         return self.make_iterator(SymCollection(tuple, tuple(both)))
 
     def _reversed(self, sequence: Value, /) -> Value:
         sequence = self.unwrap(sequence)
-        is_reversible = v.is_a(sequence, tuple, list, range, dict, v.Keys, object) or v.is_sequence(sequence)
+        is_reversible = sym.is_a(sequence, tuple, list, range, dict, sym.Keys, object) or sym.is_sequence(sequence)
         if not is_reversible and not isinstance(sequence, Slice):
-            raise Unsupported(
-                f"reversed is applied to {v.describe(sequence)}", "apply it to a tuple, a list or a range"
-            )
+            what = f"reversed is applied to {sym.describe(sequence)}"
+            raise Unsupported(what, "apply it to a tuple, a list or a range")
         items = self.iterate(sequence)
-        return self.make_iterator(
-            v.tuple_of(*items.items[::-1])
-            if isinstance(items, SymTuple)
-            else SymCollection(tuple, v.unordered_branches(items))
-        )
+        if isinstance(items, SymTuple):
+            return self.make_iterator(sym.tuple_of(*items.items[::-1]))
+        return self.make_iterator(SymCollection(tuple, sym.unordered_branches(items)))
 
     def _combinations(self, iterable: Value, size: Value, /) -> Value:
-        items, whole = self.iterate(iterable), t.fresh(t.GROUP)
-        if not v.is_vector(items) or items.branches[0].item is not t.RANK(*items.branches[0].bound):
+        items, whole = self.iterate(iterable), smt.fresh(smt.GROUP)
+        if not sym.is_vector(items) or items.branches[0].item is not smt.RANK(*items.branches[0].bound):
             raise Unsupported("combinations are made of something other than all processes", "write nested loops")
-        self.require(t.le(t.ZERO, size := v.to_int(size)), "the size is not negative")
-        chosen = v.group_members(whole, tuple)
-        fits = t.eq(size, count := self._len(chosen))
-        if p := t.as_process(size):  # the same again, solved for the variable of a range
-            fits = t.and_(fits, t.eq(p[0], t.process_of(t.plus(count, -p[1]))))
+        self.require(smt.le(smt.ZERO, size := sym.to_int(size)), "the size is not negative")
+        chosen = sym.group_members(whole, tuple)
+        fits = smt.eq(size, count := self._len(chosen))
+        if p := smt.as_process(size):  # the same again, solved for the variable of a range
+            fits = smt.and_(fits, smt.eq(p[0], smt.process_of(smt.plus(count, -p[1]))))
         return self.make_iterator(SymCollection(tuple, (Branch((whole,), fits, chosen),)))
 
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
         kinds = classes.items if isinstance(classes, SymTuple) and classes.kind is tuple else (classes,)
         if all(type(kind) is type for kind in kinds):
             if value is None or type(value) is str:
-                return t.constant(isinstance(value, kinds))
-            if isinstance(value, v.Maybe):
-                return t.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
+                return smt.constant(isinstance(value, kinds))
+            if isinstance(value, sym.Maybe):
+                return smt.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
             if isinstance(value, Term):
-                return t.constant(issubclass(bool if value.sort == t.BOOL else int, kinds))
-            if v.is_a(value, tuple, list, range, dict, *SETS) or (
-                isinstance(value, SymTuple) and is_record(value.kind)
-            ):
-                return t.constant(issubclass(value.kind, kinds))
-        raise Unsupported(f"the type of {v.describe(value)} is tested")
+                return smt.constant(issubclass(bool if value.sort == smt.BOOL else int, kinds))
+            is_builtin = sym.is_a(value, tuple, list, range, dict, *SETS)
+            if is_builtin or (isinstance(value, SymTuple) and is_record(value.kind)):
+                return smt.constant(issubclass(value.kind, kinds))
+        raise Unsupported(f"the type of {sym.describe(value)} is tested")
 
     def _replace_dataclass(self, record: Value, /, **changes: Value) -> SymTuple:
         if not isinstance(record, SymTuple) or not dataclasses.is_dataclass(record.kind):
-            raise Unsupported(
-                f"dataclasses.replace is applied to {v.describe(record)}", "use ._replace(...) of a NamedTuple"
-            )
+            what = f"dataclasses.replace is applied to {sym.describe(record)}"
+            raise Unsupported(what, "use ._replace(...) of a NamedTuple")
         return self._replace(record, **changes)
 
     def _replace(self, record: Value, /, **changes: Value) -> SymTuple:
         names = field_names(record.kind) if isinstance(record, SymTuple) else ()
         if not names or not changes.keys() <= set(names):
-            raise Unsupported(f"{v.describe(record)} has not the fields {', '.join(changes)}")
+            raise Unsupported(f"{sym.describe(record)} has not the fields {', '.join(changes)}")
         return _make_record(record.kind, tuple(changes.get(n, old) for n, old in zip(names, record.items, strict=True)))
 
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -310,11 +481,10 @@ class Library(Aggregates):
         if name == "_replace" and not args:
             return self._replace(value, **keywords)
         if keywords or (name not in SET_METHODS and any(isinstance(arg, StarArgument) for arg in args)):
-            raise Unsupported(
-                f"the method {name} gets keywords, or an unknown number of arguments", "pass them one by one"
-            )
+            what = f"the method {name} gets keywords, or an unknown number of arguments"
+            raise Unsupported(what, "pass them one by one")
         if name == "count" and len(args) == 1:
-            return self._len(SymCollection(tuple, v.filter_branches(value, lambda item: v.equal(item, args[0]))))
+            return self._len(SymCollection(tuple, sym.filter_branches(value, lambda item: sym.equal(item, args[0]))))
         if name == "copy" and not args:
             return value
         if value.kind in SETS:
@@ -323,15 +493,15 @@ class Library(Aggregates):
             if name in ("issubset", "issuperset", "isdisjoint") and len(args) == 1:
                 other = self.to_set(args[0])
                 if name == "isdisjoint":
-                    return t.not_(v.any_item(value, partial(v.contains, other)))
-                return v.subset(value, other) if name == "issubset" else v.subset(other, value)
+                    return smt.not_(sym.any_item(value, partial(sym.contains, other)))
+                return sym.subset(value, other) if name == "issubset" else sym.subset(other, value)
         if value.kind is dict:
             if name == "get" and len(args) in (1, 2):
-                return v.merge_cases([*self.lookup(value, args[0]), (t.TRUE, args[1] if args[1:] else None)])
+                return sym.merge_cases([*self.lookup(value, args[0]), (smt.TRUE, args[1] if args[1:] else None)])
             if name in ("items", "keys", "values") and not args:
                 view = value if name == "items" else self.map_items(value, lambda item: item.items[name == "values"])
-                return SymCollection(v.Keys if name == "keys" else object, view.branches)
-        raise Unsupported(f"the method {name} of {v.describe(value)} is used in this way", "use a comprehension")
+                return SymCollection(sym.Keys if name == "keys" else object, view.branches)
+        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
 
     def _set_operation(self, op: type[ast.operator], value: SymCollection, other: Value) -> Value:
         if not isinstance(other, StarArgument):
@@ -340,41 +510,38 @@ class Library(Aggregates):
         if op is ast.BitAnd:
             for branch in sets.branches:
                 require_one_type(value, branch.item)
-            return SymCollection(
-                value.kind,
-                v.filter_branches(value, lambda x: t.not_(v.any_item(sets, lambda s: t.not_(v.contains(s, x))))),
-            )
-        return self.binary(
-            op, value, SymCollection(set, tuple(b for outer in v.branches(sets) for b in flatten_branch(outer)))
-        )
+            common = sym.drop_branches(value, lambda x: sym.any_item(sets, lambda s: smt.not_(sym.contains(s, x))))
+            return SymCollection(value.kind, common)
+        union = SymCollection(set, tuple(b for outer in sym.branches(sets) for b in flatten_branch(outer)))
+        return self.binary(op, value, union)
 
     def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
         """Return the collection after the statement `value.name(*args)`."""
-        if name == "clear" and not args and v.is_a(value, list, set, dict):
+        if name == "clear" and not args and sym.is_a(value, list, set, dict):
             return (SymTuple if value.kind is list else SymCollection)(value.kind, ())
-        if name.endswith("_update") and v.is_a(value, set):
+        if name.endswith("_update") and sym.is_a(value, set):
             return self.call_method(value, name.removesuffix("_update"), args, {})
-        if name == "setdefault" and len(args) == 2 and v.is_a(value, dict):
-            return self.merge_dicts(self.to_dict(v.tuple_of(v.tuple_of(*args))), value)
-        if name == "pop" and args == [t.ZERO] and v.is_a(value, list) and v.is_ordered(value):
-            self.require(v.to_bool(value), "there is a first item")
-            return self.sliced(value, t.ONE, None)
+        if name == "setdefault" and len(args) == 2 and sym.is_a(value, dict):
+            return self.merge_dicts(self.to_dict(sym.tuple_of(sym.tuple_of(*args))), value)
+        if name == "pop" and args == [smt.ZERO] and sym.is_a(value, list) and sym.is_ordered(value):
+            self.require(sym.to_bool(value), "there is a first item")
+            return self.get_slice(value, smt.ONE, None)
         if len(args) == 1 and not isinstance(args[0], StarArgument):
-            several = args[0] if name in ("extend", "update") else v.tuple_of(args[0])
-            if v.is_a(value, list) and name in ("append", "extend"):
+            several = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
+            if sym.is_a(value, list) and name in ("append", "extend"):
                 return self.concatenate(list, (value, self.iterate(several)))
-            if v.is_a(value, set) and name in ("add", "update", "discard", "remove"):
+            if sym.is_a(value, set) and name in ("add", "update", "discard", "remove"):
                 if name == "remove":
-                    self.require(v.contains(value, args[0]), "the set has the item")
+                    self.require(sym.contains(value, args[0]), "the set has the item")
                 return self.binary(ast.BitOr if name in ("add", "update") else ast.Sub, value, self.to_set(several))
-            if v.is_a(value, dict) and name == "update":
+            if sym.is_a(value, dict) and name == "update":
                 return self.merge_dicts(value, self.to_dict(several))
-        if v.is_a(value, dict) and name == "pop" and len(args) in (1, 2):
+        if sym.is_a(value, dict) and name == "pop" and len(args) in (1, 2):
             require_hashable(args[0])
             if len(args) == 1:
-                self.require(v.contains(value, args[0]), "the dict has the key")
-            return SymCollection(dict, v.filter_branches(value, lambda item: t.not_(v.equal(item.items[0], args[0]))))
-        raise Unsupported(f"the method {name} of {v.describe(value)} is used in this way", "use a comprehension")
+                self.require(sym.contains(value, args[0]), "the dict has the key")
+            return SymCollection(dict, sym.drop_branches(value, lambda item: sym.equal(item.items[0], args[0])))
+        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
 
 
 def _make_getter(kind: Any, first: Value, /, *more: Value) -> Value:

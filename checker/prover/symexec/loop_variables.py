@@ -1,31 +1,38 @@
 """Helpers for the variables that a loop changes: splitting them into parts, and tracking lists that collect results.
 
 A part is a leaf field of nested records or tuples. A `prototype` is a value whose structure and types others follow.
+
+To the code after a loop over a buffer, a list of results is opaque: its length is unknown, and each item is an
+uninterpreted function of its position. The formulas retain every comparison of two items. Code is accepted if it maps
+or filters the items one by one and keeps their order.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from functools import cache, partial
 
 from precede.models import Message, Packet, Signal
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
-from ..smt.terms import Symbol
+from ..smt.terms import Symbol, Term
 from . import shapes
-from . import values as v
+from . import values as sym
+from .algorithm import ME, NUMBER, SENDER, STATE
 from .preconditions import are_confusable
+from .protocol import FROM
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 PartPath = tuple[str | int, ...]
 """The name of a variable, followed by the indexes that lead to one of its parts."""
-OPAQUE_ITEM = v.Opaque("a result of an earlier turn")
+OPAQUE_ITEM = sym.Opaque("a result of an earlier turn")
 """An item that no operation accepts."""
 
 
 def _has_parts(value: Value) -> bool:
-    if v.is_a(value, tuple) and isinstance(value, SymTuple):
-        return bool(value.items) and not v.is_a(value.items[0], Message, Packet, Signal)
+    if sym.is_a(value, tuple) and isinstance(value, SymTuple):
+        return bool(value.items) and not sym.is_a(value.items[0], Message, Packet, Signal)
     return isinstance(value, SymTuple) and value.kind is not list
 
 
@@ -48,9 +55,8 @@ def split_like(value: Value, prototype: Value, path: PartPath) -> Iterator[tuple
         for i, both in enumerate(zip(value.items, prototype.items, strict=True)):
             yield from split_like(*both, (*path, i))
     else:
-        raise Unsupported(
-            f"the loop turns {v.describe(prototype)} into {v.describe(value)}", "keep the type of each variable"
-        )
+        what = f"the loop turns {sym.describe(prototype)} into {sym.describe(value)}"
+        raise Unsupported(what, "keep the type of each variable")
 
 
 def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ()) -> Value:
@@ -62,25 +68,24 @@ def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ())
 
 def symbols_in(value: Value) -> frozenset[Symbol]:
     """Return the functions that a value mentions."""
-    return frozenset().union(*(term.symbols for term in v.terms_of(value)))
+    return frozenset().union(*(term.symbols for term in sym.terms_of(value)))
 
 
 def recast(value: Value, prototype: Value) -> Value:
     """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
-    if v.is_vector(value) and v.is_vector(prototype):
-        return v.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
+    if sym.is_vector(value) and sym.is_vector(prototype):
+        return sym.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
     if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
         return value
-    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in v.SETS
+    ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in sym.SETS
     found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
-    return SymCollection(
-        prototype.kind, found, distinct=distinct and len(found) == 1, ordered=ordered, ascending=prototype.ascending
-    )
+    distinct = distinct and len(found) == 1
+    return SymCollection(prototype.kind, found, distinct=distinct, ordered=ordered, ascending=prototype.ascending)
 
 
 def variable_shape(value: Value) -> shapes.Shape:
     """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
-    if v.is_a(value, tuple, list) and isinstance(value, SymCollection) and not value.vector:
+    if sym.is_a(value, tuple, list) and isinstance(value, SymCollection) and not value.vector:
         value = replace(value, kind=tuple if value.ordered else set, ascending=False)
     return shapes.infer_shape(value)
 
@@ -92,16 +97,13 @@ def arbitrary_like(prototype: Value, name: str, shape: shapes.Shape | None = Non
 
 def has_type_of(value: Value, prototype: Value) -> bool:
     """Return whether code that was executed for `prototype` is correct for the value too."""
-    if v.is_vector(prototype):
-        return (
-            v.is_vector(value)
-            and value.kind is prototype.kind
-            and has_type_of(value.at(t.FIRST_PROCESS), prototype.at(t.FIRST_PROCESS))
-        )
+    if sym.is_vector(prototype):
+        fits = sym.is_vector(value) and value.kind is prototype.kind
+        return fits and has_type_of(value.at(smt.FIRST_PROCESS), prototype.at(smt.FIRST_PROCESS))
     if isinstance(prototype, SymCollection):
         fits = isinstance(value, SymCollection) and value.kind is prototype.kind
         return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
-    return not isinstance(prototype, t.Term) or (isinstance(value, t.Term) and value.sort == prototype.sort)
+    return not isinstance(prototype, smt.Term) or (isinstance(value, smt.Term) and value.sort == prototype.sort)
 
 
 def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
@@ -110,7 +112,7 @@ def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes
         return replace(shape, item=key_by_messages(shape.item, True))
     if isinstance(shape, shapes.Fields) and shape.kind is not Message:
         return replace(shape, parts=tuple(key_by_messages(part, beside_message) for part in shape.parts))
-    is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (t.INT, t.BOOL)
+    is_field = beside_message and isinstance(shape, shapes.Scalar) and shape.sort in (smt.INT, smt.BOOL)
     return replace(shape, is_key=False) if is_field and isinstance(shape, shapes.Scalar) else shape
 
 
@@ -120,58 +122,108 @@ def _has_message(shape: shapes.Shape) -> bool:
 
 def repeat_with_marker(branch: Branch, name: str) -> Branch:
     """Repeat each item of the branch any number of times. The function `name` traces their use in later code."""
-    bound = (t.fresh(t.INT), *branch.bound)
-    ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, t.BOOL)
-    return Branch(bound, t.and_(Symbol(name, (t.INT,), t.BOOL)(bound[0]), branch.test), branch.item, ahead)
+    bound = (smt.fresh(smt.INT), *branch.bound)
+    ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, smt.BOOL)
+    return Branch(bound, smt.and_(Symbol(name, (smt.INT,), smt.BOOL)(bound[0]), branch.test), branch.item, ahead)
 
 
 def opaque_sequence(kind: type, name: str) -> SymCollection:
     """Return a list or a tuple to which code may append, but whose items it cannot use."""
-    return SymCollection(kind, (repeat_with_marker(Branch((), t.TRUE, OPAQUE_ITEM), name),), ordered=True)
+    return SymCollection(kind, (repeat_with_marker(Branch((), smt.TRUE, OPAQUE_ITEM), name),), ordered=True)
 
 
-def diff_sequence(before: SymCollection, after: Value) -> tuple[t.Term, list[Branch]]:
+def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[Branch]]:
     """Compare a one-branch sequence with its later value; return the test of the kept items, and the appended ones.
 
     Raises Unsupported if the sequence has changed in another way.
     """
-    (own,), kept, added = before.branches, list[t.Term](), list[Branch]()
+    (own,), kept, added = before.branches, list[smt.Term](), list[Branch]()
     error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
-    if not v.is_a(after, before.kind):
+    if not sym.is_a(after, before.kind):
         raise error
-    for branch in v.branches(after):
+    for branch in sym.branches(after):
         if branch.ahead != own.ahead or len(branch.bound) != len(own.bound):
             added.append(branch)
             continue
-        test, item = v.substitute(v.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
-        earlier = t.or_(*(t.exists(own.bound, x) for x in kept), *(b.test for b in added))
-        is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(v.equal(item, own.item)))
-        if not is_same or are_confusable(item, own.item) or not is_valid(t.not_(t.and_(earlier, test))):
+        test, item = sym.substitute(sym.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
+        earlier = smt.or_(*(smt.exists(own.bound, x) for x in kept), *(b.test for b in added))
+        is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(sym.equal(item, own.item)))
+        if not is_same or are_confusable(item, own.item) or not is_valid(smt.not_(smt.and_(earlier, test))):
             raise error
         kept.append(test)
-    return t.or_(*kept), added
+    return smt.or_(*kept), added
 
 
 def appended_items(before: SymCollection, after: Value) -> list[Branch]:
     """Return the items that code has appended to an `opaque_sequence`. Raises Unsupported for any other change."""
     if not before.branches:
-        return list(v.branches(after))
+        return list(sym.branches(after))
     kept, added = diff_sequence(before, after)
-    if not is_valid(t.eq(kept, before.branches[0].test)):
+    if not is_valid(smt.eq(kept, before.branches[0].test)):
         raise Unsupported("the loop removes or reorders results of earlier turns", "only append to the list of results")
     return added
 
 
-def free_variables(value: Value) -> list[t.Term]:
+def free_variables(value: Value) -> list[smt.Term]:
     """Return the variables of a value that none of its collections binds."""
     if isinstance(value, SymCollection):
-        found = [x for b in value.branches for x in free_variables(v.tuple_of(b.test, b.item)) if x not in b.bound]
-    elif isinstance(value, SymTuple | v.Maybe):
-        found = [
-            x
-            for part in (value.items if isinstance(value, SymTuple) else vars(value).values())
-            for x in free_variables(part)
-        ]
+        found = [x for b in value.branches for x in free_variables(sym.tuple_of(b.test, b.item)) if x not in b.bound]
+    elif isinstance(value, SymTuple | sym.Maybe):
+        parts = value.items if isinstance(value, SymTuple) else vars(value).values()
+        found = [x for part in (parts) for x in free_variables(part)]
     else:
-        found = [x for term in v.terms_of(value) for x in term.free]
+        found = [x for term in sym.terms_of(value) for x in term.free]
     return list(dict.fromkeys(found))
+
+
+VARIABLE_PREFIX, RESULT_PREFIX = "loop variable ", "loop result "
+"""Prefixes of the symbols for a variable after any number of iterations, and for a list of results."""
+RESULT_ADVICE = "append each message or packet to one list, and put that list into the Step"
+
+
+class ResultLists:
+    """Hides the items that iterations append, and restores them in the Step that the method returns."""
+
+    def __init__(self) -> None:
+        self._definitions: dict[Symbol, Term] = {}
+
+    def abstract(self, added: Branch, path: int) -> Branch:
+        """Return the items that any number of iterations append, if each takes this path through the loop's body."""
+        free = free_variables(SymCollection(object, (added,)))
+        repeated = repeat_with_marker(added._replace(test=smt.TRUE), f"{RESULT_PREFIX}{path}")
+
+        @cache
+        def hide(term: Term) -> Term:
+            varies = any(symbol.name.startswith((STATE, VARIABLE_PREFIX, RESULT_PREFIX)) for symbol in term.symbols)
+            if not varies and term.free.keys() & free <= {ME, SENDER, NUMBER, FROM}:
+                return term
+            if process := smt.as_process(term):
+                return smt.plus(smt.RANK(hide(process[0])), process[1])
+            args = (repeated.bound[0], *(x for x in term.free if x not in free))
+            symbol = Symbol(f"{RESULT_PREFIX}item {len(self._definitions)}", tuple(x.sort for x in args), term.sort)
+            self._definitions[symbol] = smt.substitute(term, dict(zip(args, symbol.axes, strict=True)))
+            return symbol(*args)
+
+        return repeated._replace(test=smt.and_(repeated.test, hide(added.test)), item=sym.map_terms(added.item, hide))
+
+    def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
+        """Return the packets or the messages of the Step that each path through the body adds. Raises Unsupported."""
+        found, order = [list[Branch]() for _ in range(2 * paths)], []
+        for branch in sym.branches(results):
+            parts = smt.conjuncts(branch.test)
+            marks = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
+            mark = next(marks, None)
+            rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not mark)), branch.item)
+            hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
+            for read in (read for term in sym.terms_of(rest) for read in smt.find_applications(term, hidden)):
+                if not mark or read.data not in self._definitions or read.args[:1] != mark.args:
+                    what = "what the step transmits or delivers depends on several turns of the loop"
+                    raise Unsupported(what, RESULT_ADVICE)
+            path = int(mark.data.name.removeprefix(RESULT_PREFIX)) if mark else -1
+            order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not mark else -2]
+            if mark:
+                test, item = sym.map_terms(rest, partial(smt.expand, definitions=self._definitions)).items
+                found[path].append(Branch(tuple(x for x in branch.bound if x not in mark.args), test, item))
+        if order != sorted(order) or -2 in order:
+            raise Unsupported("the results of the loop are put into another order", RESULT_ADVICE)
+        return [SymCollection(tuple, tuple(some)) for some in found[:paths]]

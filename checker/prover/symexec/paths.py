@@ -1,17 +1,29 @@
-"""Path-by-path symbolic execution: it forks at each `if`, whereas the default interpreter merges both branches."""
+"""Path-by-path symbolic execution: it forks at each `if`, whereas the default interpreter merges both branches.
+
+It executes a method with a loop over a buffer, and each iteration of that loop.
+Where the code takes one of several entries (`ready[0]`, `min(ready)`, an inner `for`), the iteration takes an arbitrary
+one, unless they are in a queue. So the formulas over-approximate Python, and a proof covers every order.
+"""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Any, TypeVar
 
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
+from . import scopes
+from . import values as sym
+from .algorithm import STATE
+from .interpreter import modified_names, mutated_names
 from .queue_scans import ScanInterpreter
-from .statements import Flow
-from .values import Unsupported
+from .scopes import Scope
+from .statements import FALLS_THROUGH, Flow
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 MAX_PATHS = 40
 
@@ -21,12 +33,12 @@ class PathInterpreter(ScanInterpreter):
 
     def __init__(self, load: str, location: tuple[str, int], decisions: Sequence[bool]) -> None:
         super().__init__(load, location)
-        self.decisions, self.guard, self._forks = list(decisions), t.TRUE, 0
+        self.decisions, self.guard, self._forks = list(decisions), smt.TRUE, 0
 
     @property
     def is_certain(self) -> bool:
         """Whether the current code runs exactly once on this path."""
-        return self.path is t.TRUE and not self.depth
+        return self.path is smt.TRUE and not self.depth
 
     def forks_here(self) -> bool:
         """Return whether an `if` in the current function forks instead of merging."""
@@ -40,19 +52,19 @@ class PathInterpreter(ScanInterpreter):
 
     def fork(self, test: Term) -> bool:
         """Return the value of the test on this path. Take a decision unless the guard determines it."""
-        cases = {True: test, False: t.not_(test)}
+        cases = {True: test, False: smt.not_(test)}
         for answer, case in cases.items():
-            if case is not t.FALSE and is_valid(t.implies(self.guard, case)):
+            if case is not smt.FALSE and is_valid(smt.implies(self.guard, case)):
                 return answer
-        self.guard = t.and_(self.guard, cases[answer := self.next_decision()])
+        self.guard = smt.and_(self.guard, cases[answer := self.next_decision()])
         return answer
 
     def require(self, condition: Term, text: str) -> None:
         """Record the condition as a proof obligation under this path's guard."""
-        super().require(t.implies(self.guard, condition), text)
+        super().require(smt.implies(self.guard, condition), text)
 
     def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
-        return super()._if(t.constant(self.fork(test)) if self.forks_here() else test, yes, no)
+        return super()._if(smt.constant(self.fork(test)) if self.forks_here() else test, yes, no)
 
 
 AnyPath = TypeVar("AnyPath", bound=PathInterpreter)
@@ -66,3 +78,160 @@ def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
         todo += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
         if len(todo) > MAX_PATHS:
             raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
+
+
+ONE_ENTRY_ADVICE = "handle one entry in each turn, and leave the inner loop with `break`"
+
+
+class Iteration(PathInterpreter):
+    """Executes the `body` of a loop in its scope. The `persistent` variables hold parts of the state, or results.
+
+    An inner `for` may handle several entries. Each then counts as an iteration of the outer loop, which is sound
+    provided that handling one of the entries `offered` leaves the others available.
+    """
+
+    def __init__(
+        self, outer: PathInterpreter, body: Sequence[ast.stmt], persistent: Collection[str], decisions: list[bool]
+    ) -> None:
+        super().__init__(outer.load, outer.location, decisions)
+        self.scope, self.body, self.persistent, self._forking = outer.scope, body, persistent, [outer.scope]
+        self.iterators = list(outer.iterators)
+        self.offered: Branch | None = None
+        self.continues = False
+        self.results: dict[Any, Value] = {}
+        """The parts of the variables after the iteration, by their paths."""
+        self._heads: dict[int, tuple[Value, Value]] = {}
+        self._watched: tuple[Scope, int, set[str], list[Term]] | None = None
+
+    def forks_here(self) -> bool:
+        """Return whether an `if` forks here: only functions with a loop over the buffer are followed path by path."""
+        return self.is_certain and any(self.scope is scope for scope in self._forking)
+
+    def run(self) -> None:
+        """Execute the iteration."""
+        reached, exits = self.execute_block(self.body)
+        if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
+            raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
+        self.continues = all(one.kind is ast.Continue for one in exits)
+
+    def _choose_any(self, items: Value) -> Value:
+        self.require(has := sym.to_bool(items), "there is a first item")
+        *others, last = sym.branches(items)
+        branch = next((b for b in others if self.next_decision()), last)
+        is_there = smt.implies(self.path, branch.test)
+        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not has or not self.is_certain), is_there)
+        return branch.item
+
+    def head(self, items: Value, alone: bool = False) -> Value:
+        """Return the head of a queue, or an arbitrary item of another sequence."""
+        if alone or self.depth or not _are_entries(items):
+            return super().head(items, alone)
+        if items.ordered:
+            with suppress(Unsupported):
+                return super().head(items)
+        if id(items) not in self._heads or not self.is_certain:
+            found = self._choose_any(items)
+            self._heads |= {id(items): (items, found)} if self.is_certain else {}
+            return found
+        return self._heads[id(items)][1]
+
+    def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        if self.depth or not _are_entries(items):
+            return super()._best_item(op, items, key)
+        self.sort_keys(items, key)
+        return self._choose_any(items)
+
+    def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
+        """Evaluate `value[start:stop]`."""
+        is_copy = start is stop is None and sym.is_a(value, list, tuple)
+        return value if is_copy else super().get_slice(value, start, stop)
+
+    def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
+        """Return the collection after the statement `value.name(*args)`."""
+        if name != "remove" or len(args) != 1 or not isinstance(value, SymCollection) or value.kind is not list:
+            return super().mutate(value, name, args)
+        twice = sym.has_several(sym.filter_branches(value, lambda item: sym.equal(item, args[0])))
+        self.require(smt.and_(sym.contains(value, args[0]), smt.not_(twice)), "the list has the item exactly once")
+        return replace(value, branches=sym.drop_branches(value, lambda item: sym.equal(item, args[0])), vector=False)
+
+    def execute(self, node: ast.stmt) -> Flow:
+        """Execute one statement."""
+        if self._watched:
+            scope, depth, names, paths = self._watched
+            own = node.test if isinstance(node, ast.If) else node
+            if self.scope is scope and self.depth == depth and names.intersection(modified_names(own)):
+                paths.append(self.path)
+        match node:
+            case ast.Assign(
+                [target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [] | [ast.Constant(0)] as at, [])
+            ):
+                items, _ = self.evaluate(owner), self.evaluate_arguments(at)  # the pattern also matches 0.0
+                if not self.depth and sym.is_a(items, list) and _are_entries(items) and not (at and items.ordered):
+                    self._store_mutation(owner, self.mutate(items, "remove", [entry := self._choose_any(items)]), None)
+                    self.assign(target, entry)
+                    return FALLS_THROUGH
+        if isinstance(node, ast.For) and self.is_certain:
+            leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
+            acts = self.scope is self._forking[0] and sum(name in self.persistent for name in modified_names(node)) > 1
+            if (leaves or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
+                return self._execute_inner_loop(node, items)
+        return super().execute(node)
+
+    def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
+        """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
+        (entry,), scope, targets = sym.branches(self.iterate(items)), self.scope, scopes.assigned_names([node.target])
+        live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
+        watched = live.intersection(modified_names(node)).difference(targets)
+        temporary = self._mark_unreadable([name for name in modified_names(node) if name not in watched])
+        scope.variables |= temporary
+        acts, goes_on = self._find_effect(node, entry, watched)
+        any_acts = smt.exists(entry.bound, smt.and_(entry.test, acts))
+        if not self.fork(any_acts):
+            return self.execute_block(node.orelse)
+        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_acts))
+        if repeats := not is_valid(smt.not_(smt.and_(acts, goes_on))):
+            self._require_independence(node, items)
+            self.offered = entry._replace(test=smt.and_(self.guard, entry.test))
+            local = [name for name in modified_names(*self.body) if name not in self.persistent]
+            scope.variables |= self._mark_unreadable(local)
+            self._find_effect(node, entry, watched)
+        self.guard = smt.and_(self.guard, entry.test, acts)
+        self._forking.append(scope)
+        flow = self._execute_iteration(node, entry.item)
+        if flow[0] is smt.FALSE:
+            return self._join_jumps(flow, ast.Break)
+        if flow[1] or not repeats:
+            raise Unsupported("the inner loop ends in several ways", ONE_ENTRY_ADVICE)
+        scope.variables |= temporary
+        return self.execute_block(node.orelse)
+
+    def _mark_unreadable(self, names: list[str]) -> dict[str, Unsupported]:
+        return {name: self.order_error(name, ONE_ENTRY_ADVICE) for name in names}
+
+    def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
+        """Return the conditions that the body changes a watched variable or exits, and that the loop continues."""
+        scope, paths = self.scope, list[Term]()
+        before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
+        with self.assuming(entry.test, loops=1):
+            goes_on, exits = self._execute_iteration(node, entry.item)
+        (scope.variables, scope.owned), self._watched = before, None
+        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), goes_on
+
+    def _require_independence(self, node: ast.For, items: SymCollection) -> None:
+        """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
+        everywhere, here = ([*scopes.assigned_names(nodes), *mutated_names(*nodes)] for nodes in (self.body, node.body))
+        if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
+            raise Unsupported("a turn has several loops over entries", ONE_ENTRY_ADVICE)
+        for name in self.persistent:
+            if everywhere.count(name) != here.count(name):
+                raise Unsupported(f"{name} changes both in this loop and around it", ONE_ENTRY_ADVICE)
+        is_shared = items.kind not in (tuple, frozenset) and not self._fresh_depth(node.iter)
+        if is_shared and set(scopes.mentioned_names(node.iter)) & set(mutated_names(node)):
+            raise Unsupported("the loop changes what it iterates over", "iterate over list(...) or sorted(...) of it")
+
+
+def _are_entries(items: Value) -> bool:
+    """Return whether these are records from a set or a queue of the state."""
+    found = items.branches if isinstance(items, SymCollection) else ()
+    names = (s.name for b in found if b.bound and isinstance(b.item, SymTuple) for s in b.test.symbols)
+    return any(name.startswith(STATE) and ".entry" not in name for name in names)

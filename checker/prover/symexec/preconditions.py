@@ -1,17 +1,27 @@
-"""Type checks on symbolic operands. They reject uses in which a built-in operation would raise or confuse two types."""
+"""Checks that reject code in which a built-in operation would raise an error or confuse two types.
+
+They include the conditions under which a function with `functools.cache` or `lru_cache` returns what its code computes.
+"""
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import fields
 from itertools import combinations_with_replacement, product
+from types import BuiltinFunctionType, FunctionType
 from typing import Any
+from weakref import WeakKeyDictionary, WeakSet
 
-from ..smt import terms as t
+from precede.checker.core.identity import is_identical
+from precede.models import Model
+from ..smt import terms as smt
 from ..smt.terms import Term
-from . import values as v
-from .scopes import Closure, OneShotIterator, mutable_depth
-from .strings import EnumWord, SymString, possible_words
-from .values import SETS, SymCollection, SymTuple, Unsupported, Value
+from . import values as sym
+from .classes import is_generated
+from .scopes import Closure, OneShotIterator, mutable_depth, to_symbolic
+from .values import SETS, EnumWord, SymCollection, SymString, SymTuple, Unsupported, Value, possible_words, tuple_of
 
 
 def components(value: Value) -> Iterator[Value]:
@@ -24,30 +34,29 @@ def components(value: Value) -> Iterator[Value]:
 def _children(value: Value) -> tuple[Value, ...]:
     if isinstance(value, SymCollection):
         return tuple(branch.item for branch in value.branches)
-    return value.items if isinstance(value, SymTuple) else (value.value,) if isinstance(value, v.Maybe) else ()
+    return value.items if isinstance(value, SymTuple) else (value.value,) if isinstance(value, sym.Maybe) else ()
 
 
 def is_string(value: Value) -> bool:
     """Return whether the value is always a `str`."""
     if isinstance(value, str | SymString):
         return not any(isinstance(word, EnumWord) for word in possible_words(value))
-    return isinstance(value, v.FormattedString)
+    return isinstance(value, sym.FormattedString)
 
 
 def require_data(value: Value, use: str) -> None:
     """Raise Unsupported if the value contains an object whose operators are unknown. `use` is a participle."""
     for part in components(value):
-        if not (part is None or isinstance(part, Term | SymTuple | SymCollection | v.Maybe | str | SymString)):
-            raise Unsupported(f"{v.describe(part)} is {use}", "use numbers, strings, tuples and sets")
+        if not (part is None or isinstance(part, Term | SymTuple | SymCollection | sym.Maybe | str | SymString)):
+            raise Unsupported(f"{sym.describe(part)} is {use}", "use numbers, strings, tuples and sets")
 
 
 def require_hashable(value: Value) -> None:
     """Raise Unsupported unless the value can be an item of a set or the key of a dict."""
     require_data(value, "hashed")
     if mutable_depth(value):
-        raise Unsupported(
-            f"{v.describe(value)} is hashed, and is or contains a list, set or dict", "use tuples and frozensets"
-        )
+        what = f"{sym.describe(value)} is hashed, and is or contains a list, set or dict"
+        raise Unsupported(what, "use tuples and frozensets")
 
 
 def require_eager(value: Value) -> None:
@@ -59,12 +68,10 @@ def require_eager(value: Value) -> None:
 
 def are_confusable(a: Value, b: Value) -> bool:
     """Return whether the values may be equal though their types differ, as 1 and True, or two named tuples."""
-    a, b = (x.value if isinstance(x, v.Maybe) else x for x in (a, b))
+    a, b = (x.value if isinstance(x, sym.Maybe) else x for x in (a, b))
     if isinstance(a, Term) and isinstance(b, Term):
         return a.sort != b.sort
-    if not (isinstance(a, SymTuple | SymCollection) and isinstance(b, SymTuple | SymCollection)) or _family(
-        a
-    ) is not _family(b):
+    if not all(isinstance(x, SymTuple | SymCollection) for x in (a, b)) or _family(a) is not _family(b):
         return False
     if isinstance(a, SymTuple) and isinstance(b, SymTuple):
         return len(a.items) == len(b.items) and (a.kind is not b.kind or any(map(are_confusable, a.items, b.items)))
@@ -79,44 +86,122 @@ def require_one_type(a: SymCollection, b: SymCollection) -> None:
     """Raise Unsupported if it matters which of two equal items of these collections Python keeps."""
     for x, y in product(_children(a), _children(b)):
         if are_confusable(x, y):
-            raise Unsupported(
-                f"{v.describe(x)} may replace an equal value of another type", "give all items or keys one type"
-            )
+            what = f"{sym.describe(x)} may replace an equal value of another type"
+            raise Unsupported(what, "give all items or keys one type")
 
 
 def sortable_condition(items: Value) -> Term:
     """Return a condition under which comparing any two items of the collection with `<` raises no error."""
-    found = list(items.branches if isinstance(items, SymCollection) else v.branches(items))
+    found = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
     conditions = []
     for i, j in combinations_with_replacement(range(len(found)), 2):
         a, b = found[i].freshen(), found[j].freshen()
-        two = t.and_(a.test, b.test, t.not_(t.all_equal(a.bound, b.bound)) if i == j else t.TRUE)
-        conditions.append(t.forall(a.bound + b.bound, t.implies(two, _orderable(a.item, b.item))))
-    return t.and_(*conditions)
+        two = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
+        conditions.append(smt.forall(a.bound + b.bound, smt.implies(two, _orderable(a.item, b.item))))
+    return smt.and_(*conditions)
 
 
 def _orderable(a: Value, b: Value) -> Term:
     """Return a condition under which `a < b` raises no error."""
-    if isinstance(a, v.Maybe) or isinstance(b, v.Maybe):
-        (has_a, a), (has_b, b) = v.split_optional(a), v.split_optional(b)
-        return t.and_(has_a, has_b, _orderable(a, b))
+    if isinstance(a, sym.Maybe) or isinstance(b, sym.Maybe):
+        (has_a, a), (has_b, b) = sym.split_optional(a), sym.split_optional(b)
+        return smt.and_(has_a, has_b, _orderable(a, b))
     if not (isinstance(a, SymTuple | SymCollection) and isinstance(b, SymTuple | SymCollection)):
-        return t.constant((isinstance(a, Term) and isinstance(b, Term)) or (is_string(a) and is_string(b)))
+        return smt.constant((isinstance(a, Term) and isinstance(b, Term)) or (is_string(a) and is_string(b)))
     family = _family(a)
     has_order = family in (tuple, list, set) or getattr(getattr(family, "__dataclass_params__", None), "order", False)
     if family is not _family(b) or not has_order:
-        return t.FALSE
+        return smt.FALSE
     if family is set:
-        return t.TRUE
+        return smt.TRUE
     if isinstance(a, SymTuple) and isinstance(b, SymTuple):
-        rest = t.TRUE
+        rest = smt.TRUE
         for x, y in reversed(list(zip(a.items, b.items, strict=False))):
             rest = _at_first_difference(x, y, rest)
         return rest
-    return t.not_(v.any_item(a, lambda x: v.any_item(b, lambda y: t.not_(_at_first_difference(x, y, t.TRUE)))))
+    may_raise = sym.any_item(a, lambda x: sym.any_item(b, lambda y: smt.not_(_at_first_difference(x, y, smt.TRUE))))
+    return smt.not_(may_raise)
 
 
 def _at_first_difference(x: Value, y: Value, rest: Term) -> Term:
     """Python orders two sequences by their first unequal items; `rest` is the condition for those after x and y."""
     here = _orderable(x, y)
-    return rest if here is rest else t.ite(v.equal(x, y), rest, here)
+    return rest if here is rest else smt.ite(sym.equal(x, y), rest, here)
+
+
+_arguments: WeakKeyDictionary[Any, dict[object, SymTuple]] = WeakKeyDictionary()
+"""For each cached function, one argument list of each type signature. Like the cache, it outlives a call."""
+_checked: WeakSet[Any] = WeakSet()
+"""The functions whose cached results were compared with their code during this translation."""
+
+
+def forget_checked_caches() -> None:
+    """Have each cache checked again, since the globals that its function reads may have changed."""
+    _checked.clear()
+
+
+def require_cacheable(function: Any, arguments: SymTuple) -> None:
+    """Raise Unsupported unless a cached function returns for these arguments what it would return without its cache."""
+    for argument in arguments.items:
+        if not isinstance(argument, FunctionType | BuiltinFunctionType | Model):
+            require_hashable(argument)
+    if function not in _checked:
+        _require_current(function)
+        _checked.add(function)
+    key = _record_key(function, arguments)
+    if any(are_confusable(key, other) for other in list(_arguments[function].values())):
+        raise Unsupported(f"the cache of {function.__name__} may confuse equal values of two types", "remove the cache")
+
+
+def _record_key(function: Any, arguments: SymTuple) -> SymTuple:
+    """Record and return the arguments as the cache compares them."""
+    key = tuple_of(*(_fields_of(x) if isinstance(x, Model) else x for x in arguments.items))
+    signature = tuple(getattr(x, "kind", None) or getattr(x, "sort", None) for x in components(key))
+    _arguments.setdefault(function, {})[signature] = key
+    return key
+
+
+def _fields_of(model: Model) -> SymTuple:
+    owner: Any = next(base for base in type(model).__mro__ if "__eq__" in vars(base))
+    compared = [field.name for field in fields(owner) if field.compare] if is_generated(owner, "__eq__") else None
+    if compared is None or not vars(model).keys() <= set(compared):
+        raise Unsupported("a cache may ignore an attribute of the model", "remove the cache")
+    return SymTuple(type(model), tuple(_symbolic_or_none(getattr(model, name)) for name in compared))
+
+
+def _symbolic_or_none(value: Any) -> Value:
+    with suppress(Unsupported):  # translated code cannot read such a value
+        return _fields_of(value) if isinstance(value, Model) else to_symbolic(value)
+    return None
+
+
+def _require_current(function: Any) -> None:
+    """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code."""
+    samples = {}
+    for args, keywords in _cached_calls(function):
+        try:
+            is_current = is_identical(function(*args, **keywords), function.__wrapped__(*args, **keywords))
+        except Exception:
+            is_current = False
+        if not is_current:
+            what = f"the cache of {function.__name__} holds a result that its code does not return"
+            raise Unsupported(what, "remove the cache")
+        values = (*args, *keywords.values())
+        samples[tuple(map(type, values))] = values
+    for values in samples.values():
+        _record_key(function, tuple_of(*map(_symbolic_or_none, values)))
+
+
+def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, Any]]]:
+    """Yield the arguments of each entry of the cache.
+
+    A key is a lone int or str, or else a tuple: the positional arguments; if there are keywords, a bare `object` and
+    each name with its value; and if the cache is `typed`, the type of each argument.
+    """
+    is_typed = function.cache_parameters()["typed"]
+    tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
+    for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
+        count = next((i for i, x in enumerate(key) if type(x) is object), len(key) // (1 + is_typed))
+        keywords = (len(key) - count * (1 + is_typed)) // (2 + is_typed)
+        named = key[count + 1 : count + 1 + 2 * keywords]
+        yield key[:count], dict(zip(named[::2], named[1::2], strict=True))

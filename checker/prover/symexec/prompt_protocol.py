@@ -9,11 +9,11 @@ import ast
 from contextlib import suppress
 
 from precede.models import Model, Packet
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import scopes
-from . import values as v
+from . import values as sym
 from .algorithm import DEST, ME, NUMBER, SENDER
 from .buffer_loops import MethodPath, StepwiseInterpreter, translate_with_loops
 from .protocol import FROM, Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
@@ -24,28 +24,28 @@ from .values import Unsupported, Value
 FROM_OTHER_PROCESS = "the signal comes from another process"
 ONLY_PACKET_READY = "when a copy is received, no stored entry is ready beside it"
 _KNOWN_COMPARISONS = {
-    t.eq(SENDER, ME): t.FALSE, t.eq(ME, SENDER): t.FALSE,
-    DEST(ME, NUMBER, ME): t.FALSE, DEST(SENDER, NUMBER, ME): t.TRUE,
+    smt.eq(SENDER, ME): smt.FALSE, smt.eq(ME, SENDER): smt.FALSE,
+    DEST(ME, NUMBER, ME): smt.FALSE, DEST(SENDER, NUMBER, ME): smt.TRUE,
 }  # fmt: skip
 
 
 class _NoSelfSendInterpreter(MethodInterpreter):
     """The interpreter for a method that receives no packet from its own process, and no copy to relay."""
 
-    guard = t.TRUE
+    guard = smt.TRUE
     """The condition of the current path, in subclasses that follow only one path."""
 
     def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
         """Evaluate `a op b`, using the knowledge that packets come from other processes."""
-        if (found := super().compare(op, a, b)) in (t.eq(FROM, ME), t.eq(ME, FROM)):
-            self.require(t.not_(found), FROM_OTHER_PROCESS)
-            return t.FALSE
+        if (found := super().compare(op, a, b)) in (smt.eq(FROM, ME), smt.eq(ME, FROM)):
+            self.require(smt.not_(found), FROM_OTHER_PROCESS)
+            return smt.FALSE
         return _KNOWN_COMPARISONS.get(found, found)
 
     def evaluate(self, node: ast.expr) -> Value:
         """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
         found = super().evaluate(node)
-        is_there = isinstance(found, v.Maybe) and is_valid(t.implies(t.and_(self.guard, self.path), found.test))
+        is_there = isinstance(found, sym.Maybe) and is_valid(smt.implies(smt.and_(self.guard, self.path), found.test))
         return found.value if is_there else found
 
 
@@ -67,19 +67,19 @@ class _ReceivePath(_PromptPath):
         if isinstance(node, ast.While) and self.forks_here() and not node.orelse and not scopes.has_jump(node.body):
             self._in_first_iteration = True
             flow, self._in_first_iteration = self._if(self._condition(node.test), node.body, []), False
-            if flow != (t.TRUE, []):
+            if flow != (smt.TRUE, []):
                 raise Unsupported("the loop returns", "return after it")
         return super().execute(node)
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        self._packet = self._packet or next((x for x in args if v.is_a(x, Packet)), None)
+        self._packet = self._packet or next((x for x in args if sym.is_a(x, Packet)), None)
         return super().call(function, args, keywords)
 
     def _offers_packet(self, items: Value) -> bool:
         """Return whether the first iteration chooses among packets. If so, require the received one alone."""
-        if not self._in_first_iteration or not all(v.is_a(b.item, Packet) for b in v.branches(items)):
+        if not self._in_first_iteration or not all(sym.is_a(b.item, Packet) for b in sym.branches(items)):
             return False
-        self.require(t.and_(v.to_bool(items), v.subset(items, v.tuple_of(self._packet))), ONLY_PACKET_READY)
+        self.require(smt.and_(sym.to_bool(items), sym.subset(items, sym.tuple_of(self._packet))), ONLY_PACKET_READY)
         return True
 
     def head(self, items: Value, alone: bool = False) -> Value:
@@ -119,9 +119,7 @@ def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProto
     if protocol.relays or not _has_obligation(protocol, ONE_ITERATION):
         return protocol
     simpler = translate_protocol(model, load, _NoSelfSendInterpreter)
-    return (
-        protocol if _has_obligation(simpler, ONE_ITERATION) or _has_obligation(simpler, FROM_OTHER_PROCESS) else simpler
-    )
+    return protocol if any(_has_obligation(simpler, text) for text in (ONE_ITERATION, FROM_OTHER_PROCESS)) else simpler
 
 
 def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:

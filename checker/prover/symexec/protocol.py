@@ -13,10 +13,10 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, Step
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import PROCESS, RANK, Term
 from . import shapes
-from . import values as v
+from . import values as sym
 from .algorithm import (
     CONTROL,
     DEST,
@@ -33,15 +33,15 @@ from .algorithm import (
     symbolic_packet,
 )  # fmt: skip
 from .interpreter import Interpreter
+from .item_order import HeadChoice, HeadChoices
 from .operators import Obligation
 from .preconditions import are_confusable
-from .queues import HeadChoice, HeadChoices
 from .shapes import Cell, Fields, Fixed, Shape
 from .statements import Flow
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 SIGNAL, ITERATION = "signal", "a turn of the loop"
-FROM = t.variable("from", PROCESS)
+FROM = smt.variable("from", PROCESS)
 """The process that transmitted the signal, or the relayed copy, that ME takes."""
 OWN_COPIES = "a step transmits its own messages to their destinations, or passes on the message that it receives"
 ONE_DELIVERY = "a step delivers at most one message"
@@ -57,7 +57,7 @@ class Transmission(NamedTuple):
     branch: Branch
     to: Term
     cells: list[Cell]
-    number: Term = t.ZERO
+    number: Term = smt.ZERO
     origin: Term = ME
     kind: int | None = None
 
@@ -72,8 +72,8 @@ class Move:
     bound: tuple[Term, ...]
     guard: Term
     state: Value
-    packets: Value = v.tuple_of()  # noqa: RUF009 (immutable)
-    delivered: Value = v.tuple_of()  # noqa: RUF009
+    packets: Value = sym.tuple_of()  # noqa: RUF009 (immutable)
+    delivered: Value = sym.tuple_of()  # noqa: RUF009
     cells: list[Cell] = field(default_factory=list)
     transmissions: list[Transmission] = field(default_factory=list)
     deliveries: list[Branch] = field(default_factory=list)
@@ -95,7 +95,7 @@ class Handler:
     @property
     def enabled(self) -> Term:
         """The formula "the method returns a step"."""
-        return t.or_(*(t.exists(move.bound, move.guard) for move in self.moves))
+        return smt.or_(*(smt.exists(move.bound, move.guard) for move in self.moves))
 
 
 @dataclass
@@ -148,7 +148,7 @@ class MethodInterpreter(Interpreter):
         if self.load == "unicast" and isinstance(value, SymCollection) and len(value.branches) == 1:
             bound, test, item, _ = value.branches[0]
             if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
-                return t.ONE
+                return smt.ONE
         return super()._len(value)
 
     def execute(self, node: ast.stmt) -> Flow:
@@ -191,19 +191,17 @@ def translate_protocol(
             break
     else:
         raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(handler.location)
-    if errors or protocol.control is None:
-        raise (
-            errors[0]
-            if errors
-            else Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
-        )
+    if errors:
+        raise errors[0]
+    if protocol.control is None:
+        raise Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
     for handler, run in runs:
         for move in handler.moves:
             with locate_errors(handler.location), run.assuming(move.guard):
                 move.cells = list(shapes.to_cells(protocol.state, move.state, STATE, run.require))
-                move.transmissions = [_build_transmission(run, protocol, one) for one in v.branches(move.packets)]
-                move.deliveries = [_build_delivery(run, one) for one in v.branches(move.delivered)]
-                run.require(t.not_(v.has_several(move.deliveries)), ONE_DELIVERY)
+                move.transmissions = [_build_transmission(run, protocol, one) for one in sym.branches(move.packets)]
+                move.deliveries = [_build_delivery(run, one) for one in sym.branches(move.delivered)]
+                run.require(smt.not_(sym.has_several(move.deliveries)), ONE_DELIVERY)
         handler.obligations, handler.choices = run.obligations, list(run.choices.made.values() if run.choices else ())
         protocol.handlers.append(handler)
     return protocol
@@ -224,14 +222,13 @@ def execute_method(
     method = run.attribute(model, handler.name)
     if handler.name == "start":
         run.choices = None
-        yield Move((), t.TRUE, run.call(method, [RANK(ME), t.PROCESS_COUNT], {}))
+        yield Move((), smt.TRUE, run.call(method, [RANK(ME), smt.PROCESS_COUNT], {}))
         return
     arguments = [shapes.arbitrary_value(protocol.state, path)]
     if handler.kind is not None:
         if not overrides(model, SIGNAL):
-            raise Unsupported("the model transmits signals and takes none", "define `signal`").at(
-                source_location(model.receive)
-            )
+            error = Unsupported("the model transmits signals and takes none", "define `signal`")
+            raise error.at(source_location(model.receive))
         control = _with_original_messages(shapes.arbitrary_value(protocol.signals[handler.kind], SIGNAL))
         arguments.append(SymTuple(Signal, (RANK(FROM), RANK(ME), control)))
     elif handler.name == "receive" and protocol.relays:
@@ -240,53 +237,55 @@ def execute_method(
         arguments.append(
             symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
         )
-    has_result, result = v.split_optional(run.call(method, arguments, {}))
+    has_result, result = sym.split_optional(run.call(method, arguments, {}))
     with run.assuming(has_result):
-        steps = v.tuple_of() if result is None else v.tuple_of(result) if v.is_a(result, Step) else run.iterate(result)
-    for bound, test, step, _ in v.branches(steps):
-        with run.assuming(t.and_(has_result, test)):
-            if not v.is_a(step := run.unwrap(step), Step):
-                raise Unsupported(f"the method gives {v.describe(step)}", "return a Step, or None while it has to wait")
+        steps = sym.tuple_of()
+        if result is not None:
+            steps = sym.tuple_of(result) if sym.is_a(result, Step) else run.iterate(result)
+    for bound, test, step, _ in sym.branches(steps):
+        with run.assuming(smt.and_(has_result, test)):
+            if not sym.is_a(step := run.unwrap(step), Step):
+                what = f"the method gives {sym.describe(step)}"
+                raise Unsupported(what, "return a Step, or None while it has to wait")
             state, (packets, delivered, depends_on, _) = step.items[0], map(run.unwrap, step.items[1:])
-        if depends_on is not None or not v.is_a(packets, tuple) or not v.is_a(delivered, tuple):
+        if depends_on is not None or not sym.is_a(packets, tuple) or not sym.is_a(delivered, tuple):
             raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
-        yield Move(bound, t.and_(has_result, test), state, packets, delivered)
+        yield Move(bound, smt.and_(has_result, test), state, packets, delivered)
 
 
 def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
     """Widen the protocol's shapes to cover everything that these moves store and transmit."""
     for move in moves:
         protocol.state = shapes.join(protocol.state, shapes.infer_shape(move.state, PROCESS_CONSTANTS))
-        for one in (branch.item for branch in v.branches(move.packets)):
-            if v.is_a(one, Signal):
+        for one in (branch.item for branch in sym.branches(move.packets)):
+            if sym.is_a(one, Signal):
                 protocol.register_signal(one.items[2])
-            elif v.is_a(one, Packet):
-                protocol.relays |= v.is_a(one.items[2], Message) and one.items[2].items[0] is RANK(SENDER)
+            elif sym.is_a(one, Packet):
+                protocol.relays |= sym.is_a(one.items[2], Message) and one.items[2].items[0] is RANK(SENDER)
                 protocol.control = shapes.join(protocol.control, shapes.infer_shape(one.items[3]))
             else:
-                raise Unsupported(f"the step transmits {v.describe(one)}", "transmit Packets and Signals")
+                raise Unsupported(f"the step transmits {sym.describe(one)}", "transmit Packets and Signals")
     if shapes.has_queue(protocol.control):
         raise Unsupported("a copy carries a tuple of varying length", shapes.STORABLE_ADVICE)
 
 
 def _as_process(value: Value, role: str) -> Term:
-    found = t.as_process(value) if isinstance(value, Term) else None
+    found = smt.as_process(value) if isinstance(value, Term) else None
     if found is None or found[1]:
         raise Unsupported(f"{role} is a computed number", "take it from a message, a packet or a loop over all")
     return found[0]
 
 
 def _message_id(value: Value) -> tuple[Term, Term]:
-    if not v.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
-        raise Unsupported(
-            f"{v.describe(value)} stands in the place of a message", "pass the Message on as it was given"
-        )
-    return _as_process(value.items[0], "the sender of a message"), v.to_int(value.items[1])
+    if not sym.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
+        what = f"{sym.describe(value)} stands in the place of a message"
+        raise Unsupported(what, "pass the Message on as it was given")
+    return _as_process(value.items[0], "the sender of a message"), sym.to_int(value.items[1])
 
 
 def _with_original_messages(value: Value) -> Value:
     """Return the value in which each Message outside collections has the destinations with which it was sent."""
-    if v.is_a(value, Message):
+    if sym.is_a(value, Message):
         return symbolic_message(*_message_id(value))
     return (
         SymTuple(value.kind, tuple(map(_with_original_messages, value.items))) if isinstance(value, SymTuple) else value
@@ -296,19 +295,18 @@ def _with_original_messages(value: Value) -> Value:
 def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
     with run.assuming(branch.test):
         sender, to, *copy = map(run.unwrap, branch.item.items[:-1])
-        control, to = branch.item.items[-1], run.process(v.to_int(to), "the receiver of a packet is a process")
-        run.require(v.equal(sender, RANK(ME)), "a packet has this process as its sender")
+        control, to = branch.item.items[-1], run.process(sym.to_int(to), "the receiver of a packet is a process")
+        run.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
         if copy:
             named, number = _message_id(copy[0])
             origin = named if protocol.relays else ME
-            goes = t.TRUE if protocol.relays else DEST(ME, number, to)
-            run.require(t.and_(v.equal(copy[0], symbolic_message(origin, number)), goes), OWN_COPIES)
+            goes = smt.TRUE if protocol.relays else DEST(ME, number, to)
+            run.require(smt.and_(sym.equal(copy[0], symbolic_message(origin, number)), goes), OWN_COPIES)
             if named in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
-                branch = branch._replace(test=t.and_(branch.test, t.eq(named, origin)))
-            return Transmission(
-                branch, to, list(shapes.to_cells(protocol.control, control, CONTROL, run.require)), number, origin
-            )
-        run.require(v.equal(control, _with_original_messages(control)), "a message in a signal is unchanged")
+                branch = branch._replace(test=smt.and_(branch.test, smt.eq(named, origin)))
+            cells = list(shapes.to_cells(protocol.control, control, CONTROL, run.require))
+            return Transmission(branch, to, cells, number, origin)
+        run.require(sym.equal(control, _with_original_messages(control)), "a message in a signal is unchanged")
         kind = protocol.register_signal(control)
         cells = list(shapes.to_cells(protocol.signals[kind], control, SIGNAL, run.require))
         if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):
@@ -319,8 +317,8 @@ def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Br
 def _build_delivery(run: Interpreter, branch: Branch) -> Branch:
     with run.assuming(branch.test):
         identity = _message_id(item := run.unwrap(branch.item))
-        run.require(v.equal(item, symbolic_message(*identity)), "a delivered message is unchanged")
-    return branch._replace(item=v.tuple_of(*identity))
+        run.require(sym.equal(item, symbolic_message(*identity)), "a delivered message is unchanged")
+    return branch._replace(item=sym.tuple_of(*identity))
 
 
 def format_shape(shape: Shape, numbers: Iterator[str]) -> str:

@@ -12,13 +12,12 @@ from dataclasses import replace
 from functools import partial, reduce
 from itertools import count
 
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Symbol, Term
 from . import loop_variables, scopes, shapes
-from . import values as v
-from .interpreter import modified_names, mutated_names
-from .loop_summaries import ORDER_ADVICE
+from . import values as sym
+from .interpreter import ORDER_ADVICE, modified_names, mutated_names
 from .loop_variables import PartPath, split_parts, symbols_in
 from .protocol import MethodInterpreter
 from .statements import FALLS_THROUGH, Flow
@@ -44,13 +43,13 @@ class ScanInterpreter(MethodInterpreter):
         """Execute one statement."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
             scope, queue, noted = self.scope, self.evaluate(node.iter), len(self.obligations)
-            is_fixed = v.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
+            is_fixed = sym.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
             if isinstance(queue, SymCollection) and queue.ordered and is_fixed and scopes.mutable_depth(queue) < 2:
-                before, goes_on = (dict(scope.variables), dict(scope.owned)), t.TRUE
+                before, goes_on = (dict(scope.variables), dict(scope.owned)), smt.TRUE
                 with suppress(Unsupported):
-                    for entry in v.branches(queue):
-                        stops = _Scan(self, node, entry._replace(test=t.and_(entry.test, goes_on))).run()
-                        goes_on = t.and_(goes_on, t.not_(stops))
+                    for entry in sym.branches(queue):
+                        stops = _Scan(self, node, entry._replace(test=smt.and_(entry.test, goes_on))).run()
+                        goes_on = smt.and_(goes_on, smt.not_(stops))
                     return FALLS_THROUGH
                 (scope.variables, scope.owned), self.obligations[noted:] = before, []
         return super().execute(node)
@@ -71,7 +70,7 @@ class ScanInterpreter(MethodInterpreter):
             depth = scopes.mutable_depth(scope.variables.get(name))
             _require(scope.owned.get(name, 0) >= min(owned[name], depth))
         scope.variables, scope.owned = before, {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
-        return found, t.or_(*(one.test for one in flow[1]))
+        return found, smt.or_(*(one.test for one in flow[1]))
 
 
 def _require(holds: bool) -> None:
@@ -92,50 +91,42 @@ class _Scan:
         run, node, targets = self.interpreter, self.node, scopes.assigned_names([self.node.target])
         for name in modified_names(node):
             if name in targets or name not in run.scope.variables:
-                run.bind(name, Unsupported(f"{name} depends on the order of this loop", ORDER_ADVICE).at(run.location))
-        first, noted = (
-            {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)},
-            len(run.obligations),
-        )
+                run.bind(name, run.order_error(name))
+        first = {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)}
+        noted = len(run.obligations)
         tried, _ = run.try_iteration(node, self.entry, first)
         del run.obligations[noted:]
         start = {at: self._havoc(f"{self.prefix}{at}", x, tried[at]) for at, x in first.items()}
         after, stops = run.try_iteration(node, self.entry, start)
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
         moving = [at for at, x in first.items() if start[at] is not x]
-        switches = {
-            at: self._summarise_flag(first[at], start[at], after[at]) for at in moving if not v.is_ordered(start[at])
-        }
+        flags = [at for at in moving if not sym.is_ordered(start[at])]
+        switches = {at: self._summarise_flag(first[at], start[at], after[at]) for at in flags}
         stops = self._in_iteration(stops)
-        self.entry = entry = self.entry._replace(test=t.and_(self.entry.test, t.not_(self._holds_earlier(stops))))
-        run.obligations[noted:] = [
-            one._replace(formula=t.implies(entry.test, self._in_iteration(one.formula)))
-            for one in run.obligations[noted:]
-        ]
+        self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(stops))))
+        for i, one in enumerate(run.obligations[noted:], noted):
+            run.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
         for at in moving:
             if at in switches:
                 symbol, when, target, old = switches[at]
-                final = {symbol: t.ite(t.exists(entry.bound, t.and_(entry.test, when)), target, old)}
-                run.set_parts({at: v.map_terms(start[at], partial(t.expand, definitions=final))})
+                final = {symbol: smt.ite(smt.exists(entry.bound, smt.and_(entry.test, when)), target, old)}
+                run.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
             else:
                 run.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
-        return t.exists(entry.bound, t.and_(entry.test, stops))
+        return smt.exists(entry.bound, smt.and_(entry.test, stops))
 
     def _havoc(self, name: str, first: Value, tried: Value) -> Value:
         """Return an arbitrary value of a part at the start of an iteration; `tried` is its value after the first."""
-        if isinstance(first, Term) and first.sort == t.BOOL:
+        if isinstance(first, Term) and first.sort == smt.BOOL:
             return loop_variables.arbitrary_like(first, name)
-        if v.is_a(first, *v.SETS) and tried != first:
+        if sym.is_a(first, *sym.SETS) and tried != first:
             return shapes.arbitrary_value(shapes.join(shapes.infer_shape(first), shapes.infer_shape(tried)), name)
-        if (
-            not v.is_a(first, tuple, list)
-            or v.is_vector(first)
-            or (isinstance(first, SymCollection) and tried == first)
-        ):
+        is_unchanged = isinstance(first, SymCollection) and tried == first
+        if not sym.is_a(first, tuple, list) or sym.is_vector(first) or (is_unchanged):
             return first
         found = loop_variables.opaque_sequence(first.kind, name)
         with suppress(Unsupported):
-            if kinds := [shapes.infer_shape(b.item) for x in (first, tried) for b in v.branches(x)]:
+            if kinds := [shapes.infer_shape(b.item) for x in (first, tried) for b in sym.branches(x)]:
                 item = shapes.arbitrary_value(reduce(shapes.join, kinds), f"{name}.item", found.branches[0].bound)
                 return replace(found, branches=(found.branches[0]._replace(item=item),))
         return found
@@ -145,21 +136,22 @@ class _Scan:
         bound, _, _, ahead = self.entry
         other = self.entry._replace(item=test).freshen()
         _require(bool(ahead) or not bound)
-        return t.exists(other.bound, t.and_(other.test, ahead(*other.bound, *bound), other.item)) if ahead else t.FALSE
+        if not ahead:
+            return smt.FALSE
+        return smt.exists(other.bound, smt.and_(other.test, ahead(*other.bound, *bound), other.item))
 
     def _summarise_flag(self, first: Value, start: Value, after: Value) -> tuple[Symbol, Term, Term, Term]:
         """Return a flag's or set's symbol, when an iteration switches it, to which value, and its initial value."""
-        shape, symbols = shapes.infer_shape(start), sorted(symbols_in(start) - {t.RANK})
+        shape, symbols = shapes.infer_shape(start), sorted(symbols_in(start) - {smt.RANK})
         _require(len(symbols) == 1 and shapes.join(shape, shapes.infer_shape(after)) == shape)
         (symbol,) = symbols
-        old, new = (
-            next(shapes.to_cells(shape, x, symbol.name, self.interpreter.require)).value for x in (first, after)
-        )
-        for target in (t.TRUE, t.FALSE):
-            value = t.expand(new, {symbol: t.not_(target)})
-            when = value if target is t.TRUE else t.not_(value)
-            if self._is_known(when) and is_valid(t.eq(new, t.ite(when, target, symbol(*symbol.axes)))):
-                self.at_start[symbol] = t.ite(self._holds_earlier(when), target, old)
+        require = self.interpreter.require
+        old, new = (next(shapes.to_cells(shape, x, symbol.name, require)).value for x in (first, after))
+        for target in (smt.TRUE, smt.FALSE):
+            value = smt.expand(new, {symbol: smt.not_(target)})
+            when = value if target is smt.TRUE else smt.not_(value)
+            if self._is_known(when) and is_valid(smt.eq(new, smt.ite(when, target, symbol(*symbol.axes)))):
+                self.at_start[symbol] = smt.ite(self._holds_earlier(when), target, old)
                 return symbol, when, target, old
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
@@ -167,42 +159,36 @@ class _Scan:
         return not any(symbol.name.startswith(self.prefix) for symbol in term.symbols)
 
     def _in_iteration(self, term: Term) -> Term:
-        _require(self._is_known(term := t.expand(term, self.at_start)))
+        _require(self._is_known(term := smt.expand(term, self.at_start)))
         return term
 
     def _summarise_list(self, first: Value, start: SymCollection, after: Value, name: str) -> Value:
         """Return the value of a list after all iterations."""
         (own,), entry, (kept, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
-        if not added and not any(v.branches(first)):
+        if not added and not any(sym.branches(first)):
             return first
-        if not is_valid(t.eq(kept, own.test)):
-            _require(
-                not added
-                and own.item is not loop_variables.OPAQUE_ITEM
-                and set(t.find_applications(kept, own.test.symbols)) == {own.test}
-            )
-            left = tuple(self._filter_branch(b, kept, own, name) for b in v.branches(first))
-            return SymCollection(first.kind, left, ordered=v.is_ordered(first))
+        if not is_valid(smt.eq(kept, own.test)):
+            _require(not added and own.item is not loop_variables.OPAQUE_ITEM)
+            _require(set(smt.find_applications(kept, own.test.symbols)) == {own.test})
+            left = tuple(self._filter_branch(b, kept, own, name) for b in sym.branches(first))
+            return SymCollection(first.kind, left, ordered=sym.is_ordered(first))
         if not added:
             return first
-        if (
-            own.item is not loop_variables.OPAQUE_ITEM
-        ):  # later iterations have read the new items as they read the old ones
+        if own.item is not loop_variables.OPAQUE_ITEM:
+            # Later iterations have read the new items as they read the old ones.
             shape = shapes.infer_shape(own.item)
             _require(all(shapes.join(shape, shapes.infer_shape(b.item)) == shape for b in added))
         alike = len({shapes.infer_shape(b.item) for b in added}) == 1
-        in_order = alike and not any(b.bound for b in added) and is_valid(t.not_(v.has_several(added)))
+        in_order = alike and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
         if in_order:
-            test = t.or_(*(b.test for b in added))
-            added = [
-                Branch((), t.TRUE if is_valid(test) else test, v.merge_cases([b[1:3] for b in added]), entry.ahead)
-            ]
-        more = (
-            Branch(entry.bound + b.bound, t.and_(entry.test, self._in_iteration(b.test)), v.map_terms(b.item, self._in_iteration),
-                   b.ahead if in_order else None)
-            for b in added
-        )  # fmt: skip
-        return SymCollection(first.kind, (*v.branches(first), *more), ordered=in_order and v.is_ordered(first))
+            test = smt.or_(*(b.test for b in added))
+            test = smt.TRUE if is_valid(test) else test
+            added = [Branch((), test, sym.merge_cases([b[1:3] for b in added]), entry.ahead)]
+        more = []
+        for b in added:
+            test, item = smt.and_(entry.test, self._in_iteration(b.test)), sym.map_terms(b.item, self._in_iteration)
+            more.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
+        return SymCollection(first.kind, (*sym.branches(first), *more), ordered=in_order and sym.is_ordered(first))
 
     def _filter_branch(self, branch: Branch, kept: Term, own: Branch, name: str) -> Branch:
         """Return the items of a branch that no iteration removes. `kept` says that one iteration keeps `own`'s item."""
@@ -210,10 +196,10 @@ class _Scan:
         with self.interpreter.assuming(branch.test):
             shape, position = shapes.infer_shape(own.item), own.test.data.axes
             item = list(shapes.to_cells(shape, branch.item, f"{name}.item", self.interpreter.require, position))
-        kept = self._in_iteration(t.expand(kept, {own.test.data: t.TRUE} | {cell.symbol: cell.value for cell in item}))
-        stays = t.forall(entry.bound, t.implies(entry.test, kept))
+        kept = self._in_iteration(smt.expand(kept, {own.test.data: smt.TRUE} | {c.symbol: c.value for c in item}))
+        stays = smt.forall(entry.bound, smt.implies(entry.test, kept))
         if branch.ahead and branch.ahead == entry.ahead:  # usually only the current entry is removed
-            short = t.substitute(t.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
-            short = t.expand(short, {symbol: symbol(*symbol.axes) for symbol in short.symbols})  # simplifies it
-            stays = short if is_valid(t.implies(branch.test, t.eq(stays, short))) else stays
-        return branch._replace(test=t.and_(branch.test, stays))
+            short = smt.substitute(smt.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
+            short = smt.expand(short, {symbol: symbol(*symbol.axes) for symbol in short.symbols})  # simplifies it
+            stays = short if is_valid(smt.implies(branch.test, smt.eq(stays, short))) else stays
+        return branch._replace(test=smt.and_(branch.test, stays))

@@ -11,24 +11,23 @@ from __future__ import annotations
 import ast
 from copy import copy
 from dataclasses import dataclass, field, replace
+from functools import partial
 from itertools import count
 from types import FunctionType
 
 from precede.models import Signal
-from ..smt import terms as t
-from ..smt.groups import DEST
+from ..smt import terms as smt
 from ..smt.solver import is_valid
-from ..smt.terms import BOOL, INT, Symbol, Term
+from ..smt.terms import BOOL, DEST, INT, Symbol, Term
 from . import scopes, shapes
-from . import values as v
+from . import values as sym
 from .algorithm import CONTROL, ME, PROCESS_CONSTANTS, STATE, locate_errors, source_location
+from .item_order import HeadChoices
 from .loop_variables import symbols_in
 from .protocol import SIGNAL, Handler, MethodInterpreter, Move, SymbolicProtocol
-from .queues import HeadChoices
 from .scopes import OneShotIterator
 from .statements import Flow
-from .unsupported import Unsupported
-from .values import Branch, SymCollection, SymTuple, Value
+from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 PREFIX = "recursion"
 FORM_ADVICE = (
@@ -80,18 +79,14 @@ class Recursion:
 
     def define_cells(self, values: Value, name: str = "argument", *at: Term) -> dict[Symbol, Term]:
         """Define the functions of the changing arguments, or of the results, by these values."""
-        return {
-            x.symbol: x.value for x in shapes.to_cells(self.shape, values, f"{self.name} {name}", _require_valid, at)
-        }
+        cells = shapes.to_cells(self.shape, values, f"{self.name} {name}", _require_valid, at)
+        return {x.symbol: x.value for x in cells}
 
     def arbitrary_results(self, args: list[Value]) -> Branch:
         """Return arbitrary results of a call. Their signals are opaque items that record the arguments."""
-        alternative, place = t.fresh(INT) if self.is_generator else t.ZERO, t.fresh(INT)
-        signals = Branch(
-            (place,),
-            self.has_signal(alternative, place),
-            SymTuple(object, (self, alternative, *(args[i] for i in self.carried))),
-        )
+        alternative, place = smt.fresh(INT) if self.is_generator else smt.ZERO, smt.fresh(INT)
+        item = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
+        signals = Branch((place,), self.has_signal(alternative, place), item)
         values = dict(zip(self.carried, self.result_values(alternative).items, strict=True))
         parts = (values[x] if isinstance(x, int) else SymCollection(x, (signals,)) for x in self.sources)
         return Branch((alternative,), self.has_result(alternative), SymTuple(self.kind, tuple(parts)))
@@ -99,57 +94,59 @@ class Recursion:
 
 def _require_valid(condition: Term, text: str) -> None:
     if not is_valid(condition):
-        raise Unsupported(
-            f"around a recursive call it is not evident that {text}", "pass numbers, vectors and matrices"
-        )
+        what = f"around a recursive call it is not evident that {text}"
+        raise Unsupported(what, "pass numbers, vectors and matrices")
 
 
 def result_symbols(*values: Value) -> set[Symbol]:
     """Return the functions in these values that stand for the results of a recursive call."""
-    return {
-        s
-        for s in symbols_in(v.tuple_of(*values))
-        if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")
-    }
+    symbols = symbols_in(sym.tuple_of(*values))
+    return {s for s in symbols if s.name.startswith(PREFIX) and s.name.split()[2].startswith("result")}
 
 
 class CallSite:
     """An alternative (`bound`, `guard`) whose packets include the signals of one call; it calls if `called`."""
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
-        found = list(v.branches(packets))
-        own, *more = (b for b in found if v.is_a(b.item, object))
+        found = list(sym.branches(packets))
+        own, *more = (b for b in found if sym.is_a(b.item, object))
         self.recursion: Recursion = own.item.items[0]
-        self.alternative, self.args = own.item.items[1], v.tuple_of(*own.item.items[2:])
+        self.alternative, self.args = own.item.items[1], sym.tuple_of(*own.item.items[2:])
         has = self.recursion.has_signal(self.alternative, own.bound[-1]) if own.bound else None
-        self.called = t.and_(*(x for x in t.conjuncts(own.test) if x is not has))
-        self.guard = t.and_(*(x for x in t.conjuncts(guard) if x is not self.recursion.has_result(self.alternative)))
+        self.called = smt.and_(*(x for x in smt.conjuncts(own.test) if x is not has))
+        has_result = self.recursion.has_result(self.alternative)
+        self.guard = smt.and_(*(x for x in smt.conjuncts(guard) if x is not has_result))
         self.bound = tuple(x for x in bound if x is not self.alternative)
         self.packets = SymCollection(tuple, tuple(b for b in found if b is not own))
-        is_whole = len(own.bound) == 1 and has in t.conjuncts(own.test) and own.bound[0] not in self.called.free
+        is_whole = len(own.bound) == 1 and has in smt.conjuncts(own.test) and own.bound[0] not in self.called.free
         if more or not is_whole or result_symbols(self.called, self.guard, self.args):
             raise Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
-        self.unchanged = self.recursion.define_cells(self.args, "result", t.variable("axis0", INT))
+        self.unchanged = self.recursion.define_cells(self.args, "result", smt.variable("axis0", INT))
 
     def without_call(self, value: Value) -> Value:
         """Return the value for the case that the call performs no iteration."""
-        reads = (read for term in v.terms_of(value) for read in t.find_applications(term, self.unchanged))
+        reads = (read for term in sym.terms_of(value) for read in smt.find_applications(term, self.unchanged))
         if any(read.args[0] is not self.alternative for read in reads):
             raise Unsupported("several results of a recursive function are combined", STORE_ADVICE)
-        return v.map_terms(value, lambda term: t.expand(term, self.unchanged))
+        return sym.map_terms(value, lambda term: smt.expand(term, self.unchanged))
 
 
 def has_call(packets: Value) -> bool:
     """Return whether the signals of a recursive call are among the packets."""
-    return any(v.is_a(b.item, object) for b in v.branches(packets))
+    return any(sym.is_a(b.item, object) for b in sym.branches(packets))
 
 
 def are_equal(a: Value, b: Value) -> bool:
     """Return whether two values are provably equal in every state."""
     try:
-        return is_valid(v.equal(a, b))
+        return is_valid(sym.equal(a, b))
     except Unsupported:
         return False
+
+
+def _is_idle(iteration: Value, arguments: Value) -> bool:
+    values, signals = iteration.items
+    return sym.to_bool(signals) is smt.FALSE and are_equal(values, arguments)
 
 
 def infer_sources(recursion: Recursion, results: list[Branch], arguments: dict[int, Value]) -> list[int | type]:
@@ -157,7 +154,7 @@ def infer_sources(recursion: Recursion, results: list[Branch], arguments: dict[i
     for result in (b.item for b in results if isinstance(b.item, SymTuple)):
         found: list[int | type] = []
         for part in result.items:
-            if v.is_a(part, tuple, list) and all(v.is_a(b.item, Signal) for b in v.branches(part)):
+            if sym.is_a(part, tuple, list) and all(sym.is_a(b.item, Signal) for b in sym.branches(part)):
                 found.append(part.kind)
             else:
                 found += [i for i, x in arguments.items() if i not in found and symbols_in(x) & symbols_in(part)][:1]
@@ -170,32 +167,28 @@ def infer_sources(recursion: Recursion, results: list[Branch], arguments: dict[i
 def extract_iteration(recursion: Recursion, result: Branch) -> Branch:
     """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
     bound, test, item, _ = result
-    wrong = Unsupported(
-        "this recursive function changes the result of its inner call, or its results differ in form", FORM_ADVICE
-    )
+    what = "this recursive function changes the result of its inner call, or its results differ in form"
+    wrong = Unsupported(what, FORM_ADVICE)
     if not isinstance(item, SymTuple) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
         raise wrong
     parts = dict(zip(recursion.sources, item.items, strict=True))
-    values = v.tuple_of(*(parts.pop(i) for i in recursion.carried))
+    values = sym.tuple_of(*(parts.pop(i) for i in recursion.carried))
     ((kind, signals),) = parts.items()
-    if (
-        not v.is_a(signals, kind)
-        or shapes.join(recursion.shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != recursion.shape
-    ):
+    shape = recursion.shape
+    if not sym.is_a(signals, kind) or shapes.join(shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != shape:
         raise wrong
     if has_call(signals):
         site = CallSite(bound, test, signals)
-        if not are_equal(
-            values, v.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
-        ):
+        expected = sym.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
+        if not are_equal(values, expected):
             raise wrong
         bound, test, values, signals = site.bound, site.guard, site.without_call(values), site.packets
-    if result_symbols(test, values, signals) or not all(v.is_a(b.item, Signal) for b in v.branches(signals)):
+    if result_symbols(test, values, signals) or not all(sym.is_a(b.item, Signal) for b in sym.branches(signals)):
         raise wrong
-    return Branch(bound, test, v.tuple_of(values, replace(signals, kind=tuple)))
+    return Branch(bound, test, sym.tuple_of(values, replace(signals, kind=tuple)))
 
 
-def stored_in(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
+def find_result_fields(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Symbol, Symbol] | None:
     """Map each function of the arguments to the state function that stores its result; None if it has other uses."""
     fields: dict[Symbol, Symbol] = {}
     for argument, result in zip(site.recursion.define_cells(site.args), site.unchanged, strict=True):
@@ -203,9 +196,8 @@ def stored_in(site: CallSite, move: Move, after: dict[Symbol, Term]) -> dict[Sym
         if len(readers) != 1 or readers[0][1:] != argument[1:] or readers[0] in fields.values():
             return None
         fields[argument], value = readers[0], after[readers[0]]
-        if not is_valid(
-            t.eq(value, t.ite(site.called, result(site.alternative, *argument.axes), site.without_call(value)))
-        ):
+        expected = smt.ite(site.called, result(site.alternative, *argument.axes), site.without_call(value))
+        if not is_valid(smt.eq(value, expected)):
             return None
     return None if result_symbols(site.packets, move.delivered) else fields
 
@@ -214,8 +206,8 @@ def find_argument_fields(site: CallSite, move: Move, heads: list[Term], state: s
     """Map each function of the arguments to the state function that it equals. The move must not read that again."""
     given = site.recursion.define_cells(site.args)
     fields = {s: x.data for s, x in given.items() if x.data in state and x.args == s.axes}
-    read = symbols_in(v.tuple_of(site.guard, move.state, site.packets, move.delivered, *heads))
-    if site.called is not t.TRUE or len(set(fields.values()) - read) != len(given):
+    read = symbols_in(sym.tuple_of(site.guard, move.state, site.packets, move.delivered, *heads))
+    if site.called is not smt.TRUE or len(set(fields.values()) - read) != len(given):
         raise Unsupported("the method changes both the arguments and the results of a recursive function", STORE_ADVICE)
     return fields
 
@@ -275,21 +267,16 @@ class RecursionInterpreter(MethodInterpreter):
         except _RecursionDetected as error:
             if not self._current_recursion or error.args[0] is not self._current_recursion.function:
                 raise
-            return t.FALSE, []
+            return smt.FALSE, []
 
     def _hoist_iterable(self, loop: ast.For) -> ast.For:
         """Evaluate `for x in f(M)` before the loop if the body assigns to M: the call has got its value already."""
         scope, call, assigned = self.scope, loop.iter, set(scopes.assigned_names([loop]))
-        if (
-            not isinstance(call, ast.Call)
-            or call.keywords
-            or not all(type(x) in (ast.Name, ast.Constant) for x in call.args)
-        ):
+        simple = (ast.Name, ast.Constant)
+        if not isinstance(call, ast.Call) or call.keywords or not all(type(x) in simple for x in call.args):
             return loop
-        if assigned.isdisjoint(scopes.mentioned_names(*call.args)) or assigned & {
-            *scope.captured,
-            *scopes.mentioned_names(call.func),
-        }:
+        read_later = {*scope.captured, *scopes.mentioned_names(call.func)}
+        if assigned.isdisjoint(scopes.mentioned_names(*call.args)) or assigned & read_later:
             return loop
         owner = call.func.value if isinstance(call.func, ast.Attribute) else call.func
         if not isinstance(owner, ast.Name) or any(scopes.mutable_depth(self.evaluate(x)) for x in (owner, *call.args)):
@@ -311,22 +298,17 @@ class RecursionInterpreter(MethodInterpreter):
         """Infer the form of the function's result and its iterations; return the interpreter with their obligations."""
         for _ in range(8):
             before, run = dict(recursion.carried), RecursionInterpreter(self.load, source_location(recursion.function))
-            given = dict(
-                zip(before, shapes.arbitrary_value(recursion.shape, f"{recursion.name} argument").items, strict=True)
-            )
+            arguments = shapes.arbitrary_value(recursion.shape, f"{recursion.name} argument").items
+            given = dict(zip(before, arguments, strict=True))
             run._current_recursion, run.choices = recursion, HeadChoices([ME])
             result = run.call(recursion.function, [given.get(i, x) for i, x in enumerate(recursion.args)], {})
             recursion.is_generator = isinstance(result, OneShotIterator)
-            results = list(v.branches(run.iterate(result) if recursion.is_generator else v.tuple_of(result)))
+            results = list(sym.branches(run.iterate(result) if recursion.is_generator else sym.tuple_of(result)))
             if before == recursion.carried and recursion.sources:
                 iterations = [extract_iteration(recursion, one) for one in results]
-                run.require(t.or_(*(t.exists(b.bound, b.test) for b in iterations)), "the function gives a result")
-                idle = v.tuple_of(*given.values())
-                recursion.iterations = [
-                    b
-                    for b in iterations
-                    if v.to_bool(b.item.items[1]) is not t.FALSE or not are_equal(b.item.items[0], idle)
-                ]
+                run.require(smt.or_(*(smt.exists(b.bound, b.test) for b in iterations)), "the function gives a result")
+                idle = sym.tuple_of(*given.values())
+                recursion.iterations = [b for b in iterations if not _is_idle(b.item, idle)]
                 return run
             recursion.sources = infer_sources(recursion, results, given) if before == recursion.carried else []
         raise Unsupported("an argument grows deeper with each call", shapes.STORABLE_ADVICE)
@@ -339,9 +321,8 @@ class RecursionInterpreter(MethodInterpreter):
                 site = CallSite(move.bound, move.guard, move.packets)
                 shape = shapes.join(protocol.state, shapes.infer_shape(move.state, PROCESS_CONSTANTS))
                 parts.append(self._build_iteration_handler(site, move, shape))
-                handler.moves[i] = move = Move(
-                    site.bound, site.guard, *map(site.without_call, (move.state, site.packets, move.delivered))
-                )
+                effects = map(site.without_call, (move.state, site.packets, move.delivered))
+                handler.moves[i] = move = Move(site.bound, site.guard, *effects)
             if result_symbols(move.guard, move.state, move.packets, move.delivered):
                 raise Unsupported("the results of a recursive function are used without its signals", STORE_ADVICE)
         for _, run in parts if self._inner else ():
@@ -354,30 +335,28 @@ class RecursionInterpreter(MethodInterpreter):
     ) -> tuple[Handler, MethodInterpreter]:
         recursion, inner = site.recursion, self._inner[site.recursion]
         after = {x.symbol: x.value for x in shapes.to_cells(shape, move.state, STATE, lambda *_: None)}
-        name, fields = RECURSION_AFTER, stored_in(site, move, after)
+        name, fields = RECURSION_AFTER, find_result_fields(site, move, after)
         readable = {s for s, value in after.items() if value is s(*s.axes)}
         if fields is None:
             name, fields = RECURSION_BEFORE, find_argument_fields(site, move, _head_constraints(self), set(after))
             readable = after.keys() - fields.values()
         run = MethodInterpreter(self.load, inner.location)
-        foreign = {x for term in v.terms_of(v.tuple_of(*recursion.args)) for x in term.free} - {ME}
+        foreign = {x for term in sym.terms_of(sym.tuple_of(*recursion.args)) for x in term.free} - {ME}
         assert inner.choices and run.choices
 
         def on_state(term: Term) -> Term:
-            outer = any(
-                s.name.partition(".")[0] in (STATE, CONTROL, SIGNAL) or s == DEST for s in term.symbols - readable
-            )
+            unreadable = term.symbols - readable
+            outer = any(s.name.partition(".")[0] in (STATE, CONTROL, SIGNAL) or s == DEST for s in unreadable)
             if outer or term.free.keys() & foreign:
-                raise Unsupported(
-                    "the recursive function reads a value that is not in the state", "pass it the new state"
-                )
-            return t.expand(term, {s: home(*home.axes) for s, home in fields.items()})
+                what = "the recursive function reads a value that is not in the state"
+                raise Unsupported(what, "pass it the new state")
+            return smt.expand(term, {s: home(*home.axes) for s, home in fields.items()})
 
         handler = Handler(name, None, inner.location)
         for bound, test, item, _ in recursion.iterations:
-            values, signals = v.map_terms(item, on_state).items
+            values, signals = sym.map_terms(item, on_state).items
             changes = {fields[s]: value for s, value in recursion.define_cells(values).items()}
-            state = v.map_terms(shapes.arbitrary_value(shape, STATE), lambda term: t.expand(term, changes))  # noqa: B023
+            state = sym.map_terms(shapes.arbitrary_value(shape, STATE), partial(smt.expand, definitions=changes))
             handler.moves.append(Move(bound, on_state(test), state, signals))
         run.obligations = [one._replace(formula=on_state(one.formula)) for one in inner.obligations]
         for key, one in inner.choices.made.items():

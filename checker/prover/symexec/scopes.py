@@ -9,15 +9,14 @@ from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
 from precede.models import Model
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import Term
-from . import values as v
+from . import values as sym
 from .classes import is_plain_enum, is_record
 from .shapes import field_names
 from .sources import Definition as Definition
 from .sources import find_definition as find_definition
-from .strings import EnumWord
-from .values import SymCollection, SymTuple, Transient, Unsupported, Value
+from .values import EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
 
 YIELDED = "<yielded>"
 """The hidden variable in which a generator function collects its items."""
@@ -143,20 +142,20 @@ def subscript_root(node: ast.expr) -> tuple[str | None, int]:
 
 def mutable_depth(value: Value) -> int:
     """Return the deepest nesting level at which the value is mutable; 0 for an immutable value."""
-    if isinstance(value, v.Maybe):
+    if isinstance(value, sym.Maybe):
         return mutable_depth(value.value)
     if not isinstance(value, SymTuple | SymCollection):
-        return 99 if isinstance(value, Transient | v.TruthOnly) else 0
+        return 99 if isinstance(value, Transient | sym.TruthOnly) else 0
     items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
     inner = max((mutable_depth(item.items[1] if value.kind is dict else item) for item in items), default=0)
-    return inner + 1 if inner or value.kind in (list, set, dict, object, v.Mixed, v.Keys) else 0
+    return inner + 1 if inner or value.kind in (list, set, dict, object, sym.Mixed, sym.Keys) else 0
 
 
 def to_symbolic(value: Any) -> Value:
     """Convert a constant of the model's module, or a field of the model, to a symbolic value."""
     kind = type(value)
     if kind in (int, bool):
-        return t.constant(value)
+        return smt.constant(value)
     if value is None or kind is str or isinstance(value, Model | ModuleType):
         return value
     if is_plain_enum(kind):
@@ -169,7 +168,7 @@ def to_symbolic(value: Any) -> Value:
         return SymTuple(kind, tuple(to_symbolic(getattr(value, name)) for name in field_names(kind)))
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
-        return SymCollection(kind, tuple(v.Branch((), t.TRUE, to_symbolic(item)) for item in items))
+        return SymCollection(kind, tuple(sym.Branch((), smt.TRUE, to_symbolic(item)) for item in items))
     if callable(value):
         return value
     raise Unsupported(f"a constant of type {kind.__name__} is used", "use whole numbers, texts, tuples and frozensets")

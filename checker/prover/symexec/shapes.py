@@ -15,13 +15,11 @@ from functools import reduce
 from itertools import combinations
 from typing import Any
 
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term
-from . import values as v
+from . import values as sym
 from .item_order import begins_with_variables
-from .strings import SymString, Words, is_word, possible_words
-from .unsupported import Unsupported
-from .values import Branch, SymCollection, SymTuple, Value
+from .values import Branch, SymCollection, SymString, SymTuple, Unsupported, Value, Words, is_word, possible_words
 
 
 @dataclass(frozen=True)
@@ -42,9 +40,9 @@ class Scalar:
 
     def value(self, term: Term) -> Value:
         """Return the symbolic Python value that a term of this sort stands for."""
-        if self.sort == t.GROUP:
-            return v.group_members(term)
-        return t.plus(t.RANK(term), self.offset) if self.sort == PROCESS else term
+        if self.sort == smt.GROUP:
+            return sym.group_members(term)
+        return smt.plus(smt.RANK(term), self.offset) if self.sort == PROCESS else term
 
 
 @dataclass(frozen=True)
@@ -84,9 +82,7 @@ class Entries:
 
     def keys(self) -> dict[tuple[int, ...], Scalar]:
         """Return the scalars that identify an entry, by their index paths in it."""
-        return {
-            indexes: part for indexes, part in _key_scalars(self.item, ()) if self.kind is not dict or indexes[0] == 0
-        }
+        return {at: part for at, part in _key_scalars(self.item, ()) if self.kind is not dict or at[0] == 0}
 
 
 class AnyOrder(tuple[Any, ...]):
@@ -114,7 +110,7 @@ def has_optional(shape: Shape | None) -> bool:
     if isinstance(shape, Vector):
         return has_optional(shape.item)
     return isinstance(shape, Fields) and (
-        shape.kind is v.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
+        shape.kind is sym.Maybe or isinstance(shape.kind, Words) or any(map(has_optional, shape.parts))
     )
 
 
@@ -135,7 +131,7 @@ def walk_shapes(*shapes: Shape | None) -> Iterator[Shape]:
 
 def has_groups(*shapes: Shape | None) -> bool:
     """Return whether a set of processes is the key of an entry in one of the shapes."""
-    return Scalar(t.GROUP) in walk_shapes(*shapes)
+    return Scalar(smt.GROUP) in walk_shapes(*shapes)
 
 
 Require = Callable[[Term, str], None]
@@ -145,7 +141,7 @@ Require = Callable[[Term, str], None]
 def _make_optional(shape: Shape) -> Fields:
     if has_queue(shape):
         raise Unsupported("a stored value is a queue or None", "write () for none")
-    return shape if isinstance(shape, Fields) and shape.kind is v.Maybe else Fields(v.Maybe, (Scalar(BOOL), shape))
+    return shape if isinstance(shape, Fields) and shape.kind is sym.Maybe else Fields(sym.Maybe, (Scalar(BOOL), shape))
 
 
 def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
@@ -153,27 +149,27 @@ def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
     if value is None or isinstance(value, str) or value in fixed:
         return Fixed(value)
     if isinstance(value, Term):
-        process = t.as_process(value)
+        process = smt.as_process(value)
         return Scalar(PROCESS, process[1]) if process else Scalar(value.sort)
-    if isinstance(value, v.Maybe):
+    if isinstance(value, sym.Maybe):
         return _make_optional(infer_shape(value.value))
     if isinstance(value, SymString):
         return Fields(Words(value.words), (Scalar(BOOL),) * len(value.tests))
     if isinstance(value, SymTuple):
         return Fields(value.kind, tuple(infer_shape(item, fixed) for item in value.items))
-    if v.is_vector(value) and value.kind in (tuple, list):
+    if sym.is_vector(value) and value.kind in (tuple, list):
         return Vector(value.kind, infer_shape(value.branches[0].item))
-    if v.is_a(value, dict, *v.SETS) or (v.is_a(value, tuple) and (value.ordered or value.ascending)):
+    if sym.is_a(value, dict, *sym.SETS) or (sym.is_a(value, tuple) and (value.ordered or value.ascending)):
         item = None
         for branch in value.branches:
             item = join(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
         return Entries(sorted if value.ascending else value.kind, item)
-    raise Unsupported(f"{v.describe(value)} is stored", STORABLE_ADVICE)
+    raise Unsupported(f"{sym.describe(value)} is stored", STORABLE_ADVICE)
 
 
 def _entry_shape(item: Value) -> Shape:
     """Infer the shape of an entry. In g, (g, x) and ((g, k), x), a set of processes g belongs to the key."""
-    shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(t.GROUP)
+    shape, processes, group = infer_shape(item), Entries(frozenset, Scalar(PROCESS)), Scalar(smt.GROUP)
     if not isinstance(shape, Fields) or len(shape.parts) != 2 or isinstance(shape.parts[1], Fields):
         return group if shape == processes else shape
     key, rest = shape.parts
@@ -188,19 +184,16 @@ def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Sh
         before = known.parts if known else (None,) * len(value.items)
         if len(before) == len(value.items):
             return Fields(value.kind, tuple(widen(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
-    if (
-        v.is_vector(value)
-        and value.kind is tuple
-        and (not known or (isinstance(known, Vector) and known.kind is tuple))
-    ):
+    may_be_vector = not known or (isinstance(known, Vector) and known.kind is tuple)
+    if sym.is_vector(value) and value.kind is tuple and may_be_vector:
         return Vector(tuple, widen(getattr(known, "item", None), value.branches[0].item))
     was_tuple = known is None or getattr(known, "kind", None) in (tuple, sorted, AnyOrder)
-    if not (was_tuple and v.is_a(value, tuple)) or isinstance(known, Vector):
+    if not (was_tuple and sym.is_a(value, tuple)) or isinstance(known, Vector):
         return join(known, infer_shape(value, fixed))
     with suppress(Unsupported):
         if not has_queue(both := join(known, infer_shape(value))):
             return both
-    items = (*v.branches(arbitrary_value(known, "") if known else v.tuple_of()), *v.branches(value))
+    items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
     return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
 
 
@@ -214,7 +207,7 @@ def join(a: Shape | None, b: Shape) -> Shape:
     a, b = (infer_shape(s.value) if isinstance(s, Fixed) else s for s in (a, b))
     if Fixed(None) in (a, b):
         return _make_optional(b if a == Fixed(None) else a)
-    if any(isinstance(s, Fields) and s.kind is v.Maybe for s in (a, b)):
+    if any(isinstance(s, Fields) and s.kind is sym.Maybe for s in (a, b)):
         return _make_optional(join(_make_optional(a).parts[1], _make_optional(b).parts[1]))
     texts: list[Any] = [s.value if isinstance(s, Fixed) else getattr(s, "kind", None) for s in (a, b)]
     if all(isinstance(text, str | Words) for text in texts):
@@ -233,7 +226,7 @@ def join(a: Shape | None, b: Shape) -> Shape:
         )
     if isinstance(a, Entries) and isinstance(b, Entries) and a.kind is b.kind:
         return a if b.item is None else Entries(a.kind, join(a.item, b.item))
-    first, second = (v.describe(arbitrary_value(s, "")) for s in (a, b))
+    first, second = (sym.describe(arbitrary_value(s, "")) for s in (a, b))
     raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
 
 
@@ -275,9 +268,9 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         parts = tuple(arbitrary_value(part, name, at) for name, part in shape.with_paths(path))
         if isinstance(shape.kind, Words):
             return SymString(shape.kind, parts)
-        return v.Maybe(*parts) if shape.kind is v.Maybe else SymTuple(shape.kind, parts)
+        return sym.Maybe(*parts) if shape.kind is sym.Maybe else SymTuple(shape.kind, parts)
     if isinstance(shape, Vector):
-        return v.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
+        return sym.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
     if shape.kind is sorted:
         found = arbitrary_value(Entries(set, shape.item), path, at).branches
         return SymCollection(tuple, found, ascending=True, by_variables=begins_with_variables(found))
@@ -285,15 +278,14 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         return SymCollection(tuple, arbitrary_value(Entries(set, shape.item), path, at).branches)
     if shape.item is None:
         return SymCollection(shape.kind, (), ordered=shape.kind is tuple)
-    bound = tuple(t.fresh(key.sort) for key in shape.keys().values())
+    bound = tuple(smt.fresh(key.sort) for key in shape.keys().values())
     item = _with_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), _key_values(shape, bound))
     branch = Branch(bound, _apply_symbol(path, (*at, *bound), BOOL), item)
     if shape.kind is not tuple:
         return SymCollection(shape.kind, (branch,), distinct=True)
     if at:
-        raise Unsupported(
-            "a tuple of varying length is kept in a collection", "make it a field of the state, or a frozenset"
-        )
+        what = "a tuple of varying length is kept in a collection"
+        raise Unsupported(what, "make it a field of the state, or a frozenset")
     return SymCollection(tuple, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
 
 
@@ -304,27 +296,23 @@ def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], 
 def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], require: Require) -> tuple[Term, Value]:
     """Return the formula "the collection has this key", and the entry, or None if it never has the key."""
     parts = _key_values(shape, key)
-    keyed = tuple(
-        Branch(bound, t.and_(test, *(v.equal(get_part(x, at), k) for at, k in parts.items())), _with_parts(x, parts))
-        for bound, test, x, _ in v.branches(value)
-    )
-    cases = v.find_by_key(
-        SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed)), lambda _: t.TRUE
-    )
+    keyed = (b._replace(item=_with_parts(b.item, parts), ahead=None) for b in _restrict_to_key(shape, value, key))
+    unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
+    cases = sym.find_by_key(unique, lambda _: smt.TRUE)
     for (one, a), (other, b) in combinations(cases, 2):
-        require(t.implies(t.and_(one, other), v.equal(a, b)), "two entries with the same key are equal")
-    return t.or_(*(test for test, _ in cases)), v.merge_cases(cases) if cases else None
+        require(smt.implies(smt.and_(one, other), sym.equal(a, b)), "two entries with the same key are equal")
+    return smt.or_(*(test for test, _ in cases)), sym.merge_cases(cases) if cases else None
 
 
 def _make_unique(branch: Branch, require: Require) -> Branch:
     """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
-    solution, test = t.solve(branch.bound, branch.test)
-    item, left = v.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
-    if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in v.terms_of(item)):
+    solution, test = smt.solve(branch.bound, branch.test)
+    item, left = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in sym.terms_of(item)):
         return branch
-    only = t.greatest(left[0], test)
-    require(t.implies(test, t.eq(left[0], only)), "two entries with the same key are equal")
-    return Branch((), t.exists(left, test), v.substitute(item, {left[0]: only}))
+    only = smt.greatest(left[0], test)
+    require(smt.implies(test, smt.eq(left[0], only)), "two entries with the same key are equal")
+    return Branch((), smt.exists(left, test), sym.substitute(item, {left[0]: only}))
 
 
 def deduplicate(value: SymCollection, require: Require) -> SymCollection:
@@ -333,9 +321,9 @@ def deduplicate(value: SymCollection, require: Require) -> SymCollection:
         return value
     shape = infer_shape(value)
     assert isinstance(shape, Entries)
-    key = tuple(t.fresh(scalar.sort) for scalar in shape.keys().values())
+    key = tuple(smt.fresh(scalar.sort) for scalar in shape.keys().values())
     test, item = _find_entry(shape, value, key, require)
-    return SymCollection(value.kind, () if test is t.FALSE else (Branch(key, test, item),), distinct=True)
+    return SymCollection(value.kind, () if test is smt.FALSE else (Branch(key, test, item),), distinct=True)
 
 
 @dataclass(frozen=True)
@@ -348,62 +336,60 @@ class Cell:
 
 
 def to_cells(
-    shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = t.TRUE
+    shape: Shape, value: Value, path: str, require: Require, at: tuple[Term, ...] = (), present: Term = smt.TRUE
 ) -> Iterator[Cell]:
     """Define the functions of `arbitrary_value(shape, path)` so that it equals `value`. None is an absent entry."""
     if isinstance(shape, Scalar):
         if value is None:
-            value = {BOOL: t.FALSE, INT: t.ZERO, PROCESS: t.variable("me", PROCESS)}[shape.sort]
+            value = {BOOL: smt.FALSE, INT: smt.ZERO, PROCESS: smt.variable("me", PROCESS)}[shape.sort]
         elif shape.sort == PROCESS:
-            process = t.as_process(value)
+            process = smt.as_process(value)
             assert process is not None and process[1] == shape.offset
             value = process[0]
         yield Cell(_apply_symbol(path, at, shape.sort).data, value, present)
-    elif isinstance(shape, Fields) and shape.kind is v.Maybe:
-        has, value = v.split_optional(value)
+    elif isinstance(shape, Fields) and shape.kind is sym.Maybe:
+        has, value = sym.split_optional(value)
         yield Cell(_apply_symbol(f"{path}.test", at, BOOL).data, has, present)
         given, blank = (to_cells(shape.parts[1], x, f"{path}.value", require, at, present) for x in (value, None))
-        yield from (Cell(a.symbol, t.ite(has, a.value, b.value), a.present) for a, b in zip(given, blank, strict=True))
+        for a, b in zip(given, blank, strict=True):
+            yield Cell(a.symbol, smt.ite(has, a.value, b.value), a.present)
     elif isinstance(shape, Fields):
         if isinstance(shape.kind, Words) and value is not None:
-            value = v.tuple_of(*(is_word(value, word) for word in shape.kind))
+            value = sym.tuple_of(*(is_word(value, word) for word in shape.kind))
         for i, (name, part) in enumerate(shape.with_paths(path)):
             yield from to_cells(part, value and value.items[i], name, require, at, present)
     elif isinstance(shape, Vector):
-        axis = t.variable(f"axis{len(at)}", PROCESS)
+        axis = smt.variable(f"axis{len(at)}", PROCESS)
         yield from to_cells(shape.item, value and value.at(axis), path, require, (*at, axis), present)
     elif isinstance(shape, Entries) and shape.item is not None:
-        key = tuple(t.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
-        test, item = _find_entry(
-            shape, value or SymCollection(set, ()), key, lambda c, text: require(t.implies(present, c), text)
-        )
+        key = tuple(smt.variable(f"axis{i}", scalar.sort) for i, scalar in enumerate(shape.keys().values(), len(at)))
+        entries = value or SymCollection(set, ())
+        test, item = _find_entry(shape, entries, key, lambda c, text: require(smt.implies(present, c), text))
         yield Cell(_apply_symbol(path, (*at, *key), BOOL).data, test, present)
-        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), t.and_(present, test))
+        yield from to_cells(non_key_shape(shape), item, f"{path}.entry", require, (*at, *key), smt.and_(present, test))
         if shape.kind in (tuple, sorted, AnyOrder):
-            twice = v.has_several(_restrict_to_key(shape, value or v.tuple_of(), key))
-            require(t.not_(t.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
+            twice = sym.has_several(_restrict_to_key(shape, value or sym.tuple_of(), key))
+            require(smt.not_(smt.and_(present, twice)), "no two entries of a stored tuple have the same numbers")
         if shape.kind is tuple:
-            yield _order_cell(shape, value or v.tuple_of(), order_symbol(shape, path))
+            yield _order_cell(shape, value or sym.tuple_of(), order_symbol(shape, path))
 
 
 def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
     parts = _key_values(shape, key).items()
-    return [
-        b._replace(test=t.and_(b.test, *(v.equal(get_part(b.item, at), x) for at, x in parts)))
-        for b in v.branches(value)
-    ]
+    found = ((b, [sym.equal(get_part(b.item, at), x) for at, x in parts]) for b in sym.branches(value))
+    return [b._replace(test=smt.and_(b.test, *has_key)) for b, has_key in found]
 
 
 def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
     half = len(ahead.takes) // 2
     firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
     cases = [
-        t.exists(a.bound + b.bound, t.and_(a.test, b.test, order))
+        smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, order))
         for i, a in enumerate(firsts)
         for j, b in enumerate(seconds[i:])
-        for order in [t.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else t.FALSE]
+        for order in [smt.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else smt.FALSE]
     ]
-    return Cell(ahead, t.or_(*cases), t.TRUE)
+    return Cell(ahead, smt.or_(*cases), smt.TRUE)
 
 
 def non_key_shape(shape: Entries) -> Shape:

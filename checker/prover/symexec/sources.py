@@ -1,4 +1,8 @@
-"""Finds the syntax tree of a function, and verifies that it compiles to the code that is loaded."""
+"""Finds the syntax tree of a function, and verifies that it compiles to the code that is loaded.
+
+Statements that the interpreter does not support are rewritten into equivalent ones that it does. For example, `match`
+becomes `if`, for patterns of values, names, sequences and records.
+"""
 
 from __future__ import annotations
 import __future__
@@ -6,21 +10,22 @@ import __future__
 import ast
 import builtins
 import linecache
+import re
 import warnings
 from collections.abc import Iterator
 from contextlib import suppress
 from functools import lru_cache
 from types import CodeType, FunctionType, ModuleType
+from typing import Any
 
 from precede.checker.core.loading.labels import instrument
-from .desugaring import desugar
-from .unsupported import Unsupported
+from .values import Unsupported
 
 Definition = ast.FunctionDef | ast.Lambda
 
 
 def find_definition(function: FunctionType) -> Definition:
-    """Return the syntax tree of a function. Raises Unsupported if its source is missing, or has changed since loading."""
+    """Return the syntax tree of a function. Raises Unsupported if its source is missing or has changed."""
     code = function.__code__
     if function.__builtins__ is not vars(builtins):  # type: ignore[attr-defined]
         raise Unsupported(f"{code.co_name} has built-ins of its own", "define it with `def` in a file")
@@ -29,12 +34,8 @@ def find_definition(function: FunctionType) -> Definition:
     if source and not _compiles_to(source, code, function.__globals__.get("@pytest_ar")):
         error = Unsupported(f"the source of {code.co_name} differs from the loaded code", "load the file again")
         raise error.at((code.co_filename, code.co_firstlineno))
-    found = [
-        node
-        for node in _definitions(source)
-        if getattr(node, "name", "<lambda>") == code.co_name
-        and min(n.lineno for n in (node, *getattr(node, "decorator_list", ()))) == code.co_firstlineno
-    ]
+    named = (node for node in _definitions(source) if getattr(node, "name", "<lambda>") == code.co_name)
+    found = [x for x in named if min(n.lineno for n in (x, *getattr(x, "decorator_list", ()))) == code.co_firstlineno]
     if len(found) != 1:
         raise Unsupported(f"the source of {code.co_name} is not found", "define it with `def` in a file")
     return found[0]
@@ -65,3 +66,147 @@ def _compile_variants(source: str, code: CodeType, pytest_rewriter: ModuleType |
 
 def _contains(outer: CodeType, code: CodeType) -> bool:
     return outer == code or any(_contains(inner, code) for inner in outer.co_consts if isinstance(inner, CodeType))
+
+
+MAX_GUARDS = 6
+"""The limit on guarded cases, since each `case ... if` duplicates the cases after it."""
+
+
+class _UnsupportedPattern(Exception):
+    """A pattern that cannot be rewritten, such as one with `*rest`."""
+
+
+def _match_to_ifs(node: ast.Match, name: str) -> list[ast.stmt]:
+    """Rewrite `match` as `if` statements, with the subject in `name`; empty if a pattern is unsupported."""
+    rest: list[ast.stmt] = []
+    if sum(case.guard is not None for case in node.cases) > MAX_GUARDS:
+        return []
+    for case in reversed(node.cases):
+        body: list[ast.stmt] = []
+        try:
+            test = _pattern_test(case.pattern, ast.Name(name, ast.Load()), body)
+        except _UnsupportedPattern:
+            return []
+        body += [ast.If(case.guard, case.body, rest)] if case.guard else case.body
+        rest = [ast.copy_location(ast.If(test, body, rest), case.pattern)]
+    return [_assignment(name, node.subject), *rest]
+
+
+def _assignment(name: str, value: ast.expr) -> ast.stmt:
+    """Build the statement `name = value`."""
+    return ast.Assign([ast.Name(name, ast.Store())], value)
+
+
+def _constant(value: Any) -> ast.expr:
+    return value if isinstance(value, ast.expr) else ast.Constant(value)
+
+
+def _call(function: Any, *args: Any) -> ast.expr:
+    """Build a call of the function object itself, whatever its name means in the model."""
+    return ast.Call(_constant(function), list(map(_constant, args)), [])
+
+
+def _item(whole: ast.expr, index: int) -> ast.expr:
+    return ast.Subscript(whole, _constant(index), ast.Load())
+
+
+def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:
+    """Test a class pattern, as code that is executed symbolically. Python raises TypeError for unfit fields."""
+    if not isinstance(subject, (kind,)):
+        return False
+    assert not positional or (isinstance(kind.__match_args__, tuple) and positional <= len(kind.__match_args__))
+    assert not positional or not any(name in kind.__match_args__[:positional] for name in keywords)
+    return True
+
+
+def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.stmt]) -> ast.expr:
+    """Build the test that the subject matches, and add the pattern's assignments to `bindings`."""
+    match pattern:
+        case ast.MatchValue(value):
+            return ast.Compare(subject, [ast.Eq()], [value])
+        case ast.MatchSingleton(single):
+            same = ast.Compare(subject, [ast.Eq()], [_constant(single)])
+            return ast.BoolOp(ast.And(), [_call(isinstance, subject, type(single)), same])
+        case ast.MatchAs(inner, name):
+            bindings += [_assignment(name, subject)] if name else []
+            return _pattern_test(inner, subject, bindings) if inner else _constant(True)
+        case ast.MatchOr(options) if not any(getattr(n, "name", None) for n in ast.walk(pattern)):
+            return ast.BoolOp(ast.Or(), [_pattern_test(one, subject, bindings) for one in options])
+        case ast.MatchSequence(parts):
+            length = ast.Compare(_call(len, subject), [ast.Eq()], [_constant(len(parts))])
+            items = [_pattern_test(part, _item(subject, i), bindings) for i, part in enumerate(parts)]
+            return ast.BoolOp(ast.And(), [_call(isinstance, subject, (tuple, list, range)), length, *items])
+        case ast.MatchClass(kind, parts, names, named):
+            fields = [*(_item(_call(getattr, kind, "__match_args__"), i) for i in range(len(parts))), *names]
+            pairs = zip(fields, parts + named, strict=True)
+            items = [_pattern_test(x, _call(getattr, subject, n), bindings) for n, x in pairs]
+            return ast.BoolOp(ast.And(), [_call(_is_instance, subject, kind, len(parts), tuple(names)), *items])
+    raise _UnsupportedPattern
+
+
+def desugar(tree: ast.Module) -> ast.AST:
+    """Rewrite `match`, `for ... else`, `while` loops that only count, and `setdefault(...).add(...)`."""
+    changed: ast.AST = _Rewriter().visit(tree)
+    return ast.fix_missing_locations(changed)
+
+
+class _Rewriter(ast.NodeTransformer):
+    def visit(self, node: ast.AST) -> Any:
+        found = [ast.copy_location(one, node) for one in _rewrite_statement(self.generic_visit(node))]
+        return found or node
+
+
+def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
+    name = f"a variable for line {getattr(node, 'lineno', 0)}"
+    match node:
+        case ast.Match():
+            yield from _match_to_ifs(node, name)
+        case ast.For(target, items, body, [_, *_] as otherwise):
+            yield _assignment(name, ast.Constant(True))
+            yield ast.For(target, items, _flag_breaks(body, name), [])
+            yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
+        case ast.While(
+            ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
+            [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
+        ) if k == counted and _is_counting_loop(k, stop, body):  # fmt: skip
+            stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
+            yield ast.Assert(ast.UnaryOp(ast.Not(), _call(isinstance, start, bool)))  # `range` would make it an int
+            yield _assignment(name, _call(range, start, stop))
+            yield ast.For(target, ast.Name(name, ast.Load()), body, [])
+        case ast.Expr(
+            ast.Call(
+                ast.Attribute(ast.Call(ast.Attribute(ast.Name() as whole, "setdefault"), [key, first], []), how),
+                args,
+                [],
+            )
+        ) if ast.unparse(first) in ("set()", "[]", "{}"):
+            made = ast.Assign([ast.Subscript(whole, key, ast.Store())], first)
+            yield ast.Assert(_call(isinstance, whole, dict))
+            yield ast.If(ast.Compare(key, [ast.NotIn()], [whole]), [made], [])
+            yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(whole, key, ast.Load()), how, ast.Load()), args, []))
+
+
+def _flag_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
+    """Rewrite a loop body so that each of its own `break` statements first sets the variable `name` to False."""
+    found: list[ast.stmt] = []
+    for node in body:
+        found += [_assignment(name, ast.Constant(False))] if isinstance(node, ast.Break) else []
+        if isinstance(node, ast.If):
+            flagged = ast.If(node.test, _flag_breaks(node.body, name), _flag_breaks(node.orelse, name))
+            node = ast.copy_location(flagged, node)
+        found.append(node)
+    return found
+
+
+def _is_counting_loop(counter: str, stop: ast.expr, body: list[ast.stmt]) -> bool:
+    """Return whether each iteration reaches the increment or exits, and changes neither counter nor limit."""
+    inside = [node for statement in body for node in ast.walk(statement)]
+    written = [n for n in inside if isinstance(getattr(n, "ctx", None), ast.Store | ast.Del)]
+    written += [n.func for n in inside if isinstance(n, ast.Call) and isinstance(n.func, ast.Attribute)]
+    changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
+    limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
+    plain = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
+    plain = plain and not any(isinstance(n, ast.NamedExpr) for n in ast.walk(stop))
+    changed |= {n.name for n in inside if isinstance(n, ast.FunctionDef)}
+    skips = any(isinstance(n, ast.Continue) for n in inside)
+    return plain and not skips and counter not in limit and changed.isdisjoint({counter, *limit})

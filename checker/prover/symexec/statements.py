@@ -9,11 +9,11 @@ from inspect import Parameter, Signature
 from types import FunctionType
 from typing import Any
 
-from ..smt import terms as t
+from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import scopes
-from . import values as v
+from . import values as sym
 from .expressions import Expressions
 from .library import EMPTY_TUPLE, MUTATING_METHODS
 from .preconditions import components, require_eager
@@ -24,7 +24,7 @@ Flow = tuple[Term, list[Exit]]
 """The condition under which a block runs to its end, and its early exits."""
 MAX_CALL_DEPTH, MAX_RECURSIVE_CALLS = 20, 4
 ONE_ITERATION = "the `while` loop ends after one turn"
-FALLS_THROUGH: Flow = (t.TRUE, [])
+FALLS_THROUGH: Flow = (smt.TRUE, [])
 
 
 class Statements(Expressions):
@@ -37,14 +37,11 @@ class Statements(Expressions):
 
     def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate the call at this node, and record whether a helper function returns a new collection."""
-        result, inner = (
-            self.call(function, args, keywords),
-            function.function if isinstance(function, BoundMethod) else function,
-        )
+        result = self.call(function, args, keywords)
+        inner = function.function if isinstance(function, BoundMethod) else function
         is_helper = isinstance(inner, Closure) or (isinstance(inner, FunctionType) and not _is_stdlib(inner))
-        self._fresh_depth_by_call[node] = min(
-            self._fresh_depth_by_call.get(node, 99), self._last_fresh_depth * is_helper
-        )
+        known_depth = self._fresh_depth_by_call.get(node, 99)
+        self._fresh_depth_by_call[node] = min(known_depth, self._last_fresh_depth * is_helper)
         return result
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
@@ -73,9 +70,8 @@ class Statements(Expressions):
                 error = Unsupported(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
                 raise error.at((function.__code__.co_filename, n.lineno))
         if self._calls.count(node) >= MAX_RECURSIVE_CALLS:  # the formulas may double in size with each call
-            raise Unsupported(
-                f"a function calls itself {MAX_RECURSIVE_CALLS} times or more", "write it without recursion"
-            )
+            what = f"a function calls itself {MAX_RECURSIVE_CALLS} times or more"
+            raise Unsupported(what, "write it without recursion")
         if len(self._calls) >= MAX_CALL_DEPTH:
             raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
         scope = Scope(function, parameters, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
@@ -89,11 +85,10 @@ class Statements(Expressions):
                 _, exits = self.execute_block([*body, ast.copy_location(ast.Return(None), node)])
                 if not exits:
                     raise Unsupported("the function always raises an error", "let it return a value")
-                result = v.merge_cases([(one.test, one.value) for one in exits])
-                if any(isinstance(x, Closure) for x in components(result)) or (
-                    len(exits) > 1 and isinstance(result, v.Transient)
-                ):
-                    raise Unsupported(f"{v.describe(result)} is returned", "return numbers, tuples and sets")
+                result = sym.merge_cases([(one.test, one.value) for one in exits])
+                is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
+                if any(isinstance(x, Closure) for x in components(result)) or (is_ambiguous):
+                    raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
                 scope.variables = {}  # they are those of the last branch: a local function must not read them later
                 self._last_fresh_depth = 0 if generates else scope.fresh_result_depth
                 return self.make_iterator(result) if generates else result
@@ -102,13 +97,13 @@ class Statements(Expressions):
 
     def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Execute statements in sequence."""
-        reached, exits = t.TRUE, []
+        reached, exits = smt.TRUE, []
         for statement in statements:
-            if reached is not t.FALSE:
+            if reached is not smt.FALSE:
                 with self.assuming(reached), self.at_node(statement):
                     falls_through, more = self.execute(statement)
                 exits += guard_exits(reached, more)
-                reached = t.and_(reached, falls_through)
+                reached = smt.and_(reached, falls_through)
         return reached, exits
 
     def execute(self, node: ast.stmt) -> Flow:
@@ -118,29 +113,25 @@ class Statements(Expressions):
                 pass
             case ast.Return(source):
                 result = source and self.evaluate(source)
-                own = (
-                    isinstance(source, ast.Name)
-                    and source.id not in self.scope.captured
-                    and self.scope.owned.get(source.id)
-                )
-                self.scope.fresh_result_depth = min(
-                    self.scope.fresh_result_depth, own or (self._fresh_depth(source) if source else 0)
-                )
+                name = source.id if isinstance(source, ast.Name) else ""
+                own = name not in self.scope.captured and self.scope.owned.get(name)
+                depth = own or (self._fresh_depth(source) if source else 0)
+                self.scope.fresh_result_depth = min(self.scope.fresh_result_depth, depth)
                 result = self.look_up_name(YIELDED) if YIELDED in self.scope.variables else result
-                return t.FALSE, [Exit(ast.Return, t.TRUE, result)]
+                return smt.FALSE, [Exit(ast.Return, smt.TRUE, result)]
             case ast.Continue() | ast.Break():
-                return t.FALSE, [Exit(type(node), t.TRUE, (dict(self.scope.variables), dict(self.scope.owned)))]
+                return smt.FALSE, [Exit(type(node), smt.TRUE, (dict(self.scope.variables), dict(self.scope.owned)))]
             case ast.If(test, yes, no):
                 return self._if(self._condition(test), yes, no)
             case ast.While(_, body, []) if self.choices and not scopes.has_jump(body):
                 return self._while(node)
-            case ast.While(test, _, []) if self.evaluate_test(test) is t.FALSE:
+            case ast.While(test, _, []) if self.evaluate_test(test) is smt.FALSE:
                 pass
             case ast.Assert(test):
                 self.require(self.evaluate_test(test), "the assertion holds")
             case ast.Raise():
-                self.require(t.FALSE, "the error is not raised")
-                return t.FALSE, []
+                self.require(smt.FALSE, "the error is not raised")
+                return smt.FALSE, []
             case ast.FunctionDef(name=name, decorator_list=[]):
                 self.bind(name, self.make_closure(node))
             case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])) if (
@@ -157,9 +148,9 @@ class Statements(Expressions):
                 self._assignment(target, source)
             case ast.AugAssign(target, op, source):
                 old, new = self.unwrap(self.evaluate(target)), self.evaluate_for_storing(source)
-                if isinstance(old, v.Transient):
+                if isinstance(old, sym.Transient):
                     raise Unsupported(f"{old.noun} is changed in place", "write the whole value in one expression")
-                if v.is_a(old, list, set, dict):
+                if sym.is_a(old, list, set, dict):
                     extends = old.kind is list and isinstance(op, ast.Add)
                     after = self.mutate(old, "extend", [new]) if extends else self.binary(type(op), old, new)
                     self._store_mutation(target, after, 0 if scopes.mutable_depth(after) > 1 else None)
@@ -168,11 +159,8 @@ class Statements(Expressions):
             case ast.Delete([ast.Subscript(owner, key)]):
                 self._store_mutation(owner, self.mutate(self.evaluate(owner), "pop", [self.evaluate(key)]), None)
             case ast.Expr(ast.Yield(ast.expr() as source) | ast.YieldFrom(source) as how):
-                more = (
-                    v.tuple_of(self.evaluate_for_storing(source))
-                    if isinstance(how, ast.Yield)
-                    else self.iterate(self.evaluate_for_storing(source))
-                )
+                stored = self.evaluate_for_storing(source)
+                more = sym.tuple_of(stored) if isinstance(how, ast.Yield) else self.iterate(stored)
                 self.scope.variables[YIELDED] = self.concatenate(tuple, (self.look_up_name(YIELDED), more))
             case ast.Expr(ast.Call(ast.Attribute(owner, name), args, [])) if name in MUTATING_METHODS:
                 after = self.mutate(self.evaluate(owner), name, [self.evaluate_for_storing(arg) for arg in args])
@@ -181,9 +169,8 @@ class Statements(Expressions):
                 self.evaluate(source)
             case _:
                 first = ast.unparse(node).splitlines()[0][:60]
-                raise Unsupported(
-                    f"the statement `{first}` is not understood", "use assignments, `if`, `for` and `return`"
-                )
+                what = f"the statement `{first}` is not understood"
+                raise Unsupported(what, "use assignments, `if`, `for` and `return`")
         return FALLS_THROUGH
 
     def _condition(self, node: ast.expr) -> Term:
@@ -194,10 +181,11 @@ class Statements(Expressions):
     def _while(self, node: ast.While) -> Flow:
         """Execute the loop as an `if`, with the proof obligation that there is no second iteration."""
         test = self._condition(node.test)
-        flow = self._if(t.TRUE if test is not t.FALSE and is_valid(t.implies(self.path, test)) else test, node.body, [])
-        if (again := t.and_(test, flow[0])) is not t.FALSE:
+        is_entered = test is not smt.FALSE and is_valid(smt.implies(self.path, test))
+        flow = self._if(smt.TRUE if is_entered else test, node.body, [])
+        if (again := smt.and_(test, flow[0])) is not smt.FALSE:
             with self.assuming(again):
-                self.require(t.not_(self._condition(node.test)), ONE_ITERATION)
+                self.require(smt.not_(self._condition(node.test)), ONE_ITERATION)
         for name in scopes.assigned_names([node.test]):
             self.bind(name, Unsupported(f"{name} is read after its loop", "give it a new value"))
         return flow
@@ -207,16 +195,16 @@ class Statements(Expressions):
             return self.execute_block(yes if test.data else no)
         scope, ends, exits, flows = self.scope, [], [], []
         before = scope.variables, scope.owned
-        for case, body in ((test, yes), (t.not_(test), no)):
+        for case, body in ((test, yes), (smt.not_(test), no)):
             scope.variables, scope.owned = dict(before[0]), dict(before[1])
             with self.assuming(case):
                 falls_through, more = self.execute_block(body)
             flows.append(falls_through)
             exits += guard_exits(case, more)
-            if falls_through is not t.FALSE:
+            if falls_through is not smt.FALSE:
                 ends.append((case, (scope.variables, scope.owned)))
         self.merge_branches(ends)
-        return t.ite(test, *flows), exits
+        return smt.ite(test, *flows), exits
 
     def merge_branches(self, ends: list[tuple[Term, Any]]) -> None:
         """Merge the variables of several branches. Each is given as (condition, (variables, owned))."""
@@ -227,14 +215,13 @@ class Statements(Expressions):
             if all(name in values for _, (values, _) in ends):
                 cases = [(test, values[name]) for test, (values, _) in ends]
                 try:
-                    variables[name] = next((x for _, x in cases if isinstance(x, Unsupported)), None) or v.merge_cases(
-                        cases
-                    )
+                    unreadable = next((x for _, x in cases if isinstance(x, Unsupported)), None)
+                    variables[name] = unreadable or sym.merge_cases(cases)
                 except Unsupported as error:
                     variables[name] = error.at(self.location)
         if any(values.keys() != variables.keys() for _, (values, _) in ends):
             for value in variables.values():  # `bind` would not notice a change of a variable that is dropped here
-                if isinstance(value, v.Maybe) and isinstance(value.value, scopes.OneShotIterator):
+                if isinstance(value, sym.Maybe) and isinstance(value.value, scopes.OneShotIterator):
                     value.value.spent = True
         self.scope.variables = variables
         self.scope.owned = {name: min(owned.get(name, 0) for _, (_, owned) in ends) for name in variables}
@@ -269,7 +256,7 @@ class Statements(Expressions):
             case ast.Call(ast.Name("list" | "set" | "dict" | "sorted" as name)):
                 return int(self.look_up_name(name) in (list, set, dict, sorted))
             case ast.Call(ast.Attribute(ast.Name(name), "copy"), []):
-                return int(v.is_a(self.scope.variables.get(name), list, set, dict) and not within)
+                return int(sym.is_a(self.scope.variables.get(name), list, set, dict) and not within)
             case ast.Subscript(_, ast.Slice()):
                 return 1
             case ast.Call(ast.Attribute(ast.Name("dict"), "fromkeys")):
@@ -290,9 +277,8 @@ class Statements(Expressions):
         if isinstance(target, ast.Tuple) and isinstance(source, ast.Tuple) and len(target.elts) == len(source.elts):
             starred = any(isinstance(n, ast.Starred) for n in source.elts)
             pairs = pairs if starred else list(zip(target.elts, source.elts, strict=True))
-        for one, value, fresh in [
-            (one, self.evaluate_for_storing(part), self._fresh_depth(part)) for one, part in pairs
-        ]:
+        evaluated = [(one, self.evaluate_for_storing(part), self._fresh_depth(part)) for one, part in pairs]
+        for one, value, fresh in evaluated:
             self.assign(one, value, fresh)
 
     def assign(self, target: ast.expr, value: Value, fresh: int = 0) -> None:
@@ -303,8 +289,8 @@ class Statements(Expressions):
                 self.scope.owned[name] = fresh
             case ast.Tuple([first, ast.Starred(rest)]):
                 items = self.iterate(value, list)
-                self.assign(first, self.item(items, t.ZERO))
-                self.assign(rest, self.sliced(items, t.ONE, None), 1)
+                self.assign(first, self.item(items, smt.ZERO))
+                self.assign(rest, self.get_slice(items, smt.ONE, None), 1)
             case ast.Tuple(parts) | ast.List(parts):
                 star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
                 for part, item in zip(parts, self.unpack(value, len(parts), star), strict=True):
@@ -312,9 +298,8 @@ class Statements(Expressions):
             case ast.Subscript(owner, index) if not scopes.assigned_names([owner, index]):
                 self._store_mutation(owner, self.with_item(self.evaluate(owner), self.evaluate(index), value), fresh)
             case _:
-                raise Unsupported(
-                    f"`{ast.unparse(target)}` is assigned", "assign to names, or to items of lists and dicts"
-                )
+                what = f"`{ast.unparse(target)}` is assigned"
+                raise Unsupported(what, "assign to names, or to items of lists and dicts")
 
     def bind(self, name: str, value: Value) -> None:
         """Give a variable a value. Iterators that may still read its old value can no longer be used."""
@@ -335,16 +320,14 @@ class Statements(Expressions):
         if fresh is not None:
             self.scope.owned[name] = min(self.scope.owned[name], depth + 1 + fresh)
         while isinstance(target, ast.Subscript):
-            value, target = (
-                self.with_item(self.evaluate(target.value), self.evaluate(target.slice), value),
-                target.value,
-            )
+            value = self.with_item(self.evaluate(target.value), self.evaluate(target.slice), value)
+            target = target.value
         self.bind(name, value)
 
 
 def guard_exits(test: Term, exits: list[Exit]) -> list[Exit]:
     """Add the test to the condition of each exit."""
-    return [one._replace(test=t.and_(test, one.test)) for one in exits]
+    return [one._replace(test=smt.and_(test, one.test)) for one in exits]
 
 
 def _is_stdlib(function: FunctionType) -> bool:
@@ -367,4 +350,4 @@ def _bind_parameters(
     except TypeError as error:
         raise Unsupported(f"the call does not fit the function ({error})", "correct the call") from None
     bound.apply_defaults()
-    return {name: v.tuple_of(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}
+    return {name: sym.tuple_of(*x) if type(x) is tuple else x for name, x in bound.arguments.items()}

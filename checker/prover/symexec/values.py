@@ -2,21 +2,107 @@
 
 A number or a Boolean is a Term. A tuple, list or record of known length is a SymTuple. Any other collection is a
 SymCollection, a union of comprehensions. None, strings, functions, classes and the model stand for themselves.
+A string that varies, such as a mode that is "idle" or "busy", is a SymString: one of a few constants, its *words*.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from enum import Enum
 from itertools import combinations
 from typing import Any, NamedTuple
 
+from precede.checker.support.errors import SpecificationError
 from precede.models import Packet, Signal
-from ..smt import terms as t
-from ..smt.groups import MEMBER, group
-from ..smt.terms import BOOL, FALSE, PROCESS, TRUE, Term
-from .strings import SymString, merge_strings, strings_equal
-from .unsupported import Unsupported as Unsupported
+from ..smt import terms as smt
+from ..smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
+
+
+class Unsupported(SpecificationError):
+    """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source `location`."""
+
+    def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
+        super().__init__(what)
+        self.what, self.instead = what, instead
+        self.place: tuple[str, int] | None = None
+
+    def at(self, place: tuple[str, int]) -> Unsupported:
+        """Set the file and the line, unless they are already set, and return this error."""
+        self.place = self.place or place
+        return self
+
+    def __str__(self) -> str:
+        where = "{}, line {}: ".format(*self.place) if self.place else ""
+        return f"outside the subset: {where}{self.what}; {self.instead}"
+
+
+class EnumWord(str):
+    """A member of an Enum, represented as a word. It equals that member, and no string."""
+
+    member: Enum
+
+    def __new__(cls, member: Enum) -> EnumWord:
+        """Create the word for a member."""
+        word = super().__new__(cls, member.name)
+        word.member = member
+        return word
+
+    def __eq__(self, other: object) -> bool:
+        return self.member is (other.member if isinstance(other, EnumWord) else other)
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    def __hash__(self) -> int:
+        return hash(self.member)
+
+    def __repr__(self) -> str:
+        return f"{type(self.member).__name__}.{self.member.name}"
+
+
+@dataclass(frozen=True)
+class SymString:
+    """A symbolic string: the first of the `words` whose test holds. The last word needs no test."""
+
+    words: tuple[str, ...]
+    tests: tuple[Term, ...]
+
+
+class Words(tuple[str, ...]):
+    """The `kind` in the shape of a SymString: its possible words. The parts of that shape are the tests."""
+
+    __slots__ = ()
+
+    def select(self, tests: Sequence[object]) -> str:
+        """Return the word for these values of the tests."""
+        return next(word for word, test in zip(self, (*tests, True), strict=True) if test)
+
+
+def possible_words(*strings: str | SymString | Words) -> tuple[str, ...]:
+    """Return the words that any of the strings may be."""
+    each = ((x,) if isinstance(x, str) else x.words if isinstance(x, SymString) else x for x in strings)
+    return tuple(sorted({word for words in each for word in words}))
+
+
+def is_word(string: str | SymString, word: str) -> Term:
+    """Return the formula `string == word`."""
+    if isinstance(string, str) or word not in string.words:
+        return smt.constant(string == word)
+    i = string.words.index(word)
+    return smt.and_(*map(smt.not_, string.tests[:i]), *string.tests[i : i + 1])
+
+
+def strings_equal(a: str | SymString, b: str | SymString) -> Term:
+    """Return the formula `a == b`."""
+    return smt.or_(*(smt.and_(is_word(a, word), is_word(b, word)) for word in possible_words(a)))
+
+
+def merge_strings(test: Term, a: str | SymString, b: str | SymString) -> SymString:
+    """Return the symbolic string `a if test else b`."""
+    words = possible_words(a, b)
+    return SymString(words, tuple(smt.ite(test, is_word(a, word), is_word(b, word)) for word in words[:-1]))
+
 
 Value = Any
 SETS = (set, frozenset)
@@ -39,12 +125,12 @@ class Branch(NamedTuple):
     bound: tuple[Term, ...]
     test: Term
     item: Value
-    ahead: t.Symbol | None = None
+    ahead: smt.Symbol | None = None
 
     def freshen(self) -> Branch:
         """Return the same branch with fresh bound variables."""
-        names = {v: t.fresh(v.sort) for v in self.bound}
-        return Branch(tuple(names.values()), t.substitute(self.test, names), substitute(self.item, names), self.ahead)
+        names = {v: smt.fresh(v.sort) for v in self.bound}
+        return Branch(tuple(names.values()), smt.substitute(self.test, names), substitute(self.item, names), self.ahead)
 
 
 @dataclass(frozen=True)
@@ -108,7 +194,7 @@ class FormattedString(Transient):
 
 def vector(kind: Any, item: Callable[[Term], Value]) -> SymCollection:
     """Build a sequence with `item(p)` for each process p."""
-    p = t.fresh(PROCESS)
+    p = smt.fresh(PROCESS)
     return SymCollection(kind, (Branch((p,), TRUE, item(p)),), vector=True)
 
 
@@ -134,13 +220,13 @@ def is_ordered(value: Value) -> bool:
 
 def is_process_set(value: Value) -> bool:
     """Return whether the value is a set of processes."""
-    return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == t.RANK for b in value.branches)
+    return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == smt.RANK for b in value.branches)
 
 
 def group_members(whole: Term, kind: Any = frozenset) -> SymCollection:
     """Return the processes of a group as a collection."""
-    p = t.fresh(PROCESS)
-    return SymCollection(kind, (Branch((p,), MEMBER(whole, p), t.RANK(p)),), distinct=True)
+    p = smt.fresh(PROCESS)
+    return SymCollection(kind, (Branch((p,), MEMBER(whole, p), smt.RANK(p)),), distinct=True)
 
 
 def is_a(value: Value, *kinds: Any) -> bool:
@@ -197,7 +283,7 @@ def terms_of(value: Value) -> list[Term]:
 
 def substitute(value: Value, values: Mapping[Term, Term]) -> Value:
     """Substitute terms for variables throughout the value."""
-    return map_terms(value, lambda term: t.substitute(term, values))
+    return map_terms(value, lambda term: smt.substitute(term, values))
 
 
 def branches(value: Value) -> Iterator[Branch]:
@@ -216,13 +302,18 @@ def unordered_branches(value: Value) -> tuple[Branch, ...]:
 
 def filter_branches(value: Value, keep: Callable[[Value], Term]) -> tuple[Branch, ...]:
     """Return the branches of a collection, restricted to the items that satisfy a test."""
-    narrowed = (b._replace(test=t.and_(b.test, keep(b.item))) for b in branches(value))
+    narrowed = (b._replace(test=smt.and_(b.test, keep(b.item))) for b in branches(value))
     return tuple(b for b in narrowed if b.test is not FALSE)
+
+
+def drop_branches(value: Value, drop: Callable[[Value], Term]) -> tuple[Branch, ...]:
+    """Return the branches of a collection, without the items that satisfy a test."""
+    return filter_branches(value, lambda item: smt.not_(drop(item)))
 
 
 def any_item(value: Value, test: Callable[[Value], Term]) -> Term:
     """Return the formula "some item of the collection satisfies the test"."""
-    return t.or_(*(t.exists(b.bound, b.test) for b in filter_branches(value, test)))
+    return smt.or_(*(smt.exists(b.bound, b.test) for b in filter_branches(value, test)))
 
 
 def contains(value: Value, item: Value) -> Term:
@@ -232,26 +323,26 @@ def contains(value: Value, item: Value) -> Term:
 
 def subset(a: Value, b: Value) -> Term:
     """Return the formula "every item of a is an item of b"."""
-    return t.not_(any_item(a, lambda item: t.not_(any_item(b, lambda other: equal(other, item)))))
+    return smt.not_(any_item(a, lambda item: smt.not_(any_item(b, lambda other: equal(other, item)))))
 
 
 def to_int(value: Value) -> Term:
     """Convert the value to an integer term; True is 1."""
     if not isinstance(value, Term):
         raise Unsupported(f"{describe(value)} is used as a number", "compare and add numbers one by one")
-    return t.ite(value, t.ONE, t.ZERO) if value.sort == BOOL else value
+    return smt.ite(value, smt.ONE, smt.ZERO) if value.sort == BOOL else value
 
 
 def to_bool(value: Value) -> Term:
     """Return the formula `bool(value)`."""
     if isinstance(value, Term):
-        return value if value.sort == BOOL else t.not_(t.eq(value, t.ZERO))
+        return value if value.sort == BOOL else smt.not_(smt.eq(value, smt.ZERO))
     if isinstance(value, TruthOnly):
         return value.test
     if isinstance(value, Maybe):
-        return t.and_(value.test, to_bool(value.value))
+        return smt.and_(value.test, to_bool(value.value))
     if value is None or isinstance(value, str | SymString):
-        return t.not_(strings_equal(value or "", ""))
+        return smt.not_(strings_equal(value or "", ""))
     return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
 
 
@@ -261,41 +352,40 @@ def split_optional(value: Value) -> tuple[Term, Value]:
         raise Unsupported(f"{describe(value)} is compared with None", "only pass it on")
     if isinstance(value, TruthOnly):
         raise Unsupported("a value of varying type is compared with None", "give `and` and `or` truth values")
-    return (value.test, value.value) if isinstance(value, Maybe) else (t.constant(value is not None), value)
+    return (value.test, value.value) if isinstance(value, Maybe) else (smt.constant(value is not None), value)
 
 
 def _as_groups(a: Value, b: Value) -> list[Term]:
     """Convert two sets of processes to groups if one of them is a key; else return an empty list."""
     is_key = is_process_set(a) and is_process_set(b) and any(x.test.data == MEMBER for x in a.branches + b.branches)
-    return [group(p := t.fresh(PROCESS), contains(x, t.RANK(p))) for x in (a, b) if is_key]
+    return [group(p := smt.fresh(PROCESS), contains(x, smt.RANK(p))) for x in (a, b) if is_key]
 
 
 def equal(a: Value, b: Value) -> Term:
     """Return the formula `a == b`."""
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
-        both = FALSE if a is None or b is None else t.and_(has_a, has_b, equal(a, b))
-        return t.or_(both, t.and_(t.not_(has_a), t.not_(has_b)))
+        both = FALSE if a is None or b is None else smt.and_(has_a, has_b, equal(a, b))
+        return smt.or_(both, smt.and_(smt.not_(has_a), smt.not_(has_b)))
     if isinstance(a, Term) and isinstance(b, Term):
-        return t.eq(a, b) if a.sort == b.sort else t.eq(to_int(a), to_int(b))
+        return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
     if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):
-        return t.not_(t.or_(to_bool(a), to_bool(b)))
-    if any(
-        isinstance(x, str | SymString) and isinstance(y, Term | SymTuple | SymCollection) for x, y in ((a, b), (b, a))
-    ):
+        return smt.not_(smt.or_(to_bool(a), to_bool(b)))
+    both_ways = ((a, b), (b, a))
+    if any(isinstance(x, str | SymString) and isinstance(y, Term | SymTuple | SymCollection) for x, y in both_ways):
         return FALSE
     rows = isinstance(a, SymTuple) and isinstance(b, SymTuple)
     if rows and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
-        return t.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
+        return smt.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
-        p = t.fresh(PROCESS)
-        return t.forall([p], equal(a.at(p), b.at(p)))
+        p = smt.fresh(PROCESS)
+        return smt.forall([p], equal(a.at(p), b.at(p)))
     if groups := _as_groups(a, b):
-        return t.eq(*groups)
+        return smt.eq(*groups)
     if (is_a(a, *SETS) and is_a(b, *SETS)) or (is_a(a, dict) and is_a(b, dict)):
-        return t.and_(subset(a, b), subset(b, a))
+        return smt.and_(subset(a, b), subset(b, a))
     raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
 
 
@@ -305,9 +395,9 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         return b if test is FALSE else a
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
-        return Maybe(t.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
+        return Maybe(smt.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
     if isinstance(a, Term) and isinstance(b, Term) and a.sort == b.sort:
-        return t.ite(test, a, b)
+        return smt.ite(test, a, b)
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return merge_strings(test, a, b)
     alike = isinstance(a, SymTuple) and isinstance(b, SymTuple) and a.kind is b.kind and len(a.items) == len(b.items)
@@ -316,17 +406,16 @@ def merge(test: Term, a: Value, b: Value) -> Value:
     if is_vector(a) and is_vector(b) and a.kind is b.kind:
         return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
     if (groups := _as_groups(a, b)) and a.kind is b.kind:
-        return group_members(t.ite(test, *groups), a.kind)
+        return group_members(smt.ite(test, *groups), a.kind)
     plain = (tuple, list, *SETS)
     if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict) and is_a(b, dict)):
-        either = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: t.not_(test)))
+        either = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
         if a.kind is not b.kind:
             return SymCollection(Mixed, either)
         ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
         return SymCollection(a.kind, either, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
-    raise Unsupported(
-        f"a value is {describe(a)} in one case and {describe(b)} in another", "give it one type, such as a number"
-    )
+    what = f"a value is {describe(a)} in one case and {describe(b)} in another"
+    raise Unsupported(what, "give it one type, such as a number")
 
 
 class Keys:
@@ -341,11 +430,11 @@ def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[
     """Return for each branch the formula "an item's key satisfies the test", and that item."""
     found = []
     for bound, passes, item, _ in filter_branches(collection, test):
-        solution, rest = t.solve(bound, passes)
+        solution, rest = smt.solve(bound, passes)
         item, left = substitute(item, solution), [v for v in bound if v not in solution]
         if any(v in term.free for term in terms_of(item) for v in left):
             raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
-        found.append((t.exists(left, rest), item))
+        found.append((smt.exists(left, rest), item))
     return found
 
 
@@ -359,8 +448,8 @@ def merge_cases(cases: list[tuple[Term, Value]]) -> Value:
 
 def has_several(found: Sequence[Branch]) -> Term:
     """Return the formula "the branches yield at least two items, equal or not"."""
-    cases = [t.and_(t.exists(a.bound, a.test), t.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
+    cases = [smt.and_(smt.exists(a.bound, a.test), smt.exists(b.bound, b.test)) for a, b in combinations(found, 2)]
     for a in found:
         b = a.freshen()
-        cases.append(t.exists(a.bound + b.bound, t.and_(a.test, b.test, t.not_(t.all_equal(a.bound, b.bound)))))
-    return t.or_(*cases)
+        cases.append(smt.exists(a.bound + b.bound, smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)))))
+    return smt.or_(*cases)

@@ -26,9 +26,8 @@ def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.st
             continue
         continues = any(isinstance(n, ast.Continue) for n in scopes.walk_scope(node.body))
         if found and isinstance(found[-1], ast.Assign) and _same_syntax(found[-1], node.body[-1]) and not continues:
-            node = ast.copy_location(
-                ast.While(_true_constant(node), [found.pop(), *body_with_test(node)[:-1]], []), node
-            )
+            rotated = [found.pop(), *body_with_test(node)[:-1]]
+            node = ast.copy_location(ast.While(_true_constant(node), rotated, []), node)
         found += _hoist_return(ast.copy_location(ast.While(node.test, _remove_eagerly(node.body, scope), []), node))
     return found
 
@@ -98,11 +97,8 @@ def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
             is_plain = is_plain and scope.is_builtin("enumerate")
             for place, node in enumerate(taken if is_plain else ()):
                 if ast.unparse(node) in (f"del {buffer}[{i}]", f"{buffer}.pop({i})"):
-                    loop.target, loop.iter, taken[place] = (
-                        target,
-                        items,
-                        _parse_statement(f"{buffer}.remove({p})", node),
-                    )
+                    loop.target, loop.iter = target, items
+                    taken[place] = _parse_statement(f"{buffer}.remove({p})", node)
                     taken.insert(place, _parse_statement(f"{buffer}[:]", node))  # refuses a set, which has no positions
                     return loop
     return None
@@ -128,12 +124,8 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
             found = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
-            if (
-                found
-                and scope.is_builtin(found[1].split()[-1])
-                and len({found[2], ready, p}) == 3
-                and _is_independent_of(loop, [found[2], ready], scope)
-            ):
+            is_plain = found and scope.is_builtin(found[1].split()[-1]) and len({found[2], ready, p}) == 3
+            if found and is_plain and _is_independent_of(loop, [found[2], ready], scope):
                 loop.body.insert(0, _parse_statement(f"{found[1]}([{p}])", loop))
                 return [_parse_statement(f"[*{ready}]", loop), loop]  # an iterator would be used twice, and refused
     return []

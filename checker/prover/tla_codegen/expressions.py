@@ -14,27 +14,13 @@ from typing import Any, NamedTuple
 
 from precede.checker.tlc.custom_specs import variable_name
 from precede.models import Message
-from ..smt import terms as f
-from ..smt.groups import DEST, MEMBER
-from ..smt.terms import BOOL, INT, PROCESS, Binder, Term
+from ..smt import terms as smt
+from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
+from ..symexec import shapes
 from ..symexec.algorithm import NUMBER, STATE
-from ..symexec.queues import HeadChoice
-from ..symexec.shapes import (
-    Cell,
-    Entries,
-    Fields,
-    Fixed,
-    Scalar,
-    Shape,
-    Vector,
-    arbitrary_value,
-    field_names,
-    non_key_shape,
-    to_cells,
-)
-from ..symexec.strings import SymString, Words
-from ..symexec.unsupported import Unsupported
-from ..symexec.values import Branch, Maybe, SymCollection, SymTuple, Value
+from ..symexec.item_order import HeadChoice
+from ..symexec.shapes import Cell, Entries, Fields, Fixed, Scalar, Shape, Vector, arbitrary_value, field_names, to_cells
+from ..symexec.values import Branch, Maybe, SymCollection, SymString, SymTuple, Unsupported, Value, Words
 
 WIDTH = 72
 
@@ -47,9 +33,8 @@ def quote(text: str | None) -> str:
 def lay_out(head: str, *parts: str, tail: str = "", by: str = "  ") -> str:
     """Put the parts after the head: on one line if that is short, and else indented below it."""
     line = " ".join((head, *parts)) + tail
-    return (
-        line if len(line) <= WIDTH and "\n" not in line else "\n".join((head, *(indent(p, by) for p in parts))) + tail
-    )
+    fits = len(line) <= WIDTH and "\n" not in line
+    return line if fits else "\n".join((head, *(indent(p, by) for p in parts))) + tail
 
 
 def enclose(left: str, text: str, right: str) -> str:
@@ -108,7 +93,7 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
     matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
     if read.data.name == path:
         return f"\\E {entry} \\in {text} : {matches}"
-    inside = format_access(read, args, f"{path}.entry", entry, non_key_shape(shape))
+    inside = format_access(read, args, f"{path}.entry", entry, shapes.non_key_shape(shape))
     if read.sort == BOOL:
         return f"\\E {entry} \\in {text} : {matches} /\\ {inside}"
     return f"Greatest({{{inside} : {entry} \\in {{{entry} \\in {text} : {matches}}}}})"
@@ -128,9 +113,8 @@ def _format_key(shape: Any, text: str, args: Iterator[str], note: Callable[[tupl
         return format_offset(next(args), shape.offset)
     if not isinstance(shape, Fields):
         return None
-    parts = {
-        text + s: _format_key(part, text + s, args, note) for s, part in zip(selectors(shape), shape.parts, strict=True)
-    }
+    fields = zip(selectors(shape), shape.parts, strict=True)
+    parts = {text + s: _format_key(part, text + s, args, note) for s, part in fields}
     known = {left: right for left, right in parts.items() if right}
     if len(known) == len(parts):
         return format_record(shape.kind, list(known.values()))
@@ -139,8 +123,8 @@ def _format_key(shape: Any, text: str, args: Iterator[str], note: Callable[[tupl
     return None
 
 
-DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", f.GROUP: "(SUBSET Procs)"}
-LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b", f.GROUP: "gh"}
+DOMAINS = {PROCESS: "Procs", INT: "Numbers", BOOL: "BOOLEAN", smt.GROUP: "(SUBSET Procs)"}
+LETTERS = {PROCESS: "kdqr", INT: "tuv", BOOL: "b", smt.GROUP: "gh"}
 INFIX = {"and": "/\\", "or": "\\/", "div": "\\div", "mod": "%"}
 SEPARATOR = "-" * 79
 Names = Mapping[Term, str]
@@ -186,11 +170,10 @@ class DefinitionWriter:
     def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
         """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
         for number, (bound, _, branch) in enumerate(choices, 1):
-            anything = Branch((), f.TRUE, SymTuple(tuple, tuple(f.TRUE if x.sort == BOOL else f.ONE for x in bound)))
-            name, keys = (
-                f"First_{number}",
-                self._format_value(SymCollection(tuple, (branch, anything)), self.free_names),
-            )
+            any_key = SymTuple(tuple, tuple(smt.TRUE if x.sort == BOOL else smt.ONE for x in bound))
+            anything = Branch((), smt.TRUE, any_key)
+            name = f"First_{number}"
+            keys = self._format_value(SymCollection(tuple, (branch, anything)), self.free_names)
             self._helpers[bound[0]] = name, lay_out(f"{name} ==", enclose("Head(", keys, ")"))
             self.free_names = {**self.free_names, **{x: f"{name}[{i}]" for i, x in enumerate(bound, 1)}}
         body = self._format_value(value, self.free_names)
@@ -212,25 +195,19 @@ class DefinitionWriter:
         if value is None or isinstance(value, str):
             return quote(value)
         if isinstance(value, SymString):
-            tests = (
-                f"IF {self._format_term(x, names)} THEN {quote(w)} ELSE"
-                for w, x in zip(value.words, value.tests, strict=False)
-            )
+            cases = zip(value.words, value.tests, strict=False)
+            tests = (f"IF {self._format_term(x, names)} THEN {quote(w)} ELSE" for w, x in cases)
             return enclose("(", lay_out(*tests, quote(value.words[-1])), ")")
         if isinstance(value, Verbatim):
             return value.text
         if isinstance(value, SymTuple):
             parts, msg = [self._format_value(item, names) for item in value.items], self.dests.removesuffix(".dests")
-            is_given = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (
-                "i" if msg == "msg" else f"{msg}.sender"
-            )
+            sender = "i" if msg == "msg" else f"{msg}.sender"
+            is_given = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (sender)
             return msg if value.kind is Message and is_given else format_record(value.kind, parts)
         if isinstance(value, Maybe):
-            return lay_out(
-                f"(IF {self._format_term(value.test, names)}",
-                f"THEN {self._format_value(value.value, names)}",
-                'ELSE "none")',
-            )
+            test, inside = self._format_term(value.test, names), self._format_value(value.value, names)
+            return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
@@ -238,10 +215,8 @@ class DefinitionWriter:
                 raise Unsupported("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
             return enclose("Listed(", self._format_value(SymCollection(set, value.branches), names), ")")
         if not value.vector and value.kind is tuple:
-            return (
-                join_with(" \\o", [self._format_sequence(branch.freshen(), names) for branch in value.branches])
-                or "<<>>"
-            )
+            sequences = [self._format_sequence(branch.freshen(), names) for branch in value.branches]
+            return join_with(" \\o", sequences) or "<<>>"
         if not value.vector:
             return join_with(" \\cup", [self._format_set(branch.freshen(), names) for branch in value.branches]) or "{}"
         (p,), _, item, _ = value.branches[0].freshen()
@@ -255,29 +230,25 @@ class DefinitionWriter:
     def _format_sequence(self, branch: Branch, names: Names) -> str:
         if not branch.bound:
             one = enclose("<<", self._format_value(branch.item, names), ">>")
-            return (
-                one
-                if branch.test is f.TRUE
-                else lay_out(f"(IF {self._format_term(branch.test, names)}", f"THEN {one}", "ELSE <<>>)")
-            )
+            if branch.test is smt.TRUE:
+                return one
+            return lay_out(f"(IF {self._format_term(branch.test, names)}", f"THEN {one}", "ELSE <<>>)")
         if branch.ahead is None:
             return enclose("Listed(", self._format_set(branch, names), ")")
         queue, shape = self._find_queue(branch.ahead)
         names = {**names, **dict(zip(branch.bound, key_expressions(shape.item, "item_"), strict=True))}
-        has = f.Symbol(branch.ahead.name.removesuffix(".ahead"), tuple(x.sort for x in branch.bound), BOOL)(
-            *branch.bound
-        )
-        if tests := [part for part in f.conjuncts(branch.test) if part is not has]:
-            queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(f.and_(*tests), names), tail=")")
+        sorts = tuple(x.sort for x in branch.bound)
+        has = smt.Symbol(branch.ahead.name.removesuffix(".ahead"), sorts, BOOL)(*branch.bound)
+        if tests := [part for part in smt.conjuncts(branch.test) if part is not has]:
+            queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(smt.and_(*tests), names), tail=")")
         stored = arbitrary_value(shape, has.data.name).branches[0]
         item = self._format_value(branch.item, names)
-        if item == self._format_value(
-            stored.item, {**names, **{x: names[y] for x, y in zip(stored.bound, branch.bound, strict=True)}}
-        ):
+        renamed = {x: names[y] for x, y in zip(stored.bound, branch.bound, strict=True)}
+        if item == self._format_value(stored.item, {**names, **renamed}):
             return queue
         return lay_out(f"Each({queue}, LAMBDA item_ :", item, tail=")")
 
-    def _find_queue(self, ahead: f.Symbol) -> tuple[str, Any]:
+    def _find_queue(self, ahead: smt.Symbol) -> tuple[str, Any]:
         """Return the expression and the shape of the collection to which a function belongs."""
         path = next(path for path in self.roots if f"{ahead.name}.".startswith(f"{path}."))
         text, shape = self.roots[path]
@@ -291,13 +262,13 @@ class DefinitionWriter:
         test, item = self._format_term(branch.test, names), self._format_value(branch.item, names)
         if not bound:
             one = enclose("{", item, "}")
-            return one if branch.test is f.TRUE else lay_out(f"(IF {test}", f"THEN {one}", "ELSE {})")
+            return one if branch.test is smt.TRUE else lay_out(f"(IF {test}", f"THEN {one}", "ELSE {})")
         pattern = names[bound[0]] if len(bound) == 1 else f"<<{', '.join(names[x] for x in bound)}>>"
         chosen = " \\X ".join(DOMAINS[x.sort] for x in bound)
         whole = re.fullmatch(rf"{pattern} \\in ([\w.]+(\[(i|packet.to)\])?)", test)
         if whole and len(bound) == 1:
             chosen = whole[1]
-        elif branch.test is not f.TRUE:
+        elif branch.test is not smt.TRUE:
             chosen = lay_out(f"{{{pattern} \\in {chosen} :", test, tail="}")
         return chosen if item == pattern else lay_out(enclose("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
 
@@ -320,10 +291,9 @@ class DefinitionWriter:
         return enclose("(", text, ")") if loose or not (atom or of_junction) else text
 
     def _extract_helper(self, term: Term, names: Names) -> str:
-        params = {
-            x: f.variable(f"p{i}", x.sort) for i, x in enumerate(x for x in term.free if x not in self.free_names)
-        }
-        general = f.substitute(term, params)
+        bound = (x for x in term.free if x not in self.free_names)
+        params = {x: smt.variable(f"p{i}", x.sort) for i, x in enumerate(bound)}
+        general = smt.substitute(term, params)
         if general not in self._helpers:
             inner = self._name_variables(list(params.values()), self.free_names)
             body = self._format_term(general, inner)
@@ -337,9 +307,8 @@ class DefinitionWriter:
         if op in ("const", "var"):
             return names[term] if op == "var" else str(term.data).upper()
         if op == "not" and args[0].op in ("=", "<="):
-            return join_with(
-                " #" if args[0].op == "=" else " >", [self._format_operand(x, names) for x in args[0].args]
-            )
+            sign = " #" if args[0].op == "=" else " >"
+            return join_with(sign, [self._format_operand(x, names) for x in args[0].args])
         if isinstance(term.data, Binder) or (op == "not" and args[0].op == "exists"):
             return self._format_quantifier(term, names)
         parts = [self._format_operand(x, names, op in ("and", "or", "ite", "max", "min")) for x in args]
@@ -356,13 +325,14 @@ class DefinitionWriter:
 
     def _format_quantifier(self, term: Term, names: Names) -> str:
         if term.op == "greatest":
-            numbers = SymCollection(set, tuple(Branch(*case) for case in f.maximum_candidates(term)))
+            numbers = SymCollection(set, tuple(Branch(*case) for case in smt.maximum_candidates(term)))
             return enclose("Greatest(", self._format_value(numbers, names), ")")
-        bound, body = f.open_binder(term.args[0] if term.op == "not" else term)
+        bound, body = smt.open_binder(term.args[0] if term.op == "not" else term)
         if term.op == "group":
             return self._format_set(Branch(bound, body, bound[0]), names)
         if term.op == "sum":
-            return enclose("Sum(", self._format_set(Branch(bound, f.TRUE, SymTuple(tuple, (body, *bound))), names), ")")
+            summands = Branch(bound, smt.TRUE, SymTuple(tuple, (body, *bound)))
+            return enclose("Sum(", self._format_set(summands, names), ")")
         if body.op == "apply" and body.args == bound and body.data.name in self.roots:
             text, shape = self.roots[body.data.name]
             if isinstance(shape, Entries):
@@ -371,14 +341,14 @@ class DefinitionWriter:
         ranges = ", ".join(f"{names[x]} \\in {DOMAINS[x.sort]}" for x in bound)
         if term.op == "exists":
             return lay_out(f"\\E {ranges} :", self._format_term(body, names))
-        *given, last = f.conjuncts(body)
-        sides = [*([f.and_(*given)] if given else []), f.not_(last)]
+        *given, last = smt.conjuncts(body)
+        sides = [*([smt.and_(*given)] if given else []), smt.not_(last)]
         return lay_out(f"\\A {ranges} :", join_with(" =>", [self._format_operand(x, names, True) for x in sides]))
 
     def _format_application(self, term: Term, args: list[str]) -> str:
-        if term is f.FIRST_PROCESS or term.data == f.PROCESS_OF:
+        if term is smt.FIRST_PROCESS or term.data == smt.PROCESS_OF:
             return f"Numbered({args[0]})" if args else "1"
-        if term is f.PROCESS_COUNT or term.data == f.RANK:
+        if term is smt.PROCESS_COUNT or term.data == smt.RANK:
             return args[0] if args else "Cardinality(Procs)"
         if term.data == MEMBER:
             return f"{args[1]} \\in {args[0]}"
@@ -391,6 +361,5 @@ class DefinitionWriter:
 def _sorts_as_in_python(value: Value) -> bool:
     if isinstance(value, SymCollection):
         return value.vector and _sorts_as_in_python(value.branches[0].item)
-    return isinstance(value, Term) or (
-        isinstance(value, SymTuple) and value.kind is tuple and all(map(_sorts_as_in_python, value.items))
-    )
+    is_tuple = isinstance(value, SymTuple) and value.kind is tuple
+    return isinstance(value, Term) or (is_tuple and all(map(_sorts_as_in_python, value.items)))

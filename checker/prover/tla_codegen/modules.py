@@ -1,7 +1,8 @@
 """Generates a TLA+ module for a model, from the same formulas that Z3 gets.
 
-A direct model (no buffers, relays or signals) extends CausalSystem; any other extends CausalTransport. Under semantic
-order, each step is also an event that names the earlier event on which it depends.
+A direct model (no buffers, relays or signals) extends CausalSystem. Any other extends CausalTransport, and each of its
+methods becomes an operator that returns a set of steps. Under semantic order, each step is also an event that names the
+earlier event on which it depends.
 """
 
 from __future__ import annotations
@@ -9,12 +10,15 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import suppress
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
 from precede.checker.tlc.custom_specs import GENERATED_MARKER
 from precede.models import Model
-from ..symexec import values as v
+from ..smt import terms as smt
+from ..smt.solver import is_valid
+from ..symexec import values as sym
 from ..symexec.algorithm import (
     CONTROL,
     DEPENDS_ON,
@@ -28,11 +32,83 @@ from ..symexec.algorithm import (
     translate_direct,
 )
 from ..symexec.interpreter import Interpreter
-from ..symexec.shapes import AnyOrder, arbitrary_value, get_part, walk_shapes
-from ..symexec.values import Unsupported, Value
-from . import tla_semantic as semantic
-from .expressions import SEPARATOR, DefinitionWriter, is_unchanged, state_variables
-from .transport import TransportModule
+from ..symexec.prompt_protocol import simplify_without_self_sends
+from ..symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
+from ..symexec.shapes import AnyOrder, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
+from ..symexec.values import Branch, SymCollection, Unsupported, Value
+from . import expressions
+from .expressions import SEPARATOR, DefinitionWriter, RecordType, Verbatim, is_unchanged, quote, state_variables
+
+EVENTS_VARIABLE = r"VARIABLE events \* events[i]: the events of process i, with their dependencies"
+EVENTS_INIT = "\n    /\\ events = [i \\in Procs |-> <<>>]"
+SEMANTIC_NUMBERS = r"""(* The numbers that an entry of a set can have: those of messages and of events. *)
+Numbers == (0..MaxSends) \cup UNION {0..(Len(events[i]) + 1) : i \in Procs}"""
+EVENT_OPERATORS = r"""(* The events on which the next event of i may depend; 0 stands for none. *)
+Earlier(i) == 0..Len(events[i])
+
+Happens(i, event_) == events' = [events EXCEPT ![i] = Append(@, event_)]"""
+
+
+class ActionText(NamedTuple):
+    """An action's comment, the name of its guard, its parameters, the acting process, and its first lines."""
+
+    comment: str
+    guard: str
+    parameters: str
+    me: str
+    text: str
+
+
+SEMANTIC_ACTIONS = {
+    "send": ActionText(
+        "process i sends msg, and the copy to `to' carries Control.", "CanSend", "i, msg, dependsOn", "i",
+        r"""Send(i, Dests) ==
+    LET msg == NextMessage(i, Dests) IN \E dependsOn \in Earlier(i) :
+    /\ MaySend(i) /\ CanSend(i, msg, dependsOn)
+    /\ Transmit(msg, LAMBDA to : Control(i, msg, dependsOn, to))
+    /\ Happens(i, SendEvent(msg, dependsOn))""",
+    ),
+    "receive": ActionText(
+        "a packet waits until it is Ready, and is delivered then.", "CanReceive", "packet, dependsOn", "packet.to",
+        r"""Ready(packet) == \E dependsOn \in Earlier(packet.to) : CanReceive(packet, dependsOn)
+
+ReceivePacket(packet) == \E dependsOn \in Earlier(packet.to) :
+    /\ CanReceive(packet, dependsOn) /\ ChannelAllows(packet, Ready)
+    /\ Deliver(packet)
+    /\ Happens(packet.to, DeliveryEvent(packet.msg, dependsOn))""",
+    ),
+    "internal": ActionText(
+        "an event of process i that sends and delivers nothing.", "CanHappen", "i, dependsOn", "i",
+        r"""Internal(i) == \E dependsOn \in Earlier(i) :
+    /\ CanHappen(i, dependsOn)
+    /\ Happens(i, InternalEvent(dependsOn))
+    /\ UNCHANGED systemVars""",
+    ),
+}  # fmt: skip
+SEMANTIC_PROPERTIES = r"""TypeOK == SystemTypeOK /\ AreEvents(events, Procs)
+
+MayBeDelivered(msg, i) == MustPrecede(events, msg, i) \subseteq DeliveredAt(past[i], i)
+
+(* It takes the place of CausalOrder. *)
+SemanticOrder ==
+    \A i \in Procs : \A s_ \in past[i].sent : IsDelivered(s_, i) => MayBeDelivered(s_.msg, i)
+
+Semantic == INSTANCE SemanticMulticast
+ImplementsSemanticMulticast == Semantic!SafeSpec
+
+NoNeedlessDelay == \A packet \in network : MayBeDelivered(packet.msg, packet.to) => Ready(packet)
+NotStuck == NeverStuck(Ready)"""
+
+
+def _adapt_to_semantic_order(causal: str, has_internal: bool) -> str:
+    """Adapt Next, fairness and the properties from causal order to semantic order."""
+    text = causal.partition("TypeOK ==")[0] + SEMANTIC_PROPERTIES
+    if not has_internal:
+        return text
+    text = text.replace("\n\nFairness ==", "\n    \\/ \\E i \\in Procs : Internal(i)\n\nFairness ==")
+    text = text.replace("/\\ Fairness", "/\\ Fairness /\\ \\A i \\in Procs : WF_vars(Internal(i))")
+    return text + " \\/ \\E i \\in Procs : ENABLED Internal(i)"
+
 
 HELPERS = {
     "Numbers": "(* The numbers that an entry of a set can have. *)\nNumbers == 0..MaxSends",
@@ -84,22 +160,18 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
     helpers = HELPERS
     if loaded.model.semantic:
-        standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": semantic.SEMANTIC_NUMBERS}
-    chosen = [
-        *(id + letter for id, letter in loaded.readings.items()),
-        *(f"{n}={x}" for n, x in loaded.settings.items()),
-    ]
+        standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": SEMANTIC_NUMBERS}
+    chosen = [id + letter for id, letter in loaded.readings.items()]
+    chosen += [f"{n}={x}" for n, x in loaded.settings.items()]
     about = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *chosen]), flags=re.ASCII)
+    declaration = f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"
     head = [
         f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {about}.\n"
         f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}",
         'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
         + '\n       /\\ Load = "unicast"' * (bounds.dests == "unicast" and not loaded.model.direct),
-        *(
-            [f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"]
-            * bool(module.variables)
-        ),
-        *[semantic.EVENTS_VARIABLE] * loaded.model.semantic,
+        *([declaration] * bool(module.variables)),
+        *[EVENTS_VARIABLE] * loaded.model.semantic,
         f"vars == <<{', '.join([module.base_variables, *['events'] * loaded.model.semantic, *module.variables])}>>",
     ]
     return "\n\n".join([*head, *(text for word, text in helpers.items() if word in body), body]) + f"\n{'=' * 79}\n"
@@ -122,9 +194,8 @@ class _DirectModule:
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
         given = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
-        return DefinitionWriter(roots, given, f"{msg}.dests", self.variables).format_definition(
-            f"{name}({parameters})", value
-        )
+        writer = DefinitionWriter(roots, given, f"{msg}.dests", self.variables)
+        return writer.format_definition(f"{name}({parameters})", value)
 
     def _define_action(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
         """Yield the new value of each variable that the step changes, and then the action, which begins with `text`."""
@@ -138,37 +209,29 @@ class _DirectModule:
         yield text
 
     def definitions(self) -> Iterator[str]:
-        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + semantic.EVENTS_INIT * self.model.semantic
+        algorithm, init = self.algorithm, "Init ==\n    /\\ SystemInit" + EVENTS_INIT * self.model.semantic
         for variable, (indexes, _, _) in self.variables.items():
             yield self._define(f"{variable}_at_start", "i", get_part(algorithm.start.state, indexes))
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
         yield init
         yield from self._semantic_actions() if self.model.semantic else self._causal_actions()
-        with suppress(
-            Unsupported
-        ):  # the model states no facts, or none that can be translated: TLC leaves Minimality out
-            yield from [
-                self._define(
-                    "StateFacts", "i", self._evaluate_facts("state_facts", arbitrary_value(algorithm.state, STATE))
-                ),
-                self._define(
-                    "PacketFacts",
-                    "packet",
-                    self._evaluate_facts("packet_facts", symbolic_packet(algorithm.control, TO)),
-                ),
-                MINIMALITY,
-            ]
+        # If the model states no facts, or none that can be translated, TLC leaves Minimality out.
+        with suppress(Unsupported):
+            of_state = self._evaluate_facts("state_facts", arbitrary_value(algorithm.state, STATE))
+            state_facts = self._define("StateFacts", "i", of_state)
+            of_packet = self._evaluate_facts("packet_facts", symbolic_packet(algorithm.control, TO))
+            yield from [state_facts, self._define("PacketFacts", "packet", of_packet), MINIMALITY]
 
     def _semantic_actions(self) -> Iterator[str]:
-        yield semantic.EVENT_OPERATORS
+        yield EVENT_OPERATORS
         for action in self.algorithm.actions[1:]:
-            comment, guard, parameters, me, text = semantic.SEMANTIC_ACTIONS[action.name]
+            comment, guard, parameters, me, text = SEMANTIC_ACTIONS[action.name]
             yield f"{SEPARATOR}\n(* {action.name}: {comment} *)"
             yield self._define(guard, parameters, action.guard)
             if action.name == "send":
                 yield self._define("Control", f"{parameters}, to", action.control)
             yield from self._define_action(action, parameters, me, text)
-        yield f"{SEPARATOR}\n{semantic._semantic_specification(SYSTEM, bool(self.algorithm.internal))}"
+        yield f"{SEPARATOR}\n{_adapt_to_semantic_order(SYSTEM, bool(self.algorithm.internal))}"
 
     def _causal_actions(self) -> Iterator[str]:
         algorithm = self.algorithm
@@ -181,6 +244,124 @@ class _DirectModule:
         yield from self._define_action(algorithm.receive, "packet", "packet.to", RECEIVE)
         yield f"{SEPARATOR}\n{SYSTEM}"
 
-    def _evaluate_facts(self, method: str, argument: Value) -> v.SymCollection:
+    def _evaluate_facts(self, method: str, argument: Value) -> sym.SymCollection:
         run = Interpreter()
         return run.to_set(run.call(run.attribute(self.model, method), [argument], {}))
+
+
+TAKE_STEP = r"""(* Process i takes a step; before_ is its past, athand_ has arrived there, net_ stays in transit. *)
+TakeStep(i, step_, before_, athand_, net_) ==
+    LET Wire_(p_) ==
+            IF "message" \in DOMAIN p_
+            THEN Packet(i, p_.to, CHOOSE s_ \in before_.sent \cup AllSent : s_.msg = p_.message, p_.control)
+            ELSE Signal(i, p_.to, p_.control)
+        Out_(to) == Each(SelectSeq(step_.packets, LAMBDA p_ : p_.to = to), Wire_)
+    IN  /\ network' = With(net_, i, Out_)
+        /\ DeliverFrom(i, before_, athand_, step_.delivered)"""
+TRANSPORT_SYSTEM = r"""StepsFor(packet) == IF IsSignal(packet) THEN SignalSteps(packet) ELSE ReceiveSteps(packet)
+Ready(packet) == StepsFor(packet) # {}
+
+Send(i, Dests) ==
+    LET msg == NextMessage(i, Dests) IN
+    /\ MaySend(i)
+    /\ \E step_ \in SendSteps(i, msg) : TakeStep(i, step_, AfterSend(past[i], msg), held[i], network)
+
+ReceivePacket(packet) ==
+    LET i == packet.to IN
+    /\ ChannelAllows(packet, Ready)
+    /\ \E step_ \in StepsFor(packet) : TakeStep(i, step_, past[i], HeldWith(i, packet), Without(packet))
+
+Receive(i) == \E packet \in AllInTransit : packet.to = i /\ ~IsSignal(packet) /\ ReceivePacket(packet)
+ReceiveSignal(i) == \E packet \in AllInTransit : packet.to = i /\ IsSignal(packet) /\ ReceivePacket(packet)
+Internal(i) == \E step_ \in InternalSteps(i) : TakeStep(i, step_, past[i], held[i], network)
+
+Move == \E i \in Procs : Receive(i) \/ ReceiveSignal(i) \/ Internal(i)
+Next == Move \/ \E i \in Procs : \E Dests \in DestinationSets(i) : Send(i, Dests)
+
+Fairness ==
+    /\ \A i \in Procs : WF_vars(Internal(i))
+    /\ \A i \in Procs, to \in Procs :
+        /\ \A number \in 1..MaxSendsPerProcess : WF_vars(\E packet \in Copies(i, number, to) : ReceivePacket(packet))
+        /\ WF_vars(\E packet \in Signals(i, to) : ReceivePacket(packet))
+
+Spec == Init /\ [][Next]_vars /\ Fairness
+
+TypeOK == TransportTypeOK
+NoNeedlessDelay ==
+    NeverHeldNeedlessly(Ready, LAMBDA i, s_ : \E step_ \in InternalSteps(i) : s_.msg \in step_.delivered)
+NotStuck == AllDelivered \/ ENABLED Move
+Integrity == NothingTwice"""
+PARAMETERS = {"start": "i", "send": "i, msg", "receive": "packet", SIGNAL: "packet", "internal": "i"}
+
+
+class TransportModule:
+    """The `variables` and the definitions of the module for a model, under the load and the channels of `bounds`."""
+
+    base, base_variables = "CausalTransport", "transportVars"
+
+    def __init__(self, model: Model, bounds: Bounds) -> None:
+        self.protocol, self.is_fifo = translate_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
+        if bounds.self_addressed == "forbidden":
+            self.protocol = simplify_without_self_sends(model, bounds.dests, self.protocol)
+        self.variables = state_variables(self.protocol.state)
+
+    def definitions(self) -> Iterator[str]:
+        """Yield the definitions. Raises Unsupported."""
+        (start, *handlers), init, take = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE_STEP
+        for variable, (indexes, _, _) in self.variables.items():
+            initial = get_part(start.moves[0].state, indexes)
+            yield self._create_writer(start).format_definition(f"{variable}_at_start(i)", initial)
+            init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
+            take += f"\n        /\\ {variable}' = [{variable} EXCEPT ![i] = step_.state.{variable}]"
+        yield init
+        yield f"{SEPARATOR}\n(* Each method of the model, as the set of the steps that it gives. *)"
+        kinds = []
+        for handler in handlers:
+            number = "" if handler.kind is None else handler.kind + 1
+            head = f"{handler.name.title()}Steps{number}({PARAMETERS[handler.name]})"
+            writer = self._create_writer(handler)
+            steps = (Branch(move.bound, move.guard, self._step_record(handler, move, writer)) for move in handler.moves)
+            yield writer.format_definition(head, SymCollection(set, tuple(steps)), handler.choices)
+            if handler.kind is not None:
+                kinds.append(f"{self._format_kind_test(handler.kind, handler)} -> {head}")
+        yield "SignalSteps(packet) ==" + ("\n    CASE " + "\n      [] ".join(kinds) if kinds else " {}")
+        yield f"{SEPARATOR}\n{take}\n\n{TRANSPORT_SYSTEM}"
+
+    def _create_writer(self, handler: Handler) -> DefinitionWriter:
+        me, msg = ("packet.to", "packet.msg") if PARAMETERS[handler.name] == "packet" else ("i", "msg")
+        roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
+        roots[CONTROL] = "packet.control", self.protocol.control
+        if handler.kind is not None:
+            roots[SIGNAL] = "packet.control", self.protocol.signals[handler.kind]
+        given = {ME: me, FROM: "packet.from", SENDER: f"{msg}.sender", NUMBER: f"{msg}.number"}
+        return DefinitionWriter(roots, given, f"{msg}.dests", self.variables)
+
+    def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> sym.SymTuple:
+        to_one = [x.branch._replace(test=smt.and_(x.branch.test, smt.eq(x.to, TO))) for x in move.transmissions]
+        if self.is_fifo and not sym.is_ordered(move.packets) and not is_valid(smt.not_(sym.has_several(to_one))):
+            what = "a step may transmit several packets to one process, and their order is not known"
+            raise Unsupported(what, "use --channel unordered").at(handler.location)
+        values = (
+            Verbatim(writer.roots[path][0]) if is_unchanged(shape, path, move.cells) else get_part(move.state, indexes)
+            for indexes, path, shape in self.variables.values()
+        )
+        state = sym.SymTuple(RecordType(tuple(self.variables)), tuple(values))
+        delivered = SymCollection(set, tuple(sym.branches(move.delivered)))
+        return sym.SymTuple(RecordType(("state", "packets", "delivered")), (state, move.packets, delivered))
+
+    def _format_kind_test(self, kind: int, handler: Handler) -> str:
+        texts = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
+        shared = [expression for expression in texts[kind] if all(expression in other for other in texts)]
+        if sum(all(other[expression] == texts[kind][expression] for expression in shared) for other in texts) > 1:
+            what = "TLC cannot tell the kinds of signals apart"
+            raise Unsupported(what, 'begin each with a text, as in ("ack", t)').at(handler.location)
+        return " /\\ ".join(f"{expression} = {texts[kind][expression]}" for expression in shared) or "TRUE"
+
+
+def _constant_fields(shape: Shape, expression: str) -> Iterator[tuple[str, str]]:
+    if isinstance(shape, Fixed):
+        yield expression, quote(shape.value)
+    for part, selector in (
+        zip(shape.parts, expressions.selectors(shape), strict=True) if isinstance(shape, Fields) else ()
+    ):
+        yield from _constant_fields(part, expression + selector)

@@ -16,10 +16,10 @@ from types import SimpleNamespace
 
 from precede.checker.prover.invariants.base.sampling import Samples
 from precede.checker.prover.invariants.network.sampling import bind_queue_heads, evaluate_steps
-from precede.checker.prover.smt import terms as f
+from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.evaluation import Interpretation
 from precede.checker.prover.symexec import shapes
-from precede.checker.prover.symexec import values as v
+from precede.checker.prover.symexec import values as sym
 from precede.checker.prover.symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.concrete import field_values, tabulate
@@ -27,13 +27,13 @@ from precede.checker.prover.symexec.operators import Slice
 from precede.checker.prover.symexec.queue_scans import ScanInterpreter
 from precede.checker.prover.symexec.scopes import OneShotIterator
 from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
-from precede.checker.prover.symexec.strings import SymString, Words
+from precede.checker.prover.symexec.values import SymString, Words
 from precede.models import Message, Packet
 
-INT, PROCESS = Scalar(f.INT), Scalar(f.PROCESS)
+INT, PROCESS = Scalar(smt.INT), Scalar(smt.PROCESS)
 VECTOR, PAIR = Vector(tuple, INT), Fields(tuple, (PROCESS, INT))
 ARGUMENTS = Fields(tuple, (
-    Fixed(f.PROCESS_COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
+    Fixed(smt.PROCESS_COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
     Entries(frozenset, PROCESS), Entries(frozenset, PAIR), Entries(tuple, PAIR),
 ))  # fmt: skip
 NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 1)
@@ -107,7 +107,7 @@ def random_arguments(random):
 def obligations_hold(handler, world):
     bind_queue_heads(handler, world)
     formulas = (one.formula for one in handler.obligations)
-    return all(world.evaluate(f.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
+    return all(world.evaluate(smt.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
 
 
 def instances(branch, world, at):
@@ -122,23 +122,23 @@ def instances(branch, world, at):
 
 def matches(value, real, world, at, typed=True):
     """Return whether a symbolic value denotes the Python value."""
-    if isinstance(value, f.Term):
+    if isinstance(value, smt.Term):
         return world.evaluate(value, at) == real and (
-            not typed or type(real) is (bool if value.sort == f.BOOL else int)
+            not typed or type(real) is (bool if value.sort == smt.BOOL else int)
         )
-    if isinstance(value, v.Maybe):
+    if isinstance(value, sym.Maybe):
         return matches(value.value, real, world, at, typed) if world.evaluate(value.test, at) else real is None
-    if isinstance(value, v.TruthOnly):
+    if isinstance(value, sym.TruthOnly):
         return bool(world.evaluate(value.test, at)) == bool(real)
     if isinstance(value, SymString):
         return Words(value.words).select([world.evaluate(test, at) for test in value.tests]) == real
     if isinstance(value, Slice):
         return matches(value.items(), real, world, at, typed)
-    if not isinstance(value, v.SymTuple | v.SymCollection):
+    if not isinstance(value, sym.SymTuple | sym.SymCollection):
         return value == real
-    if typed and value.kind not in (type(real), object, v.Keys, v.Mixed):
+    if typed and value.kind not in (type(real), object, sym.Keys, sym.Mixed):
         return False
-    if isinstance(value, v.SymTuple):
+    if isinstance(value, sym.SymTuple):
         parts = real if isinstance(real, list) else field_values(real)
         return len(parts) == len(value.items) and all(
             matches(item, part, world, at, typed) for item, part in zip(value.items, parts, strict=True)
@@ -168,10 +168,10 @@ def collection_matches(value, real, world, at, typed):
 
 
 def compare_function(source, random, inputs=12):
-    """Count the outcomes of the function `code` on random inputs. Raises Unsupported, or AssertionError at a difference."""
+    """Count the outcomes of the function `code` on random inputs. Raises Unsupported; AssertionError on a mismatch."""
     code, run = load(source).code, ScanInterpreter("multicast", ("generated.py", 1))
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
-    if is_lazy := isinstance(value.value if isinstance(value, v.Maybe) else value, OneShotIterator):
+    if is_lazy := isinstance(value.value if isinstance(value, sym.Maybe) else value, OneShotIterator):
         value = run.iterate(value)
     handler = SimpleNamespace(obligations=run.obligations, choices=run.choices.made.values())
     recorder, outcomes = IntegerRecorder(source), Counter()
@@ -237,9 +237,13 @@ def replay(protocol, start, packet, real):
         for move in handler.moves:
             for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), world, Samples()):
                 so_far = () if raised else delivered + more
-                if not move.then and not raised and (after, so_far) == (real.state, real.delivered):
+                if not move.next_loop and not raised and (after, so_far) == (real.state, real.delivered):
                     return True
-                if move.then and (raised or so_far == real.delivered[: len(so_far)]) and (after, so_far) not in seen:
+                if (
+                    move.next_loop
+                    and (raised or so_far == real.delivered[: len(so_far)])
+                    and (after, so_far) not in seen
+                ):
                     seen.add((after, so_far))
-                    todo.append((move.then, after, so_far))
+                    todo.append((move.next_loop, after, so_far))
     raise AssertionError((start, packet, real))

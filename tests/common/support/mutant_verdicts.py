@@ -8,7 +8,7 @@ from collections import defaultdict
 from contextlib import suppress
 from functools import cache
 
-from precede.checker.prover.invariants.base.houdini import ATTEMPTS
+from precede.checker.prover.invariants.base.houdini import RESOURCE_LIMITS
 from precede.checker.prover.smt import terms
 from precede.checker.prover.smt.small_scope import SmallScope
 from precede.checker.prover.smt.solver import check_implication
@@ -17,7 +17,7 @@ from precede.proofs.framework.solver import Undecided
 PROVED, KILLED, UNDECIDED = "proved", "killed", "undecided"
 
 
-def verdict_on(theory, properties, original, attempts=ATTEMPTS):
+def verdict_on(theory, properties, original, attempts=RESOURCE_LIMITS):
     """Return PROVED, KILLED or UNDECIDED for the conditions in `theory`; `original` is the Outcome of a proof."""
     uses, verdict = defaultdict(dict), PROVED
     for condition, used in original.uses.items():

@@ -8,33 +8,14 @@ sets, and test_clocks.py cross-checks the axioms against real runs.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from functools import cache
 from typing import NamedTuple
 
-from ...smt.terms import (  # fmt: skip
-    FIRST_PROCESS,
-    INT,
-    ONE,
-    PROCESS,
-    PROCESS_COUNT,
-    RANK,
-    ZERO,
-    Symbol,
-    Term,
-    and_,
-    arithmetic,
-    eq,
-    exists,
-    forall,
-    implies,
-    ite,
-    le,
-    lt,
-    not_,
-    or_,
-    plus,
-    variable,
-)
+from precede.models import Message
+from ...smt import terms as smt
+from ...smt.evaluation import Tables
+from ...smt.terms import INT, ONE, PROCESS, RANK, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, lt, plus
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
 
 CLOCK = Symbol("clock", (PROCESS, INT, PROCESS), INT)
@@ -46,8 +27,8 @@ COUNT_TO = Symbol("amount", (PROCESS, INT, PROCESS), INT)
 
 COUNTERS = frozenset({LATEST, COUNT_TO})
 
-k, q, d = (variable(name, PROCESS) for name in "kqd")
-t, u = (variable(name, INT) for name in "tu")
+k, q, d = (smt.variable(name, PROCESS) for name in "kqd")
+t, u = (smt.variable(name, INT) for name in "tu")
 
 
 def within(number: Term, top: Term) -> Term:
@@ -57,7 +38,7 @@ def within(number: Term, top: Term) -> Term:
 
 def maximum(a: Term, b: Term) -> Term:
     """Return the term max(a, b)."""
-    return arithmetic("max", a, b)
+    return smt.arithmetic("max", a, b)
 
 
 class SymbolicPast(NamedTuple):
@@ -123,10 +104,8 @@ class SymbolicPast(NamedTuple):
 
 def past_symbols(holder: str) -> list[Symbol]:
     """Return the uninterpreted functions for the past of a state or of a copy (the `holder`)."""
-    return [
-        Symbol(f"{name} of {holder}", (PROCESS,) * n, INT)
-        for name, n in zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)
-    ]
+    arities = zip(SymbolicPast._fields, (1, 2, 2, 1), strict=True)
+    return [Symbol(f"{name} of {holder}", (PROCESS,) * n, INT) for name, n in arities]
 
 
 def define_past(holder: str, past: SymbolicPast) -> dict[Symbol, Term]:
@@ -144,14 +123,14 @@ PAST_AFTER = {
 """The past of ME after each step."""
 
 BROADCAST_DEFINITIONS = {
-    DEST: and_(le(ONE, DEST.axes[1]), not_(eq(DEST.axes[0], DEST.axes[2]))),
+    DEST: and_(le(ONE, DEST.axes[1]), smt.not_(eq(DEST.axes[0], DEST.axes[2]))),
     **{symbol: ite(eq(DEST.axes[0], DEST.axes[2]), ZERO, DEST.axes[1]) for symbol in (LATEST, COUNT_TO)},
 }
 """Closed forms of these functions if every message is a broadcast."""
 
 COUNTER_AXIOMS = [
-    forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d))))),
-    forall([k, t, d], implies(le(ZERO, t), or_(
+    forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), smt.not_(eq(k, d))))),
+    forall([k, t, d], implies(le(ZERO, t), smt.or_(
         eq(LATEST(k, t, d), ZERO), and_(within(LATEST(k, t, d), t), DEST(k, LATEST(k, t, d), d))))),
     forall([k, t, u, d], implies(and_(DEST(k, u, d), le(u, t)), le(u, LATEST(k, t, d)))),
     forall([k, t, d], implies(le(ZERO, t), and_(
@@ -176,16 +155,16 @@ def last_missing(k: Term, t: Term) -> Term:
     return and_(eq(t, COPY_PAST.latest(k, ME)), lt(STATE_PAST.known(k), t), COPY_PAST.required(k, t, ME))
 
 
-def axioms(step: str, load: str) -> list[Term]:
+def step_axioms(step: str, load: str) -> list[Term]:
     """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive`, or any other.
 
     At `receive`, a copy to ME is not yet delivered. `load` is unicast, multicast or broadcast. No message goes to its
     own sender.
     """
     found = [
-        forall([k], within(RANK(k), PROCESS_COUNT)),
+        forall([k], within(RANK(k), smt.PROCESS_COUNT)),
         forall([k, q], implies(and_(le(RANK(k), RANK(q)), le(RANK(q), RANK(k))), eq(k, q))),
-        le(RANK(FIRST_PROCESS), ONE),
+        le(RANK(smt.FIRST_PROCESS), ONE),
         *([] if load == "broadcast" else COUNTER_AXIOMS),
     ]
     if load == "unicast":
@@ -204,7 +183,7 @@ def axioms(step: str, load: str) -> list[Term]:
         forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
     ]
     if step == "send":
-        return [*found, exists([d], DEST(ME, NUMBER, d))]
+        return [*found, smt.exists([d], DEST(ME, NUMBER, d))]
     knows_all = forall([k], le(before.known(k), here.known(k)))
     return [
         *found,
@@ -215,3 +194,41 @@ def axioms(step: str, load: str) -> list[Term]:
         implies(DELIVERABLE, forall([k], le(before.covered(k, ME), here.known(k)))),
         implies(knows_all, forall([k], le(before.followed(k), here.followed(k)))),
     ]
+
+
+LATEST_IN = Symbol("latest in group", (PROCESS, INT, smt.GROUP), INT)
+"""latest(k, t, g): the number of the latest of the first t messages of k in the group g; 0 if there is none."""
+COUNT_IN = Symbol("amount in group", (PROCESS, INT, smt.GROUP), INT)
+"""count_in(k, t, g): how many of the first t messages of k are in the group g."""
+g = smt.variable("g", smt.GROUP)
+
+
+@cache
+def group_axioms(step: str) -> list[Term]:
+    """Return the axioms of the group counters. They mirror those of the counters per destination."""
+    latest, amount, own = LATEST_IN(k, t, g), COUNT_IN(k, t, g), smt.message_group(k, u)
+    found = [
+        forall([k, t, g], implies(le(ZERO, t), smt.or_(
+            eq(latest, ZERO), and_(within(latest, t), eq(smt.message_group(k, latest), g))))),
+        forall([k, t, u], implies(within(u, t), le(u, LATEST_IN(k, t, own)))),
+        forall([k, t, g], implies(le(ZERO, t), and_(le(ZERO, amount), eq(eq(amount, ZERO), eq(latest, ZERO))))),
+        forall([k, t, u, g], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
+            le(amount, COUNT_IN(k, u, g)), le(latest, u)))),
+    ]  # fmt: skip
+    if step in ("send", "receive"):
+        sender, past = (ME, STATE_PAST) if step == "send" else (SENDER, COPY_PAST)
+        before = COUNT_IN(sender, past.known(sender), g)
+        after = smt.ite(eq(g, smt.message_group(sender, NUMBER)), smt.plus(before, 1), before)
+        found.append(forall([g], eq(COUNT_IN(sender, NUMBER, g), after)))
+    return found
+
+
+def tabulate_counters(messages: Iterable[Message]) -> Tables:
+    """Compute the group counters for these messages, which are a prefix of each sender's messages."""
+    found: Tables = {LATEST_IN: {}, COUNT_IN: {}}
+    numbers: dict[int, dict[int, list[int]]] = {}
+    for sender, number, dests in sorted(messages):
+        numbers.setdefault(sender, {}).setdefault(smt.to_bitmask({sender, *dests}), []).append(number)
+        for group, some in numbers[sender].items():
+            found[LATEST_IN][sender, number, group], found[COUNT_IN][sender, number, group] = some[-1], len(some)
+    return found

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation, compile_term
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, compile_term, holds_in_all
 from ...smt.terms import BOOL, INT, PROCESS, Term
 from . import templates
 from .templates import Slot, Template
@@ -67,19 +67,12 @@ class CandidateGenerator:
             found = list(templates.boolean_templates(slot, load))
         else:
             found = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
-        self.basics = [
-            conjunct
-            for term, text, _ in (templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ())
-            for conjunct, _ in list(
-                self._restrict_to_cases(self._evaluate_at_points(term) > 0, term, f"{slot.text} {text}")
-            )[:1]
-        ]
+        known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
+        self.basics = [conjunct for template in known for conjunct, _ in self._check_statement(template)[:1]]
         self._untried = iter(found)
         self._exact: Conjunct | None = None
-        for term, text, _ in (
-            templates.predicate_templates(slot) if slot.symbol.sort == INT and custom_templates is None else ()
-        ):
-            self.statements += self._restrict_to_cases(self._evaluate_at_points(term) > 0, term, f"{slot.text} {text}")
+        if slot.symbol.sort == INT and custom_templates is None:
+            self.statements = [x for one in templates.predicate_templates(slot) for x in self._check_statement(one)]
 
     def _find_exact(self, dropped: Container[Term | None]) -> Conjunct | None:
         """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
@@ -88,16 +81,15 @@ class CandidateGenerator:
             for template in self._untried:
                 more = list(self._derive_bounds(template))
                 self.bounds += more
-                self._exact = next(
-                    (b.conjunct for b in more if (b.low == b.high).all() and self._holds(b.conjunct)), None
-                )
+                exact = (b.conjunct for b in more if (b.low == b.high).all() and self._holds(b.conjunct))
+                self._exact = next(exact, None)
                 if self._exact:
                     break
         return self._exact
 
     def _evaluate_at_points(self, term: Term) -> Any:
         if term not in self._columns:
-            self.on_progress(f"guessing the meaning of: {self.slot.text}")
+            self.on_progress(f"trying templates for: {self.slot.text}")
             value = compile_term(term)
             self._columns[term] = np.array([value(*point) for point in self.points]).clip(-(10**9), 10**9).astype(float)
         return self._columns[term]
@@ -106,8 +98,12 @@ class CandidateGenerator:
         slot = self.slot
         for case, region in self.cases:
             if region.any() and holds[region].all():
-                formula = f.forall(slot.symbol.axes, f.implies(f.and_(slot.present, case.term), term))
+                formula = smt.forall(slot.symbol.axes, smt.implies(smt.and_(slot.present, case.term), term))
                 yield Conjunct(slot.holder, formula, case.text + text, term, bool(case.text) and term.op != "="), region
+
+    def _check_statement(self, template: Template) -> list[tuple[Conjunct, Any]]:
+        holds = self._evaluate_at_points(template.term) > 0
+        return list(self._restrict_to_cases(holds, template.term, f"{self.slot.text} {template.text}"))
 
     def _derive_bounds(self, template: Template) -> Iterator[Bound]:
         (term, words, when), x, name = template, self.slot.value, self.slot.text
@@ -115,34 +111,31 @@ class CandidateGenerator:
         forms: list[tuple[Term, str, Any, Any]] = []
         if when:
             least = np.where(self._evaluate_at_points(when) > 0, column, -top)
-            forms += [(f.implies(when, f.le(term, x)), f"{name} is at least {words}", least, top)]
+            forms += [(smt.implies(when, smt.le(term, x)), f"{name} is at least {words}", least, top)]
         elif term.op == "const" and x.sort == BOOL:
-            forms += [(x if term.data else f.not_(x), f"it is {words} so that {name}", column, column)]
+            forms += [(x if term.data else smt.not_(x), f"it is {words} so that {name}", column, column)]
         elif x.sort == BOOL:
-            forms += [(f.eq(x, term), f"{name} exactly if {words}", column, column)]
-            forms += [(f.implies(x, term), f"{name} only if {words}", -top, column)]
-            forms += [(f.implies(term, x), f"{name} if {words}", column, top)]
+            forms += [(smt.eq(x, term), f"{name} exactly if {words}", column, column)]
+            forms += [(smt.implies(x, term), f"{name} only if {words}", -top, column)]
+            forms += [(smt.implies(term, x), f"{name} if {words}", column, top)]
         else:
-            forms += [(f.eq(x, term), f"{name} is {words}", column, column)]
+            forms += [(smt.eq(x, term), f"{name} is {words}", column, column)]
             if x.sort == INT:
-                forms += [(f.le(x, term), f"{name} is at most {words}", -top, column)]
-                forms += [(f.le(term, x), f"{name} is at least {words}", column, top)]
+                forms += [(smt.le(x, term), f"{name} is at most {words}", -top, column)]
+                forms += [(smt.le(term, x), f"{name} is at least {words}", column, top)]
                 for by, more in ((1, "more"), (-1, "less")):
                     text = f"{name} is one {more} than {words}"
-                    forms += [(f.eq(x, f.plus(term, by)), text, column + by, column + by)]
+                    forms += [(smt.eq(x, smt.plus(term, by)), text, column + by, column + by)]
         for formula, text, low, high in forms:
-            for conjunct, region in self._restrict_to_cases(
-                (low <= self.values) & (self.values <= high), formula, text
-            ):
+            holds = (low <= self.values) & (self.values <= high)
+            for conjunct, region in self._restrict_to_cases(holds, formula, text):
                 yield Bound(conjunct, np.where(region, low, -top), np.where(region, high, top))
 
     def _holds(self, conjunct: Conjunct) -> bool:
         """Return whether the candidate holds in all samples, not only at the sample points."""
         if conjunct not in self._confirmed:
             self.on_progress(f"trying on the samples: {conjunct.text}")
-            self._confirmed[conjunct] = all(
-                interpretation.evaluate(conjunct.formula) for interpretation in self.interpretations
-            )
+            self._confirmed[conjunct] = holds_in_all(conjunct.formula, self.interpretations)
         return self._confirmed[conjunct]
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
@@ -170,22 +163,15 @@ class CandidateGenerator:
         return chosen
 
 
-def _sample_points(slot: Slot, interpretations: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
+def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
     """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
     rng, axes = Random(0), slot.symbol.axes
-    filled = [(w, at) for w in interpretations for at, value in sorted(w.tables.get(slot.symbol, {}).items()) if value]
-    entry = f.conjuncts(slot.present)[-1]
-    outer = [
-        (w, at) for w in interpretations for at in ([()] if entry is f.TRUE else sorted(w.tables.get(entry.data, ())))
-    ]
+    filled = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
+    entry = smt.conjuncts(slot.present)[-1]
+    outer = [(x, at) for x in samples for at in ([()] if entry is smt.TRUE else sorted(x.tables.get(entry.data, ())))]
     places = rng.sample(filled, min(len(filled), SAMPLE_POINTS // 3))
-    for interpretation, at in rng.choices(outer, k=SAMPLE_POINTS - len(places)) if outer else ():
-        domains = {
-            **interpretation.domains,
-            INT: [-1, *interpretation.domains[INT], interpretation.domains[INT][-1] + 1],
-        }
-        places.append((interpretation, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
-    return [
-        (interpretation, interpretation.variables | dict(zip(axes, at, strict=True)))
-        for interpretation, at in dict.fromkeys(places)
-    ]
+    for sample, at in rng.choices(outer, k=SAMPLE_POINTS - len(places)) if outer else ():
+        numbers = sample.domains[INT]
+        domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
+        places.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
+    return [(sample, sample.variables | dict(zip(axes, at, strict=True))) for sample, at in dict.fromkeys(places)]

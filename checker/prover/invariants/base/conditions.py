@@ -13,11 +13,10 @@ from functools import cache
 from itertools import product
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as f
-from ...smt.groups import message_group
-from ...smt.terms import Term
+from ...smt import terms as smt
+from ...smt.terms import Term, message_group
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
-from . import axioms, group_counters
+from . import axioms
 from .candidates import Conjunct
 
 SYSTEM = "system"
@@ -66,7 +65,7 @@ class Theory(ABC):
     vacuity_checks: list[list[Condition]]
 
     def __init__(self, load: str) -> None:
-        self.load, self._axioms = load, cache(axioms.axioms)
+        self.load, self._axioms = load, cache(axioms.step_axioms)
 
     def preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         """Return the conditions that make a conjunct hold initially and after every step."""
@@ -80,16 +79,16 @@ class Theory(ABC):
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the formulas for Z3: the hypotheses of the step, the goal, and the conjuncts."""
 
-    def relevant_axioms(self, condition: Condition, symbols: frozenset[f.Symbol]) -> list[Term]:
+    def relevant_axioms(self, condition: Condition, symbols: frozenset[smt.Symbol]) -> list[Term]:
         """Return those axioms of the step that mention only the functions that occur."""
         step = "receive" if condition.has_copy else "relay" if condition.in_passing else condition.step
-        symbols |= {DEST, f.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
-        symbols |= {group_counters.LATEST_IN} if group_counters.COUNT_IN in symbols else set()
-        return [x for x in (*self._axioms(step, self.load), *group_counters.group_axioms(step)) if x.symbols <= symbols]
+        symbols |= {DEST, smt.PROCESS_COUNT.data, *(axioms.past_symbols(holder)[0] for holder in (STATE, CONTROL))}
+        symbols |= {axioms.LATEST_IN} if axioms.COUNT_IN in symbols else set()
+        return [x for x in (*self._axioms(step, self.load), *axioms.group_axioms(step)) if x.symbols <= symbols]
 
     def specialise(self, term: Term) -> Term:
         """Simplify the term if every message is a broadcast."""
-        return f.expand(term, axioms.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
+        return smt.expand(term, axioms.BROADCAST_DEFINITIONS) if self.load == "broadcast" else term
 
 
 class DirectConditions(Theory):
@@ -103,7 +102,7 @@ class DirectConditions(Theory):
         super().__init__(bounds.dests)
         self.algorithm, receive = algorithm, algorithm.receive
         offered = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
-        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         early = (*offered, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
         readiness = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
         obligations = [
@@ -112,30 +111,30 @@ class DirectConditions(Theory):
             for formula, text, location in dict.fromkeys(action.obligations)
         ]
         self.goals = {
-            "CausalOrder": [at_step(receive, early, f.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
+            "CausalOrder": [at_step(receive, early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
             "Delivery": readiness, "NoNeedlessDelay": readiness,
             "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
         }  # fmt: skip
         self.vacuity_checks = [
-            [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [at_step(receive, (receive.guard, *self.at_delivery), f.FALSE, "no delivery happens")],
+            [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
+            [at_step(receive, (receive.guard, *self.at_delivery), smt.FALSE, "no delivery happens")],
         ]
 
     def _preservation_conditions(self, conjunct: Conjunct) -> list[Condition]:
         start, send, receive = self.algorithm.start, self.algorithm.send, self.algorithm.receive
         if conjunct.holder == CONTROL:
-            goal = f.expand(f.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
+            goal = smt.expand(smt.substitute(conjunct.formula, {SENDER: ME}), _post_state(send, self.pasts))
             return [at_step(send, (send.guard, DEST(ME, NUMBER, TO)), goal, conjunct.text)]
         return [
-            at_step(step, assumed, f.expand(conjunct.formula, _post_state(step, self.pasts)), conjunct.text)
+            at_step(step, assumed, smt.expand(conjunct.formula, _post_state(step, self.pasts)), conjunct.text)
             for step, assumed in ((start, ()), (send, (send.guard,)), (receive, (receive.guard, *self.at_delivery)))
         ]
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [f.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
-        symbols = f.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
+        known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        symbols = smt.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
         given = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
         return list(map(self.specialise, given)), self.specialise(condition.goal), list(map(self.specialise, known))
 
@@ -143,26 +142,23 @@ class DirectConditions(Theory):
 def _split_formula(formula: Term) -> tuple[Term, ...]:
     """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
     if formula.op == "not" and formula.args[0].op == "exists":
-        bound, wrong = f.open_binder(formula.args[0])
-        *given, last = f.conjuncts(wrong)
-        if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == f.BOOL:
+        bound, wrong = smt.open_binder(formula.args[0])
+        *given, last = smt.conjuncts(wrong)
+        if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == smt.BOOL:
             a, b = last.args[0].args
-            return tuple(f.forall(bound, f.implies(f.and_(*given, x), y)) for x, y in ((a, b), (b, a)))
-    return f.conjuncts(formula)
+            return tuple(smt.forall(bound, smt.implies(smt.and_(*given, x), y)) for x, y in ((a, b), (b, a)))
+    return smt.conjuncts(formula)
 
 
-def instantiation_hints(symbols: frozenset[f.Symbol], k: Term, t: Term) -> Iterator[Term]:
+def instantiation_hints(symbols: frozenset[smt.Symbol], k: Term, t: Term) -> Iterator[Term]:
     """Yield vacuous equations that lead Z3 to instantiate the algorithm's sets with the message k.t."""
     for symbol in sorted(symbols):
-        if 1 in map(symbol.takes.count, (f.INT, f.GROUP)) and f.BOOL not in symbol.takes:
-            count = group_counters.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
-            options = {
-                f.INT: (t, count) if f.GROUP in symbol.takes else (t,),
-                f.PROCESS: (k, ME),
-                f.GROUP: (message_group(k, t),),
-            }
+        if 1 in map(symbol.takes.count, (smt.INT, smt.GROUP)) and smt.BOOL not in symbol.takes:
+            count = axioms.COUNT_IN(k, axioms.COPY_PAST.known(k), message_group(k, t))
+            numbers = (t, count) if smt.GROUP in symbol.takes else (t,)
+            options = {smt.INT: numbers, smt.PROCESS: (k, ME), smt.GROUP: (message_group(k, t),)}
             for args in product(*(options[sort] for sort in symbol.takes)):
-                yield f.eq(f.fresh(symbol.sort), symbol(*args))
+                yield smt.eq(smt.fresh(symbol.sort), symbol(*args))
 
 
 def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) -> Condition:
@@ -170,7 +166,7 @@ def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) ->
     return Condition(action.name, action.location, assumed, goal, text)
 
 
-def _post_state(action: Action, after: dict[str, axioms.SymbolicPast]) -> dict[f.Symbol, Term]:
+def _post_state(action: Action, after: dict[str, axioms.SymbolicPast]) -> dict[smt.Symbol, Term]:
     """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
     pasts = axioms.define_past(STATE, after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

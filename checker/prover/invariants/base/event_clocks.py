@@ -14,7 +14,7 @@ from typing import Any
 from precede.checker.core.causal_past import Past, Sent
 from precede.models import Message, Packet
 from precede.proofs.framework.solver import defer_signals
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.evaluation import Interpretation
 from ...smt.solver import is_valid
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, SymbolicAlgorithm
@@ -28,22 +28,22 @@ from .strategy import Strategy
 
 NOTE = "each delivery counts as one more message of its process, to nobody: so a count of messages is one of events"
 _PAST_AFTER_DELIVERY = axioms.PAST_AFTER["receive"]
-_NEXT_NUMBER = f.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
+_NEXT_NUMBER = smt.plus(_PAST_AFTER_DELIVERY.known(ME), 1)
 
 
 def counts_events(algorithm: SymbolicAlgorithm) -> bool:
     """Return whether a counter of the state grows in every step, and message numbers serve only as identifiers."""
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
-        any_dests = {DEST: f.Symbol("goes to", (f.PROCESS,), f.BOOL)(DEST.axes[2])}
+        any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(DEST.axes[2])}
         for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
-            others = any(read.args[:2] != (sender, NUMBER) for read in f.find_applications(term, [DEST]))
-            if others or NUMBER in f.expand(term, any_dests).free:
+            others = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
+            if others or NUMBER in smt.expand(term, any_dests).free:
                 return False
     with defer_signals():
         at_send, at_receipt = (
             {
-                x.symbol for x in action.cells if x.symbol.sort == f.INT and x.symbol.takes in ((), (f.PROCESS,))
-                if is_valid(f.substitute(f.lt(x.symbol(*x.symbol.axes), x.value), dict.fromkeys(x.symbol.axes, ME)))
+                x.symbol for x in action.cells if x.symbol.sort == smt.INT and x.symbol.takes in ((), (smt.PROCESS,))
+                if is_valid(smt.substitute(smt.lt(x.symbol(*x.symbol.axes), x.value), dict.fromkeys(x.symbol.axes, ME)))
             }
             for action in (algorithm.send, algorithm.receive)
         )  # fmt: skip
@@ -56,8 +56,8 @@ class EventConditions(DirectConditions):
     pasts = axioms.PAST_AFTER | {"receive": _PAST_AFTER_DELIVERY.after_send(ME, _NEXT_NUMBER)}
     at_delivery = (
         axioms.DELIVERABLE,
-        f.forall([d], f.not_(DEST(ME, _NEXT_NUMBER, d))),
-        f.forall([k], f.eq(CLOCK(ME, _NEXT_NUMBER, k), _PAST_AFTER_DELIVERY.known(k))),
+        smt.forall([d], smt.not_(DEST(ME, _NEXT_NUMBER, d))),
+        smt.forall([k], smt.eq(CLOCK(ME, _NEXT_NUMBER, k), _PAST_AFTER_DELIVERY.known(k))),
     )
 
 
@@ -80,24 +80,16 @@ def interpret_with_events(
 ) -> Interpretation:  # fmt: skip
     """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
     if state is not None:
-        holder, owner, interpretation = (
-            STATE,
-            state[0],
-            build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2]))),
-        )
+        holder, owner = STATE, state[0]
+        found = build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2])))
     else:
         assert copy is not None
         packet = copy[0]._replace(message=_renumber_message(copy[0].message, copy[1]))
-        holder, owner, interpretation = (
-            CONTROL,
-            packet.sender,
-            build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1]))),
-        )
+        holder, owner = CONTROL, packet.sender
+        found = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1])))
     known, *_, followed = axioms.past_symbols(holder)  # the owner's last event is a send, which follows all others
-    interpretation.tables[followed] = {
-        at: count - (at == (owner,)) for at, count in interpretation.tables[known].items()
-    }
-    return interpretation
+    found.tables[followed] = {at: count - (at == (owner,)) for at, count in found.tables[known].items()}
+    return found
 
 
 class EventClockStrategy(Strategy[SymbolicAlgorithm]):

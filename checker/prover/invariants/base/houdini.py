@@ -15,7 +15,7 @@ from ...smt.terms import Term
 from .candidates import CandidateGenerator, Conjunct
 from .conditions import Condition, Theory
 
-ATTEMPTS = (100_000, 300_000, 1_000_000, 2_000_000)
+RESOURCE_LIMITS = (100_000, 300_000, 1_000_000, 2_000_000)
 """Z3's resource limit for each successive attempt at a condition. Each attempt uses another seed."""
 MAX_UNDECIDED = 10
 """How many seeds may hit the resource limit for each seed that must confirm a condition."""
@@ -42,8 +42,8 @@ class InvariantSearch:
     """
 
     def __init__(
-        self, conditions: Theory, generators: Sequence[CandidateGenerator], hints: Sequence[Conjunct], on_progress: Callable[[str], None],
-        effort: int = 1, deadline: float | None = None,
+        self, conditions: Theory, generators: Sequence[CandidateGenerator], hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
     ) -> None:  # fmt: skip
         self.conditions, self.generators, self.hints, self.on_progress = conditions, generators, hints, on_progress
         self.effort, self.deadline = effort, deadline
@@ -90,7 +90,7 @@ class InvariantSearch:
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
         if condition in self._proofs and set(self._proofs[condition]) <= set(candidates):
             return self._proofs[condition]
-        return self._prove_from(condition, candidates, ATTEMPTS)
+        return self._prove_from(condition, candidates, RESOURCE_LIMITS)
 
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
@@ -112,7 +112,7 @@ class InvariantSearch:
         for conjunct in reversed(used):
             if conjunct in used and conjunct not in settled:
                 others = tuple(one for one in used if one is not conjunct)
-                follows, places = self._solve(condition, others, 0, ATTEMPTS[0] // 2)
+                follows, places = self._solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)
                 used = tuple(others[i] for i in places) if follows else used
         return used
 
@@ -120,20 +120,18 @@ class InvariantSearch:
         """Return whether Z3 derives from the axioms and these conjuncts that nothing is ever sent, or delivered."""
 
         def follows(one: Condition) -> bool | None:
-            return self._solve(
-                one, tuple(dict.fromkeys(x for x in conjuncts if x.holder in one.holders)), 0, ATTEMPTS[0]
-            )[0]
+            usable = tuple(dict.fromkeys(x for x in conjuncts if x.holder in one.holders))
+            return self._solve(one, usable, 0, RESOURCE_LIMITS[0])[0]
 
         return any(all(map(follows, group)) for group in self.conditions.vacuity_checks)
 
     def _solve(self, condition: Condition, conjuncts: tuple[Conjunct, ...], seed: int, limit: int) -> SolverResult:
         key = condition, conjuncts, seed, limit
         if key not in self._solver_results:
-            self.on_progress(f"question {len(self._solver_results) + 1}, about {condition.step}: {condition.text}")
+            self.on_progress(f"query {len(self._solver_results) + 1}, about {condition.step}: {condition.text}")
             query = self.conditions.build_query(condition, conjuncts)
-            self._solver_results[key] = check_implication(
-                *query, resource_limit=limit * self.effort, seed=seed, deadline=self.deadline
-            )
+            result = check_implication(*query, resource_limit=limit * self.effort, seed=seed, deadline=self.deadline)
+            self._solver_results[key] = result
         return self._solver_results[key]
 
     def recheck(self, proof: InductiveProof, goals: Sequence[Condition], seeds: int) -> Condition | None:
@@ -142,10 +140,8 @@ class InvariantSearch:
         So a bug in `find_invariant` cannot yield a false proof. Each condition must be proved with `seeds` different
         seeds. A seed with which Z3 hits its resource limit is replaced, and the condition is added to `hard`.
         """
-        for condition in (
-            *goals,
-            *(one for conjunct in proof.conjuncts for one in self._preservation_conditions(conjunct)),
-        ):
+        preserving = (one for conjunct in proof.conjuncts for one in self._preservation_conditions(conjunct))
+        for condition in (*goals, *preserving):
             usable = tuple(conjunct for conjunct in proof.conjuncts if conjunct.holder in condition.holders)
             used = tuple(conjunct for conjunct in proof.uses.get(condition, ()) if conjunct in usable)
             answers: list[bool | None] = []
@@ -153,7 +149,7 @@ class InvariantSearch:
                 missed = answers.count(None)
                 if False in answers or missed >= MAX_UNDECIDED * (1 + answers.count(True)):
                     return condition
-                limit = ATTEMPTS[-1] * (1 + missed // 4) // 2
+                limit = RESOURCE_LIMITS[-1] * (1 + missed // 4) // 2
                 conjuncts = usable if missed % 2 else used
                 answers.append(self._solve(condition, conjuncts, 100 + len(answers), limit).follows)
                 if answers[-1] and answers.count(True) == 1:

@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import permutations, product
 
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, holds_in_all
 from ...smt.terms import BOOL, INT, PROCESS, Term, forall, implies, lt
 from ...symexec.algorithm import CONTROL, ME, SENDER, STATE, TO
 from ...symexec.shapes import Shape
@@ -24,47 +24,38 @@ MEASURES: dict[str, Callable[..., Term]] = {
 }
 
 
-def find_candidates(
-    state: Shape, control: Shape, interpretations: Mapping[str, Sequence[Interpretation]]
-) -> list[Conjunct]:
+def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
     """Return the candidates that hold in the samples. There are none unless copies carry every changed value and omit
     some others."""
-
-    def is_true(holder: str, formula: Term) -> bool:
-        return all(interpretation.evaluate(formula) for interpretation in interpretations[holder])
-
     found, used = dict[Term, Conjunct](), dict[str, None]()
     for slot in find_slots(control, CONTROL, CONTROL):
         for words, always, conjunct in _copy_templates(slot):
-            if not is_true(CONTROL, always) and is_true(CONTROL, conjunct.formula):
+            if not holds_in_all(always, samples[CONTROL]) and holds_in_all(conjunct.formula, samples[CONTROL]):
                 found[conjunct.formula], used[words] = conjunct, None
     for slot, words in product(find_slots(state, STATE, STATE), used):
-        found |= {
-            conjunct.formula: conjunct for conjunct in _state_templates(slot, words) if is_true(STATE, conjunct.formula)
-        }
+        found |= {c.formula: c for c in _state_templates(slot, words) if holds_in_all(c.formula, samples[STATE])}
     return list(found.values())
 
 
 def _known_at_last_send(past: SymbolicPast, sender: Term, to: Term, k: Term) -> Term:
     """Return how many messages of k the sender knew just after its last message to `to` in this past."""
     last = past.latest(sender, to)
-    return f.ite(f.or_(f.eq(k, sender), f.eq(last, f.ZERO)), last, maximum(f.ZERO, CLOCK(sender, last, k)))
+    return smt.ite(smt.or_(smt.eq(k, sender), smt.eq(last, smt.ZERO)), last, maximum(smt.ZERO, CLOCK(sender, last, k)))
 
 
 def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
     """Yield (measure, "the slot holds it unless it is 0", candidate "the slot holds it if it has changed")."""
     axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
-    if slot.present is not f.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
+    if slot.present is not smt.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
         return
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
     for (k, d), (words, measure), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
         now, then = (measure(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
-        has = f.substitute(slot.value, {numbers[0]: now}) if numbers else f.eq(slot.value, now)
-        always, if_new = (forall(slot.symbol.axes, implies(lt(old, now), has)) for old in (f.ZERO, then))
+        has = smt.substitute(slot.value, {numbers[0]: now}) if numbers else smt.eq(slot.value, now)
+        always, if_new = (forall(slot.symbol.axes, implies(lt(old, now), has)) for old in (smt.ZERO, then))
         value = words.format(known=known, k=axes[k], d=slot.processes[d])
-        text = (
-            f"{slot.text} {'where t is' if numbers else 'is'} {value}, if that grew since the last copy on the channel"
-        )
+        verb = "where t is" if numbers else "is"
+        text = f"{slot.text} {verb} {value}, if that grew since the last copy on the channel"
         yield words, always, Conjunct(CONTROL, if_new, text)
 
 
@@ -73,15 +64,14 @@ def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
     axes, numbers = slot.axes(PROCESS), [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
     for e, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
         d = rest[0] if rest else e
-        now, then = (
-            MEASURES[measure](k, t, d) for t in (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, e, k))
-        )
+        counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, e, k))
+        now, then = (MEASURES[measure](k, t, d) for t in counts)
         value, last = measure.format(known="known", k=axes[k], d=axes[d]), f"the last send to {axes[e]}"
         if not numbers:
             term, text = implies(lt(then, now), slot.value), f"if {value} grew since {last}"
         elif slot.symbol.sort == INT:
-            term, text = f.le(slot.value, then), f"is at most {value} at {last}"
+            term, text = smt.le(slot.value, then), f"is at most {value} at {last}"
         else:
-            term, text = implies(slot.value, f.le(numbers[0], then)), f"only if t is at most {value} at {last}"
-        elsewhere = f.and_(slot.present, f.not_(f.eq(e, ME)))
+            term, text = implies(slot.value, smt.le(numbers[0], then)), f"only if t is at most {value} at {last}"
+        elsewhere = smt.and_(slot.present, smt.not_(smt.eq(e, ME)))
         yield Conjunct(STATE, forall(slot.symbol.axes, implies(elsewhere, term)), f"{slot.text} {text}")

@@ -19,14 +19,14 @@ from precede.checker.core.result import Event, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
 from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import INT, Term, forall
+from ...smt.terms import INT, Term
 from ...smt.vectorised import InterpretationBatch
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
 from ...symexec.concrete import ValueReader, tabulate
 from ...symexec.protocol import SymbolicProtocol
 from ...symexec.shapes import has_groups
 from ...symexec.values import Unsupported
-from . import group_counters
+from . import axioms
 from .axioms import CLOCK, COUNT_TO, LATEST, past_symbols
 
 COMPARED_RUNS = ((2, 6), *((3, 9), (4, 10)) * 4, (5, 10), (6, 8))
@@ -67,10 +67,9 @@ def build_interpretation(
             tables[LATEST][k, t, d] = t if d in dests else tables[LATEST].get((k, t - 1, d), 0)
             tables[COUNT_TO][k, t, d] = tables[COUNT_TO].get((k, t - 1, d), 0) + (d in dests)
     if has_groups(algorithm.state, algorithm.control):
-        tables |= group_counters.tabulate_counters(pasts)
-    return Interpretation(
-        processes, sorted({0} | collect_integers(tables) | collect_integers(results or {})), tables, variables
-    )
+        tables |= axioms.tabulate_counters(pasts)
+    numbers = sorted({0} | collect_integers(tables) | collect_integers(results or {}))
+    return Interpretation(processes, numbers, tables, variables)
 
 
 def _tabulate_past(holder: str, past: Past, owner: int) -> Tables:
@@ -203,9 +202,8 @@ class RandomWalk:
         self.samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(p)))
         for transit in taken.transmitted:
             assert isinstance(transit.packet, Packet)
-            self.samples.interpretations[CONTROL].append(
-                self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
-            )
+            sample = self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
+            self.samples.interpretations[CONTROL].append(sample)
         return True
 
     def _choose_send(self) -> SendEvent | None:
@@ -237,9 +235,8 @@ class RandomWalk:
                     tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
         except (TypeError, ValueError, IndexError):
             raise differs from None
-        interpretation = build_interpretation(
-            algorithm, self.process_count, self._local_view(p), results=results, **about
-        )
+        view = self._local_view(p)
+        interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **about)
         interpretation.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
         reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
         same = interpretation.evaluate(action.guard) == len(steps)
@@ -250,9 +247,7 @@ class RandomWalk:
                 same = same and reader.read(algorithm.control, CONTROL) == packet.control
         if not same:
             for formula, text, location in action.obligations:
-                if not interpretation.evaluate(
-                    forall([x for x in formula.free if x not in interpretation.variables], formula)
-                ):
+                if not interpretation.holds_universally(formula):
                     raise Unsupported(f"it is not always so that {text}", "keep one entry for each key").at(location)
             raise differs
         self.samples.calls += 1

@@ -28,12 +28,8 @@ class Strategy(ABC, Generic[Encoding]):
     """
 
     def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
-        self.problem, self.loaded, self.bounds, self.on_progress = (
-            problem,
-            problem.calls.loaded,
-            problem.bounds,
-            on_progress,
-        )
+        self.problem, self.on_progress = problem, on_progress
+        self.loaded, self.bounds = problem.calls.loaded, problem.bounds
         self.encoding: Encoding = encoding
         self.notes, self.lemmas = dict[str, str](), list[str]()
 

@@ -12,22 +12,19 @@ from dataclasses import dataclass
 from itertools import combinations, permutations, product
 from typing import NamedTuple
 
-from ...smt import terms as f
-from ...smt.groups import MEMBER
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, MEMBER, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ...symexec.shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, field_names, non_key_shape
-from ...symexec.strings import Words
-from ...symexec.values import Maybe
-from .axioms import CLOCK, COPY_PAST, COUNT_TO, STATE_PAST, maximum, within
-from .group_counters import COUNT_IN, LATEST_IN
+from ...symexec.values import Maybe, Words
+from .axioms import CLOCK, COPY_PAST, COUNT_IN, COUNT_TO, LATEST_IN, STATE_PAST, maximum, within
 
 ROLES = {STATE: {ME: "this process"}, CONTROL: {SENDER: "the sender", TO: "the receiver"}}
 PASTS = {
     STATE: {"known": STATE_PAST},
     CONTROL: {"earlier": COPY_PAST, "earlier or present": COPY_PAST.after_send(SENDER)},
 }
-LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", f.GROUP: "gh"}
+LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", smt.GROUP: "gh"}
 
 
 @dataclass(frozen=True)
@@ -69,7 +66,7 @@ def choose_letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def find_slots(
-    shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = f.TRUE
+    shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = smt.TRUE
 ) -> Iterator[Slot]:
     """Yield the slots of a value of this shape. `text` is the value's name for the user."""
     holder = path.partition(".")[0]
@@ -84,9 +81,8 @@ def find_slots(
         for i, (inner, part) in enumerate(shape.with_paths(path)):
             yield from find_slots(part, inner, names[i] if names else text if alone else f"{text}[{i}]", takes, present)
     elif isinstance(shape, Vector):
-        yield from find_slots(
-            shape.item, path, f"{text}[{choose_letters((*takes, PROCESS))[-1]}]", (*takes, PROCESS), present
-        )
+        item = f"{text}[{choose_letters((*takes, PROCESS))[-1]}]"
+        yield from find_slots(shape.item, path, item, (*takes, PROCESS), present)
     elif isinstance(shape, Entries) and shape.item is not None:
         sorts = (*takes, *(key.sort for key in shape.keys().values()))
         key = ", ".join(choose_letters(sorts)[len(takes) :])
@@ -109,7 +105,7 @@ class Template(NamedTuple):
 
 def case_splits(slot: Slot) -> Iterator[Template]:
     """Yield the parts of a slot that may need their own template, such as the diagonal; the whole slot first."""
-    yield Template(f.TRUE, "")
+    yield Template(smt.TRUE, "")
     for (a, first), (b, second) in combinations(slot.processes.items(), 2):
         if a in slot.symbol.axes:
             yield Template(not_(eq(a, b)), f"unless {first} is {second}: ")
@@ -121,13 +117,12 @@ def case_splits(slot: Slot) -> Iterator[Template]:
 
 def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal or be bounded by, simplest first."""
-    yield Template(f.ZERO, "0")
+    yield Template(smt.ZERO, "0")
     pasts = PASTS[slot.holder].items()
-    for (g, G), (known, past), (k, K) in product(slot.axes(f.GROUP).items(), pasts, slot.processes.items()):
+    for (g, G), (known, past), (k, K) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
         yield Template(COUNT_IN(k, past.known(k), g), f"the count of {known} messages of {K} in the group {G}")
-        yield Template(
-            LATEST_IN(k, past.known(k), g), f"the number of the latest {known} message of {K} in the group {G}"
-        )
+        text = f"the number of the latest {known} message of {K} in the group {G}"
+        yield Template(LATEST_IN(k, past.known(k), g), text)
     for (known, past), (k, K) in product(pasts, slot.processes.items()):
         yield Template(past.known(k), f"the count of {known} messages of {K}")
     for (known, past), ((k, K), (d, D)) in product(pasts, permutations(slot.processes.items(), 2)):
@@ -138,12 +133,12 @@ def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
         yield Template(past.seen(k, d), f"the count of messages of {K} that {D} is known to know")
         if load != "broadcast":
-            yield Template(
-                COUNT_TO(k, past.seen(k, d), d), f"the count of messages of {K} known to be delivered at {D}"
-            )
+            text = f"the count of messages of {K} known to be delivered at {D}"
+            yield Template(COUNT_TO(k, past.seen(k, d), d), text)
         latest = past.latest(k, d)
-        required = and_(f.lt(past.seen(k, d), latest), f.lt(past.covered(k, d), latest))
-        for when, words in ((required, "is required"), (f.lt(past.seen(k, d), latest), "is not known to be delivered")):
+        required = and_(smt.lt(past.seen(k, d), latest), smt.lt(past.covered(k, d), latest))
+        unseen = smt.lt(past.seen(k, d), latest)
+        for when, words in ((required, "is required"), (unseen, "is not known to be delivered")):
             text = f"the latest {known} message of {K} to {D}, if that {words}"
             yield Template(latest, f"the number of {text}", when)
             yield Template(COUNT_TO(k, past.known(k), d), f"the position in its channel of {text}", when)
@@ -154,7 +149,7 @@ def resettable_templates(slot: Slot, load: str) -> Iterator[Template]:
     known, past = next(iter(PASTS[slot.holder].items()))
     for k, K in slot.axes(PROCESS).items() if load == "broadcast" else ():
         text = f"the number of the latest {known} message of {K} if no {known} message follows that, and else 0"
-        yield Template(f.ite(f.lt(past.followed(k), past.known(k)), past.known(k), f.ZERO), text)
+        yield Template(smt.ite(smt.lt(past.followed(k), past.known(k)), past.known(k), smt.ZERO), text)
 
 
 def predicate_templates(slot: Slot) -> Iterator[Template]:
@@ -162,7 +157,7 @@ def predicate_templates(slot: Slot) -> Iterator[Template]:
     x, (known, past) = slot.value, next(iter(PASTS[slot.holder].items()))
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
         behind = le(x, maximum(past.covered(k, d), past.latest(k, d)))
-        yield Template(or_(eq(x, f.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
+        yield Template(or_(eq(x, smt.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
         yield Template(behind, f"counts only messages of {K} up to some {known} message to {D}")
 
 
@@ -170,56 +165,54 @@ def known_message_templates(slot: Slot) -> Iterator[Template]:
     """Yield "the set names only messages in the past": a weak statement, easy to prove and often enough."""
     known, past = next(iter(PASTS[slot.holder].items()))
     for (k, K), (t, T) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
-        yield Template(f.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {known}")
+        yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {known}")
 
 
 def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the formulas that a flag or a set membership may imply, or be implied by."""
-    yield Template(f.FALSE, "never")
-    yield Template(f.TRUE, "always")
-    for g, G in slot.axes(f.GROUP).items():
-        p, q = f.fresh(PROCESS), f.fresh(PROCESS)
+    yield Template(smt.FALSE, "never")
+    yield Template(smt.TRUE, "always")
+    for g, G in slot.axes(smt.GROUP).items():
+        p, q = smt.fresh(PROCESS), smt.fresh(PROCESS)
         two = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
         yield Template(two, f"the group {G} has two members or more")
         yield Template(exists([p], MEMBER(g, p)), f"the group {G} has a member")
         for known, past in PASTS[slot.holder].items():
-            used = exists([p], le(f.ONE, LATEST_IN(p, past.known(p), g)))
+            used = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
             yield Template(used, f"some {known} message is in the group {G}")
     senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
     messages = [(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
                 for t, T in slot.axes(INT).items() for k, K in senders.items()]  # fmt: skip
     for t, T in slot.axes(INT).items():
-        yield Template(le(f.ZERO, t), f"{T} is not negative")
+        yield Template(le(smt.ZERO, t), f"{T} is not negative")
         for term, text, when in integer_templates(slot, load):
-            if not when and term is not f.ZERO:
+            if not when and term is not smt.ZERO:
                 yield Template(within(t, term), f"{T} is from 1 to {text}")
                 yield Template(le(t, term), f"{T} is at most {text}")
                 yield Template(eq(t, term), f"{T} is {text}")
-                yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+                yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
     for k, t, M in messages:
         for known, past in PASTS[slot.holder].items():
-            yield Template(
-                and_(past.has(k, t), f.lt(past.followed(k), t)), f"{M} is {known}, and no {known} message follows it"
-            )
+            is_last = and_(past.has(k, t), smt.lt(past.followed(k), t))
+            yield Template(is_last, f"{M} is {known}, and no {known} message follows it")
         for d, D in slot.processes.items():
             if d is not k:
                 yield from _destination_templates(slot, k, t, d, M, D)
                 yield Template(DEST(k, t, d), f"{M} goes to {D}")
-        d = f.fresh(PROCESS)
-        yield from (
-            Template(exists([d], m.term), m.text) for m in _destination_templates(slot, k, t, d, M, "some process")
-        )
+        d = smt.fresh(PROCESS)
+        to_some = _destination_templates(slot, k, t, d, M, "some process")
+        yield from (Template(exists([d], m.term), m.text) for m in to_some)
     for (k, t, M), (q, u, N) in permutations(messages, 2):
         if t is not u and k is not q:
             yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
     for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") else ():
-        if not when and term is not f.ZERO:
-            yield Template(le(f.ONE, term), f"{text} is not 0")
+        if not when and term is not smt.ZERO:
+            yield Template(le(smt.ONE, term), f"{text} is not 0")
     known, past = next(iter(PASTS[slot.holder].items()))
     for k, K in () if messages else slot.axes(PROCESS).items():
-        yield Template(f.lt(past.followed(k), past.known(k)), f"some {known} message of {K} is followed by no other")
+        yield Template(smt.lt(past.followed(k), past.known(k)), f"some {known} message of {K} is followed by no other")
     for d, D in () if messages else slot.processes.items():
-        q, t = f.fresh(PROCESS), f.fresh(INT)
+        q, t = smt.fresh(PROCESS), smt.fresh(INT)
         for k, M in ((q, "some message"), *((k, f"some message of {K}") for k, K in slot.processes.items())):
             yield from (Template(exists([q, t], m.term), m.text) for m in _destination_templates(slot, k, t, d, M, D))
 

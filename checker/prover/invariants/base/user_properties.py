@@ -11,9 +11,9 @@ from collections.abc import Callable
 from precede.checker.core.causal_past import Sent
 from precede.checker.core.properties import UserProperty, unwrap_partial
 from precede.models import Model
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import INT, PROCESS, RANK, Term
-from ...symexec import values as v
+from ...symexec import values as sym
 from ...symexec.algorithm import (
     CONTROL,
     DEST,
@@ -41,18 +41,19 @@ PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 
 
 class Past:
-    """The kind of a lifted `history.Past`. Its items are the holder, or None within a Sent; and its count for each
+    """The type tag of a symbolic causal past. Its items are the holder, or None within a Sent; and its count for each
     process. Once it is taken out of a Sent, it has `DELIVERIES` as a third item."""
 
 
-DELIVERIES = v.Opaque("the past of a message")
+DELIVERIES = sym.Opaque("the past of a message")
 """Stands for what is not translated of such a past, so that comparing or hashing it is refused."""
 
 
 def facts_where(test: Callable[[Term, Term, Term], Term]) -> SymCollection:
     """Return the symbolic set of all ((k, t), d) that satisfy a test."""
-    k, t, d = f.fresh(PROCESS), f.fresh(INT), f.fresh(PROCESS)
-    return SymCollection(frozenset, (Branch((k, t, d), test(k, t, d), v.tuple_of(v.tuple_of(RANK(k), t), RANK(d))),))
+    k, t, d = smt.fresh(PROCESS), smt.fresh(INT), smt.fresh(PROCESS)
+    fact = sym.tuple_of(sym.tuple_of(RANK(k), t), RANK(d))
+    return SymCollection(frozenset, (Branch((k, t, d), test(k, t, d), fact),))
 
 
 class PropertyInterpreter(Interpreter):
@@ -60,46 +61,45 @@ class PropertyInterpreter(Interpreter):
 
     def past(self, holder: str) -> SymTuple:
         """Return the symbolic past of a state, or of a copy."""
-        return SymTuple(Past, (holder, v.vector(tuple, PASTS[holder].known)))
+        return SymTuple(Past, (holder, sym.vector(tuple, PASTS[holder].known)))
 
     def _evaluate(self, node: ast.expr) -> Value:
         found = super()._evaluate(node)
-        return SymTuple(Past, (*found.items[:2], DELIVERIES)) if v.is_a(found, Past) and not found.items[0] else found
+        return SymTuple(Past, (*found.items[:2], DELIVERIES)) if sym.is_a(found, Past) and not found.items[0] else found
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
-        if not v.is_a(owner, Past):
+        if not sym.is_a(owner, Past):
             return super().attribute(owner, name)
         holder, counts, *_ = owner.items
         if name == "sent":
-            k, t = f.fresh(PROCESS), f.fresh(INT)
-            before = SymTuple(Past, (None, v.vector(tuple, lambda q: CLOCK(k, t, q))))
-            sent = SymTuple(Sent, (symbolic_message(k, t), before, None, f.ZERO))
+            k, t = smt.fresh(PROCESS), smt.fresh(INT)
+            before = SymTuple(Past, (None, sym.vector(tuple, lambda q: CLOCK(k, t, q))))
+            sent = SymTuple(Sent, (symbolic_message(k, t), before, None, smt.ZERO))
             return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if holder and name == "delivered":
-            return facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, PASTS[holder].seen(k, d))))
+            return facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, PASTS[holder].seen(k, d))))
         if name == "to" or (holder and name in ("delivered_at", "required")):
             return BoundMethod(name, owner)
-        raise Unsupported(
-            f"{name} of this past is read", "use sent, delivered, to, delivered_at and required of `past`"
-        )
+        what = f"{name} of this past is read"
+        raise Unsupported(what, "use sent, delivered, to, delivered_at and required of `past`")
 
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
-        if not v.is_a(value, Past) or keywords or len(args) != (name != "required"):
+        if not sym.is_a(value, Past) or keywords or len(args) != (name != "required"):
             return super().call_method(value, name, args, keywords)
         holder, counts, *_ = value.items
         if name == "required":
             return facts_where(PASTS[holder].required)
-        addressed = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
+        addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
         pairs = addressed if name == "to" else self.attribute(value, "delivered")
-        there = v.filter_branches(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+        there = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
         return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
 
     def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
         """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
-        whole = f.and_(formula, *(one.formula for one in self.obligations))
-        return Conjunct(holder, f.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
+        whole = smt.and_(formula, *(one.formula for one in self.obligations))
+        return Conjunct(holder, smt.forall([x for x in whole.free if x not in (ME, SENDER, NUMBER, TO)], whole), text)
 
 
 def translate_property(
@@ -117,21 +117,18 @@ def translate_property(
     function, args, keywords = unwrap_partial(user_property.function)
     with locate_errors(source_location(function)):
         if user_property.kind not in ("state", "packet") or not user_property.needs <= given.keys():
-            raise Unsupported(
-                f"{user_property.name} is a {user_property.kind} property", "state it of one `state` or one `packet`"
-            )
+            what = f"{user_property.name} is a {user_property.kind} property"
+            raise Unsupported(what, "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
         bound = {name: to_symbolic(value) for name, value in keywords.items()}
-        answer = interpreter.call(
-            function, list(map(to_symbolic, args)), bound | {name: given[name] for name in user_property.needs}
-        )
-        returned = answer.value if isinstance(answer, v.Maybe) else answer  # None counts as false
-        if not isinstance(returned, Term) or returned.sort != f.BOOL:
-            raise Unsupported(
-                f"{user_property.name} may return {v.describe(answer)}", "let every path return True or False"
-            )
-        return interpreter.build_conjunct(holder, v.to_bool(answer), user_property.name)
+        bound |= {name: given[name] for name in user_property.needs}
+        answer = interpreter.call(function, list(map(to_symbolic, args)), bound)
+        returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
+        if not isinstance(returned, Term) or returned.sort != smt.BOOL:
+            what = f"{user_property.name} may return {sym.describe(answer)}"
+            raise Unsupported(what, "let every path return True or False")
+        return interpreter.build_conjunct(holder, sym.to_bool(answer), user_property.name)
 
 
 def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicProtocol) -> list[Conjunct]:
@@ -145,11 +142,8 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
             _require_no_relays(algorithm)
             interpreter = PropertyInterpreter()
             asserted = interpreter.to_set(interpreter.call(interpreter.attribute(model, name), [argument], {}))
-            found.append(
-                interpreter.build_conjunct(
-                    holder, v.equal(asserted, facts_where(required)), f"{name} are the required facts"
-                )
-            )
+            is_exact = sym.equal(asserted, facts_where(required))
+            found.append(interpreter.build_conjunct(holder, is_exact, f"{name} are the required facts"))
     return found
 
 

@@ -2,7 +2,7 @@
 
 They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
 message's position among all messages sent. Like the base theory, this one describes a run up to its first violation of
-causal order. test_moments.py cross-checks every axiom, and the effect of every step, against random runs.
+causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import BOOL, INT, ONE, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, plus
 from ...symexec.algorithm import DEST, ME, NUMBER, SENDER
 from ..base.axioms import d, k, maximum, q, t, u, within
@@ -51,7 +51,7 @@ class Snapshot(NamedTuple):
     def after_send(self, sender: Term) -> Snapshot:
         """Return the counters after the sender has sent its message NUMBER and transmitted the copies."""
         return self.after_packets(sender, lambda d: DEST(sender, NUMBER, d))._replace(
-            known=lambda q, k: ite(f.all_equal((q, k), (sender, sender)), NUMBER, self.known(q, k)),
+            known=lambda q, k: ite(smt.all_equal((q, k), (sender, sender)), NUMBER, self.known(q, k)),
             messages=lambda: plus(self.messages(), 1),
             addressed=lambda d: _increment_if(DEST(sender, NUMBER, d), self.addressed(d)),
         )
@@ -74,9 +74,8 @@ class Snapshot(NamedTuple):
 
     def stamps(self, sender: Term, goes: Callable[[Term], Term]) -> Term:
         """Return the formula "the sender's latest packet to each d with `goes(d)` has the sender's current past"."""
-        return forall(
-            [d, k], implies(goes(d), eq(PACKET_PAST(sender, d, self.packets(sender, d), k), self.known(sender, k)))
-        )
+        stamp = PACKET_PAST(sender, d, self.packets(sender, d), k)
+        return forall([d, k], implies(goes(d), eq(stamp, self.known(sender, k))))
 
     def numbering_axioms(self, sender: Term) -> Iterator[Term]:
         """Yield formulas which say that message NUMBER of the sender is the next message of the system."""
@@ -111,15 +110,14 @@ class Numbering(NamedTuple):
         yield forall([k, t, *to], eq(is_sent, within(self.position(k, t, *to), count)))
         latest = self.position(self.sender(count, *to), self.number(count, *to), *to)
         yield forall(to, implies(le(ONE, count), eq(latest, count)))  # the instance of the next that Z3 needs most
-        yield forall(
-            [u, *to], implies(within(u, count), eq(self.position(self.sender(u, *to), self.number(u, *to), *to), u))
-        )
+        position = self.position(self.sender(u, *to), self.number(u, *to), *to)
+        yield forall([u, *to], implies(within(u, count), eq(position, u)))
 
     def axioms(self, *to: Term) -> Iterator[Term]:
         """Yield the axioms that give each message a distinct position."""
         place = self.position(k, t, *to)
         yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, place)))
-        is_there = f.all_equal((self.sender(place, *to), self.number(place, *to)), (k, t))
+        is_there = smt.all_equal((self.sender(place, *to), self.number(place, *to)), (k, t))
         yield forall([k, t, *to], implies(le(ONE, place), and_(is_there, DEST(k, t, *to) if to else le(ONE, t))))
 
 
@@ -133,9 +131,8 @@ AMONG_ALL, AMONG_ADDRESSED = _numbering("among all"), _numbering("among addresse
 
 def counter_symbols(time: str) -> list[Symbol]:
     """Return the uninterpreted functions for the ghost counters at a time: "now", "then" or "later"."""
-    return [
-        Symbol(f"{name} {time}", (PROCESS,) * n, INT) for name, n in zip(Snapshot._fields, (2, 2, 0, 1), strict=True)
-    ]
+    arities = zip(Snapshot._fields, (2, 2, 0, 1), strict=True)
+    return [Symbol(f"{name} {time}", (PROCESS,) * n, INT) for name, n in arities]
 
 
 def define_snapshot(time: str, snapshot: Snapshot) -> dict[Symbol, Term]:
@@ -165,7 +162,7 @@ def first_own_above(bound: Term, position: Term) -> Term:
     """Return the formula "`position` is the least global position above `bound` of a message of ME, if any"."""
 
     def is_own(u: Term) -> Term:
-        return and_(within(u, NOW.messages()), f.lt(bound, u), eq(AMONG_ALL.sender(u), ME))
+        return and_(within(u, NOW.messages()), smt.lt(bound, u), eq(AMONG_ALL.sender(u), ME))
 
     return forall([u], implies(is_own(u), and_(is_own(position), le(position, u))))
 
@@ -190,10 +187,6 @@ def ghost_axioms(step: str) -> Iterator[Term]:
             return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
 
         left = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
-        yield from (
-            *THEN.axioms(),
-            *left.compare(le, NOW),
-            left.stamps(SENDER, goes),
-            f.not_(TAKEN(SENDER, PACKET_POSITION)),
-        )
+        yield from (*THEN.axioms(), *left.compare(le, NOW), left.stamps(SENDER, goes))
+        yield smt.not_(TAKEN(SENDER, PACKET_POSITION))
         yield from THEN.numbering_axioms(SENDER) if step == "receive" else ()

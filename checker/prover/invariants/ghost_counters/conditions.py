@@ -3,6 +3,9 @@
 The copies of a message leave in its `send`, and `receive` delivers its copy or lets it wait. A conjunct about a packet
 refers to the counters at the time the packet left, so it stays true. A conjunct about a state refers to the current
 counters, so the steps of the other processes must preserve it too.
+
+In a token-passing model a process may send only while it holds the token, and signals pass the token on. If there is at
+most one token, no message is sent while it travels. So the data on the token can describe all messages of the system.
 """
 
 from __future__ import annotations
@@ -14,30 +17,95 @@ from itertools import dropwhile
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as f
-from ...smt.terms import Symbol, Term, and_, eq, exists, forall, implies, not_, or_
-from ...symexec import values as v
+from ...smt import terms as smt
+from ...smt.solver import is_valid
+from ...smt.terms import BOOL, Symbol, Term, and_, eq, exists, forall, implies, not_, or_
+from ...symexec import values as sym
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol, Transmission
 from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
-from ..base import axioms
+from ..base import axioms as base
 from ..base.axioms import d, k, t
 from ..base.candidates import Conjunct
 from ..base.conditions import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Theory
 from ..base.templates import find_slots
-from ..network import axioms as network_axioms
+from ..network import axioms as network
 from ..network.conditions import NOT_ALONE
-from . import axioms as counter_axioms
+from . import axioms as ghost
 from .axioms import IDLE, KIND, LATER, NOW, OTHER_PROCESS_STEP, TAKEN, THEN, Snapshot
-from .tokens import AT_MOST_ONE_TOKEN, find_token
+
+AT_MOST_ONE_TOKEN = Symbol("at most one token", (), BOOL)
+
+
+class Token(NamedTuple):
+    """ME has the token if its state satisfies `held`, which `text` describes. Signals of the `kinds` carry it."""
+
+    held: Term
+    text: str
+    kinds: frozenset[int]
+
+    @property
+    def uniqueness(self) -> Conjunct:
+        """The conjunct "there is at most one token"."""
+        text = f"there is at most one token: in a signal, or at a process where {self.text}"
+        return Conjunct(SYSTEM, AT_MOST_ONE_TOKEN(), text)
+
+    def is_conserved(self, handler: Handler, move: Move) -> Term:
+        """Return the formula "at most one process starts with the token", or "this move creates no token"."""
+        kept = _after_move(self.held, move)
+        if handler.name == "start":
+            other = smt.fresh(smt.PROCESS)
+            return implies(and_(kept, smt.substitute(kept, {ME: other})), smt.eq(other, ME))
+        signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
+        left = [sym.Branch((), kept, None), *signals]
+        found = smt.TRUE if handler.kind in self.kinds else self.held
+        return and_(not_(sym.has_several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
+
+    def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
+        """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
+        if step == OTHER_PROCESS_STEP:
+            yield from (implies(self.held, same) for same in NOW.same_messages(LATER))
+        if kind in self.kinds:
+            yield from (not_(self.held), *THEN.same_messages(NOW))
+
+
+def _after_move(test: Term, move: Move) -> Term:
+    return smt.expand(test, {cell.symbol: cell.value for cell in move.cells})
+
+
+def _may_set(handler: Handler, held: Term) -> bool:
+    return not all(is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves)
+
+
+def find_token(protocol: SymbolicProtocol) -> Token | None:
+    """Find a state predicate that every send needs, that at most one process has at first, and that signals set."""
+    start, enabled = protocol.handler("start"), protocol.handler("send").enabled
+    for held, text in _candidate_predicates(protocol, enabled):
+        if is_valid(implies(enabled, held)):
+            kinds = frozenset(one.kind for one in protocol.handlers if one.kind is not None and _may_set(one, held))
+            token, distinct = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
+            if kinds and is_valid(implies(distinct, token.is_conserved(start, start.moves[0]))):
+                return token
+    return None
+
+
+def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator[tuple[Term, str]]:
+    for slot in find_slots(protocol.state, STATE, STATE):
+        if slot.symbol in enabled.symbols and not slot.symbol.takes:
+            if slot.symbol.sort == BOOL:
+                yield from ((slot.value, f"{slot.text} is true"), (not_(slot.value), f"{slot.text} is false"))
+            for part in smt.conjuncts(enabled):
+                if part.symbols - {smt.RANK} == {slot.symbol} and part.free.keys() <= {ME}:
+                    yield part, f"{slot.text} allows a send"
+
 
 ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
 ONE_SIGNAL = "a `for` loop transmits at most one signal to each process"
 ITERATION_STEPS = (RECURSION_AFTER, RECURSION_BEFORE, ITERATION)
 _PASTS = {
-    axioms.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
-    axioms.past_symbols(CONTROL)[0]: THEN.known(SENDER, TAKEN.axes[0]),
+    base.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
+    base.past_symbols(CONTROL)[0]: THEN.known(SENDER, TAKEN.axes[0]),
 }
 
 
@@ -62,8 +130,8 @@ class Effect(NamedTuple):
     stamps: list[Term]
 
 
-def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[v.Branch]:
-    return [v.Branch(x.branch.bound, and_(x.branch.test, eq(x.to, to)), None).freshen() for x in transmissions]
+def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[sym.Branch]:
+    return [sym.Branch(x.branch.bound, and_(x.branch.test, eq(x.to, to)), None).freshen() for x in transmissions]
 
 
 def _transmits_to(transmissions: Sequence[Transmission], to: Term) -> Term:
@@ -87,20 +155,21 @@ class GhostConditions(Theory):
             any(handler.name == RECURSION_BEFORE for handler in protocol.handlers)
             or any(one.kind is not None for move in send.moves for one in move.transmissions[:1])
         )
+        safety = self._call_condition(receive, [receive.enabled], network.DELIVERABLE, WAITS_LONG_ENOUGH)
         self.goals = {
-            "CausalOrder": [self._call_condition(receive, [receive.enabled], network_axioms.DELIVERABLE, WAITS_LONG_ENOUGH), *self._side_conditions()],
-            "NoNeedlessDelay": [self._call_condition(receive, [network_axioms.DELIVERABLE], receive.enabled, WAITS_NO_LONGER)],
+            "CausalOrder": [safety, *self._side_conditions()],
+            "NoNeedlessDelay": [self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER)],
             "Delivery": list(self._delivery_conditions()), "Integrity": [],
         }  # fmt: skip
         self.vacuity_checks = [
-            [self._step_condition(handler, move, (), f.FALSE, "the step never happens") for move in handler.moves]
+            [self._step_condition(handler, move, (), smt.FALSE, "the step never happens") for move in handler.moves]
             for handler in (send, receive)
         ]
 
     def compute_effect(self, handler: Handler, move: Move) -> Effect:
         """Compute the move's effect on the state, the past of ME and the ghost counters."""
         name, found = handler.name, Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
-        now = {"start": counter_axioms.START, "receive": NOW.after_delivery()}.get(name, NOW)
+        now = {"start": ghost.START, "receive": NOW.after_delivery()}.get(name, NOW)
         signals = [[one] for one in move.transmissions if one.kind is not None]
         copies = [one for one in move.transmissions if one.kind is None]
         for group in signals if name != "send" else [*signals, copies] if self.signals_first else [copies, *signals]:
@@ -108,12 +177,12 @@ class GhostConditions(Theory):
             goes = partial(DEST.__call__, ME, NUMBER) if group is copies else partial(_transmits_to, group)
             now = now.after_send(ME) if group is copies else now.after_packets(ME, goes)
             found.stamps.append(now.stamps(ME, goes))
-        found.after.update(counter_axioms.define_snapshot("now", now))
-        found.after.update(axioms.define_past(STATE, axioms.PAST_AFTER.get(name, axioms.STATE_PAST)))
-        found.after[IDLE] = f.constant(move.next_loop is None)
+        found.after.update(ghost.define_snapshot("now", now))
+        found.after.update(base.define_past(STATE, base.PAST_AFTER.get(name, base.STATE_PAST)))
+        found.after[IDLE] = smt.constant(move.next_loop is None)
         if name in ("start", "receive", SIGNAL):
-            taken = or_(TAKEN(*TAKEN.axes), f.all_equal(TAKEN.axes, (SENDER, counter_axioms.PACKET_POSITION)))
-            found.after[TAKEN] = f.FALSE if name == "start" else taken
+            taken = or_(TAKEN(*TAKEN.axes), smt.all_equal(TAKEN.axes, (SENDER, ghost.PACKET_POSITION)))
+            found.after[TAKEN] = smt.FALSE if name == "start" else taken
         return found
 
     def _call_condition(self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str) -> Condition:
@@ -125,41 +194,27 @@ class GhostConditions(Theory):
         self, handler: Handler, move: Move, assumed: Sequence[Term], goal: Term, text: str
     ) -> Condition:
         """Build a condition about a step that is taken and does not violate causal order."""
-        stamps = (
-            self.compute_effect(handler, move).stamps
-            if counter_axioms.PACKET_PAST in goal.symbols or goal is f.FALSE
-            else ()
-        )
-        return self._call_condition(
-            handler,
-            [move.guard, *[network_axioms.DELIVERABLE] * (handler.name == "receive"), *stamps, *assumed],
-            goal,
-            text,
-        )
+        needs_stamps = ghost.PACKET_PAST in goal.symbols or goal is smt.FALSE
+        stamps = self.compute_effect(handler, move).stamps if needs_stamps else ()
+        given = [move.guard, *[network.DELIVERABLE] * (handler.name == "receive"), *stamps, *assumed]
+        return self._call_condition(handler, given, goal, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
                 yield replace(self._call_condition(handler, [], formula, text), place=location)
         for handler, move in self.steps:
-            delivers = (
-                network_axioms.delivers_this(move)
-                if handler.name == "receive"
-                else not_(network_axioms.delivers_any(move))
-            )
-            yield self._call_condition(
-                handler, [move.guard], and_(delivers, not_(v.has_several(move.deliveries))), DELIVERS_OWN_PACKET
-            )
+            delivers = network.delivers_this(move) if handler.name == "receive" else not_(network.delivers_any(move))
+            goal = and_(delivers, not_(sym.has_several(move.deliveries)))
+            yield self._call_condition(handler, [move.guard], goal, DELIVERS_OWN_PACKET)
             copies = [one for one in move.transmissions if one.kind is None]
-            each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else f.FALSE)
-            own = (implies(one.branch.test, f.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies)
-            yield self._call_condition(
-                handler, [move.guard], and_(each, *own, not_(v.has_several(_branches_to(copies, TO)))), ONE_COPY_EACH
-            )
+            each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE)
+            own = (implies(one.branch.test, smt.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies)
+            goal = and_(each, *own, not_(sym.has_several(_branches_to(copies, TO))))
+            yield self._call_condition(handler, [move.guard], goal, ONE_COPY_EACH)
             for one in (one for one in move.transmissions if one.kind is not None):
-                yield self._call_condition(
-                    handler, [move.guard], not_(v.has_several(_branches_to([one], TO))), ONE_SIGNAL
-                )
+                goal = not_(sym.has_several(_branches_to([one], TO)))
+                yield self._call_condition(handler, [move.guard], goal, ONE_SIGNAL)
 
     def _delivery_conditions(self) -> Iterator[Condition]:
         """Yield conditions for Delivery in fair runs: the oldest packet stays ready, so by induction all are taken.
@@ -169,25 +224,18 @@ class GhostConditions(Theory):
         """
         receive, queued = self.protocol.handler("receive"), self.channel.startswith("fifo")
         if queued and not self._is_oldest_offered():
-            yield self._call_condition(
-                receive, [], f.FALSE, "no packet waits in a FIFO channel behind another of the same step"
-            )
-        oldest = [counter_axioms.EARLIER_DELIVERED]
+            text = "no packet waits in a FIFO channel behind another of the same step"
+            yield self._call_condition(receive, [], smt.FALSE, text)
+        oldest = [ghost.EARLIER_DELIVERED]
         for slot in find_slots(self.protocol.state, STATE, STATE) if self.token and self.protocol.loops else ():
-            if slot.symbol.sort == f.INT and slot.symbol.takes in ((), (f.PROCESS,)):
-                oldest.append(
-                    counter_axioms.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), f.fresh(f.INT))
-                )
+            if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
+                oldest.append(ghost.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), smt.fresh(smt.INT)))
         if self.token and not queued:
             yield self._call_condition(receive, oldest, receive.enabled, "the oldest copy does not wait")
             return
         for handler in (one for one in self.protocol.handlers if one.name in ("receive", SIGNAL)):
-            yield self._call_condition(
-                handler,
-                [*oldest, counter_axioms.EARLIER_TAKEN],
-                handler.enabled,
-                "the oldest packet in transit does not wait",
-            )
+            text = "the oldest packet in transit does not wait"
+            yield self._call_condition(handler, [*oldest, ghost.EARLIER_TAKEN], handler.enabled, text)
 
     def _is_oldest_offered(self) -> bool:
         """Return whether a step transmits one packet per receiver, or runs are finite and waiting blocks nothing."""
@@ -195,80 +243,62 @@ class GhostConditions(Theory):
         if not repeats and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
         names = [handler.name for handler in self.protocol.handlers]  # a recursion stands behind its method
-        return (
-            self.channel == "fifo"
-            and {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(dropwhile(SIGNAL.__ne__, names))
-            and not any(
-                one.name == "internal" or (one.name == SIGNAL and (move.transmissions or move.next_loop))
-                for one, move in self.steps
-            )
-        )
+        has_recursion = not {RECURSION_AFTER, RECURSION_BEFORE}.isdisjoint(dropwhile(SIGNAL.__ne__, names))
+        replies = any(one.name == SIGNAL and (move.transmissions or move.next_loop) for one, move in self.steps)
+        has_internal = any(one.name == "internal" for one, _ in self.steps)
+        return self.channel == "fifo" and not (has_recursion or replies or has_internal)
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
         formula, text = conjunct.formula, conjunct.text
         for handler, move in self.steps:
             effect = self.compute_effect(handler, move)
             if conjunct.holder == SYSTEM:
-                kept = (
-                    self.token.is_conserved(handler, move) if self.token and formula is AT_MOST_ONE_TOKEN() else f.FALSE
-                )
+                token = self.token if formula is AT_MOST_ONE_TOKEN() else None
+                kept = token.is_conserved(handler, move) if token else smt.FALSE
                 yield self._step_condition(handler, move, (), kept, text)
             if conjunct.holder == STATE:
-                yield self._step_condition(handler, move, (), f.expand(formula, effect.after), text)
+                yield self._step_condition(handler, move, (), smt.expand(formula, effect.after), text)
             for one, then in effect.leaves:
                 if conjunct.holder == (CONTROL if one.kind is None else SIGNAL):
-                    packet = counter_axioms.define_snapshot("then", then) | axioms.define_past(
-                        CONTROL, axioms.STATE_PAST
-                    )
-                    packet |= {KIND: f.constant(one.kind or 0)} | {cell.symbol: cell.value for cell in one.cells}
-                    goal = f.expand(f.substitute(formula, {SENDER: ME, TO: one.to}), packet)
+                    packet = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
+                    packet |= {KIND: smt.constant(one.kind or 0)} | {cell.symbol: cell.value for cell in one.cells}
+                    goal = smt.expand(smt.substitute(formula, {SENDER: ME, TO: one.to}), packet)
                     yield self._step_condition(handler, move, [one.branch.test], goal, text)
-        if (
-            conjunct.holder == STATE
-            and (later := f.expand(formula, counter_axioms.define_snapshot("now", LATER))) is not formula
-        ):
+        later = smt.expand(formula, ghost.define_snapshot("now", LATER)) if conjunct.holder == STATE else formula
+        if later is not formula:
             yield GhostCondition(OTHER_PROCESS_STEP, self.protocol.handler("send").location, (), later, text)
 
     def _finalise(self, term: Term, kind: int | None = None) -> Term:
-        return f.expand(f.substitute(term, {FROM: SENDER}), _PASTS | {KIND: f.constant(kind or 0)})
+        return smt.expand(smt.substitute(term, {FROM: SENDER}), _PASTS | {KIND: smt.constant(kind or 0)})
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
-        assert isinstance(condition, GhostCondition) and all(
-            conjunct.holder in condition.holders for conjunct in conjuncts
-        )
+        assert isinstance(condition, GhostCondition) and all(c.holder in condition.holders for c in conjuncts)
         step, kind = condition.step, condition.kind
         token = {AT_MOST_ONE_TOKEN: and_(*self.token.consequences(step, kind))} if self.token else {}
-        known = [
-            f.expand(f.substitute(conjunct.formula, {TO: ME}), token | {IDLE: f.constant(step != ITERATION)})
-            for conjunct in conjuncts
-        ]
-        symbols = frozenset().union(
-            *(x.symbols for x in (*(x.formula for x in conjuncts), condition.goal, *condition.assumed))
-        )
+        definitions = token | {IDLE: smt.constant(step != ITERATION)}
+        known = [smt.expand(smt.substitute(conjunct.formula, {TO: ME}), definitions) for conjunct in conjuncts]
+        formulas = (*(conjunct.formula for conjunct in conjuncts), condition.goal, *condition.assumed)
+        symbols = frozenset().union(*(x.symbols for x in formulas))
         given = [*self.relevant_axioms(condition, symbols), *condition.assumed]
         return [self.finalise(x) for x in given], self.finalise(condition.goal), [self.finalise(x, kind) for x in known]
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
         """Return those axioms of pasts and ghost counters that mention only the functions that occur."""
-        symbols |= {DEST, f.PROCESS_COUNT.data, *_PASTS, counter_axioms.counter_symbols("now")[1]}
-        symbols |= set() if symbols.isdisjoint({counter_axioms.PACKET_PAST, TAKEN}) else {*_packets}
+        symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS, ghost.counter_symbols("now")[1]}
+        symbols |= set() if symbols.isdisjoint({ghost.PACKET_PAST, TAKEN}) else {*_packets}
         for related in _RELATED_SYMBOLS:
             symbols |= related if symbols & related else set()
-        found = [
-            *self._axioms(condition.step, self.load.replace("broad", "multi")),
-            *counter_axioms.ghost_axioms(condition.step),
-        ]
+        load = self.load.replace("broad", "multi")
+        found = [*self._axioms(condition.step, load), *ghost.ghost_axioms(condition.step)]
         if self.load == "broadcast":
             found.append(forall([k, t, d], eq(DEST(k, t, d), self.specialise(DEST(k, t, d)))))
         return [x for x in (*found, NOT_ALONE) if x.symbols <= symbols]
 
 
-_packets, _known, _messages, _addressed = zip(
-    *map(counter_axioms.counter_symbols, ("now", "then", "later")), strict=True
-)
+_packets, _known, _messages, _addressed = zip(*map(ghost.counter_symbols, ("now", "then", "later")), strict=True)
 _RELATED_SYMBOLS = (
-    {*axioms.COUNTERS}, {*_packets}, {*_known},
-    {*_messages, *counter_axioms.AMONG_ALL}, {*_addressed, *counter_axioms.AMONG_ADDRESSED},
+    {*base.COUNTERS}, {*_packets}, {*_known},
+    {*_messages, *ghost.AMONG_ALL}, {*_addressed, *ghost.AMONG_ADDRESSED},
 )  # fmt: skip
 """Functions whose axioms are needed together."""

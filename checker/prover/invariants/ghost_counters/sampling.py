@@ -13,7 +13,7 @@ from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, Send
 from precede.checker.core.semantics import StepTaken, Transit
 from precede.models import Packet, Step
 from ...smt.evaluation import Interpretation, Tables
-from ...smt.terms import INT, Symbol
+from ...smt.terms import Symbol
 from ...symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
 from ...symexec.concrete import tabulate
 from ...symexec.protocol import SIGNAL, Handler
@@ -21,18 +21,10 @@ from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
 from ..base.axioms import CLOCK, COUNT_TO, LATEST
 from ..base.conditions import SYSTEM
 from ..base.sampling import Samples, build_interpretation, count_by_sender, sized_bounds
-from ..network.sampling import (
-    COMPARED_RUNS,
-    IteratingObserver,
-    Observer,
-    StepEffect,
-    checked_steps,
-    compare_calls,
-    evaluate_steps,
-)
+from ..network import sampling as network
+from ..network.sampling import COMPARED_RUNS, Observer, StepEffect, checked_steps, compare_calls, evaluate_steps
 from .axioms import AMONG_ADDRESSED, AMONG_ALL, IDLE, KIND, PACKET_PAST, TAKEN, counter_symbols
-from .conditions import GhostConditions
-from .tokens import AT_MOST_ONE_TOKEN
+from .conditions import AT_MOST_ONE_TOKEN, GhostConditions
 
 RUNS = (*COMPARED_RUNS, *((3, 12), (4, 12)) * 5)
 """The numbers of processes and sends of each run. The later runs only give samples, without comparison."""
@@ -42,7 +34,7 @@ MAX_SAMPLES = 400
 PACKETS, KNOWN, MESSAGES, ADDRESSED = counter_symbols("now")
 
 
-class GhostObserver(IteratingObserver):
+class GhostObserver(network.IteratingObserver):
     """A run with its ghost counters. `at_departure` maps each packet's number to the counters when it left."""
 
     transmitted: tuple[Transit, ...] = ()
@@ -74,9 +66,8 @@ class GhostObserver(IteratingObserver):
             order = self._call_model(p, state, taken)[event.alternative].packets
             signals.sort(key=lambda group: order.index(group[0].packet))
         for group in [*signals, copies] if is_send and self.conditions.signals_first else [copies, *signals]:
-            then = {
-                old: self.counters.get(new, {}) for old, new in zip(*map(counter_symbols, ("then", "now")), strict=True)
-            }
+            pairs = zip(*map(counter_symbols, ("then", "now")), strict=True)
+            then = {old: self.counters.get(new, {}) for old, new in pairs}
             self.at_departure = self.at_departure | {one.number: then for one in group}
             self._set(KNOWN, known if group is copies else {})
             for d in (one.packet.to for one in group):
@@ -112,25 +103,21 @@ class GhostObserver(IteratingObserver):
             if isinstance(transit.packet, Packet) and transit.sent:
                 copy = transit.packet, transit.sent.past
             else:
-                kind, variables = (
-                    self.find_handler(None, transit).kind or 0,
-                    {SENDER: transit.packet.sender, TO: transit.packet.to},
-                )
+                kind = self.find_handler(None, transit).kind or 0
+                variables = {SENDER: transit.packet.sender, TO: transit.packet.to}
                 tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, more)
                 more[KIND] = {(): kind}
         if p is not None:
-            waiting = {
-                (x.packet.sender, self._channel_position(x)) for x in run.in_transit.values() if x.packet.to == p
-            }
+            inbox = (x for x in run.in_transit.values() if x.packet.to == p)
+            waiting = {(x.packet.sender, self._channel_position(x)) for x in inbox}
             places = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
             more[IDLE] = {(): True}
             more[TAKEN] = {at: True for at in places if at not in waiting}
-        interpretation = build_interpretation(
-            self.protocol, len(run.processes), (p, run.states[p], run.pasts[p]) if p else None, copy
-        )
+        state = (p, run.states[p], run.pasts[p]) if p else None
+        interpretation = build_interpretation(self.protocol, len(run.processes), state, copy)
         interpretation.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, COUNT_TO)} | self.counters | more
         top = max([self._get(MESSAGES), *self.counters.get(PACKETS, {}).values()])
-        interpretation.domains[INT] = sorted({*interpretation.domains[INT], *range(top + 2)})
+        interpretation.add_numbers(range(top + 2))
         interpretation.variables |= variables
         return interpretation
 
@@ -157,9 +144,8 @@ class GhostObserver(IteratingObserver):
         def successors(one: Handler, result: StepEffect) -> Iterator[StepEffect]:
             other = self.fork()
             other.run.locals[p] = other.run.locals[p]._replace(state=result[0])
-            for state, packets, delivered in evaluate_steps(
-                self.protocol, one, other.interpret_call(p, about, tuple(wanted)), samples
-            ):
+            call = other.interpret_call(p, about, tuple(wanted))
+            for state, packets, delivered in evaluate_steps(self.protocol, one, call, samples):
                 both = Counter(dict(result[1])) + Counter(dict(packets))
                 if any(both <= Counter(dict(step[1])) for step in wanted):
                     yield state, frozenset(both.items()), result[2] + delivered

@@ -37,10 +37,7 @@ class _GhostSearch(InvariantSearch):
     generator: GhostCandidateGenerator
 
     def candidates(self) -> list[Conjunct]:
-        return [
-            *self.generator.select_strongest({conjunct.formula for conjunct in self.dropped}),
-            *super().candidates(),
-        ]
+        return [*self.generator.select_strongest({c.formula for c in self.dropped}), *super().candidates()]
 
 
 class GhostCounterStrategy(Strategy[SymbolicProtocol]):
@@ -49,9 +46,7 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
     def __init__(self, problem: Problem, conditions: GhostConditions, on_progress: Callable[[str], None]) -> None:
         super().__init__(problem, conditions.protocol, on_progress)
         self.conditions, self.notes = conditions, NOTES
-        self.lemmas = [TERMINATION_HYPOTHESIS] * any(
-            handler.name in ITERATION_STEPS for handler in self.encoding.handlers
-        )
+        self.lemmas = [TERMINATION_HYPOTHESIS] * any(one.name in ITERATION_STEPS for one in self.encoding.handlers)
 
     def is_local(self, conjunct: Conjunct) -> bool:
         """Return False: the causal pasts that `check` computes do not count signals."""
@@ -74,16 +69,9 @@ class GhostCounterStrategy(Strategy[SymbolicProtocol]):
         """Yield whether the conjuncts hold after a shortest run to each global state within `sends` sends."""
         start = GhostObserver(self.loaded, self.conditions, replace(self.bounds, sends=sends, sends_per_process=None))
         for one in (one for level in explore_levels(start, self.on_progress) for one in level):
-            self.on_progress("judging the invariant")
-            interpretations = one.interpret_all(
-                one.run.processes, one.transmitted
-            )  # older packets were checked when they left
-            yield all(
-                interpretation.evaluate(conjunct.formula)
-                for holder, interpretation in interpretations
-                for conjunct in conjuncts
-                if conjunct.holder == holder
-            )
+            self.on_progress("checking the invariant")
+            samples = one.interpret_all(one.run.processes, one.transmitted)  # older packets were checked as they left
+            yield all(x.evaluate(c.formula) for holder, x in samples for c in conjuncts if c.holder == holder)
 
 
 def create_ghost_strategy(

@@ -5,12 +5,12 @@ Ghost counters exist only in the proof. They count, for example, the packets on 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import replace
 from itertools import permutations
 
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, holds_in_all
 from ...smt.terms import INT, ONE, PROCESS, RANK, ZERO, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ...symexec.protocol import SIGNAL, SymbolicProtocol, format_shape
@@ -23,50 +23,38 @@ from .conditions import ITERATION_STEPS, GhostConditions
 
 
 class GhostCandidateGenerator:
-    """Generates the candidates about states and packets. `interpretations` has the samples of each holder."""
+    """Generates the candidates about states and packets. `samples` has the interpretations of each holder."""
 
     def __init__(
-        self,
-        conditions: GhostConditions,
-        interpretations: Mapping[str, Sequence[Interpretation]],
-        on_progress: Callable[[str], None],
+        self, conditions: GhostConditions, samples: dict[str, list[Interpretation]], on_progress: Callable[[str], None]
     ) -> None:
         protocol, token = conditions.protocol, conditions.token
-        self.conditions, self.token, self.interpretations, self.on_progress = (
-            conditions,
-            token,
-            interpretations,
-            on_progress,
-        )
+        self.conditions, self.token, self.samples, self.on_progress = conditions, token, samples, on_progress
         self._holds_cache: dict[tuple[str, Term], bool] = {}
         self._slots = [(STATE, slot) for slot in find_slots(protocol.state, STATE, STATE)]
-        self._buffers = [slot for _, slot in self._slots if _is_keyed_by_message(slot) and slot.present is f.TRUE]
+        self._buffers = [slot for _, slot in self._slots if _is_keyed_by_message(slot) and slot.present is smt.TRUE]
         self._slots += [(CONTROL, slot) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
-        self._fixed_candidates = (
+        self._fixed = (
             [token.uniqueness, _DELIVERED_IN_SEND_ORDER, *_last_delivery_candidates(protocol)] if token else []
         )
         for loop in (loop for loop in protocol.loops if not loop.choices):
             iterations = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.next_loop))
             text = f"between calls, the loop in line {loop.location[1]} has nothing to do"
-            self._fixed_candidates.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
+            self._fixed.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
         for kind, shape in enumerate(protocol.signals):
             name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, iter(lambda: '_', ''))}"
-            is_kind = eq(KIND(), f.constant(kind))
-            self._slots += [
-                (SIGNAL, replace(slot, holder=CONTROL)) for slot in find_slots(shape, SIGNAL, name, (), is_kind)
-            ]
-            self._fixed_candidates.append(
-                Conjunct(SIGNAL, implies(is_kind, not_(eq(SENDER, TO))), f"a {name} goes to another process")
-            )
+            is_kind = eq(KIND(), smt.constant(kind))
+            slots = find_slots(shape, SIGNAL, name, (), is_kind)
+            self._slots += [(SIGNAL, replace(slot, holder=CONTROL)) for slot in slots]
+            is_remote = implies(is_kind, not_(eq(SENDER, TO)))
+            self._fixed.append(Conjunct(SIGNAL, is_remote, f"a {name} goes to another process"))
 
     def _holds(self, holder: str, formula: Term) -> bool:
-        if holder == SIGNAL and not self.interpretations[SIGNAL]:
+        if holder == SIGNAL and not self.samples[SIGNAL]:
             return all(self._holds(STATE, one) for one in self._for_possible_signals(formula))
         if (holder, formula) not in self._holds_cache:
-            self.on_progress(f"trying guess {len(self._holds_cache) + 1} on the samples")
-            self._holds_cache[holder, formula] = all(
-                interpretation.evaluate(formula) for interpretation in self.interpretations[holder]
-            )
+            self.on_progress(f"trying candidate {len(self._holds_cache) + 1} on the samples")
+            self._holds_cache[holder, formula] = holds_in_all(formula, self.samples[holder])
         return self._holds_cache[holder, formula]
 
     def _for_possible_signals(self, formula: Term) -> Iterator[Term]:
@@ -78,7 +66,7 @@ class GhostCandidateGenerator:
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
         """Return the candidates that hold in the samples and are not `dropped`, without most redundant ones."""
-        found = [x for x in self._fixed_candidates if x.formula not in dropped and self._holds(x.holder, x.formula)]
+        found = [x for x in self._fixed if x.formula not in dropped and self._holds(x.holder, x.formula)]
         found += [conjunct for holder, slot in self._slots for conjunct in self._slot_candidates(holder, slot, dropped)]
         return list({(conjunct.holder, conjunct.formula): conjunct for conjunct in reversed(found)}.values())[::-1]
 
@@ -86,17 +74,15 @@ class GhostCandidateGenerator:
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
-                if formula is not f.TRUE and formula not in dropped and self._holds(holder, formula):
+                if formula is not smt.TRUE and formula not in dropped and self._holds(holder, formula):
                     return [Conjunct(holder, formula, case.text + text)]
             return []
 
         if INT in slot.symbol.takes:
             for statements in _entry_templates(slot) if holder == STATE and _is_keyed_by_message(slot) else ():
-                yield from first_holding([Template(f.TRUE, "")], statements)
+                yield from first_holding([Template(smt.TRUE, "")], statements)
             return
-        whole, *parts = (
-            case for case in templates.case_splits(slot) if holder == CONTROL or NUMBER not in case.term.free
-        )
+        whole, *parts = (x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free)
         wholes = [whole, *([Template(self.token.held, "with the token: ")] if self.token and holder == STATE else [])]
         view = _SlotTemplates(holder, slot, bool(self.token), self._buffers)
         values = list(view.equalities())
@@ -104,14 +90,10 @@ class GhostCandidateGenerator:
         if slot.symbol.sort == INT:
             for case in () if exact else parts:
                 yield from first_holding([case], values)
-            for statement in (
-                ()
-                if any(COUNTERS.isdisjoint(conjunct.formula.symbols) for conjunct in first_holding([whole], values))
-                else view.statements()
-            ):
-                yield from first_holding(
-                    [*wholes, *(case for case in parts if case.text.startswith("unless"))], [statement]
-                )
+            is_determined = any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([whole], values))
+            for statement in () if is_determined else view.statements():
+                cases = [*wholes, *(case for case in parts if case.text.startswith("unless"))]
+                yield from first_holding(cases, [statement])
 
 
 def _is_keyed_by_message(slot: Slot) -> bool:
@@ -123,7 +105,7 @@ def _entry_templates(slot: Slot) -> Iterator[list[Template]]:
     """Yield templates for a set of delivered or own messages, in groups of which one template is enough."""
     ((number, T),), x, name = slot.axes(INT).items(), slot.value, slot.text
     place, its = AMONG_ALL.position(ME, number), f"message {T} of this process"
-    if slot.present is f.TRUE:
+    if slot.present is smt.TRUE:
         yield list(_delivered_set_templates(slot, number, T))
         own = and_(within(number, NOW.sent(ME)), *(eq(a, ME) for a in slot.axes(PROCESS)))
         yield [
@@ -131,18 +113,16 @@ def _entry_templates(slot: Slot) -> Iterator[list[Template]]:
             Template(implies(x, own), f"{name} only if that is {its}, which is sent"),
         ]
     elif x.sort == INT:
-        before = f.plus(place, -1)
+        before = smt.plus(place, -1)
         values = {place: f"the place of {its} among all", before: f"the count of all messages sent before {its}"}
         for word, term in (("sender", RANK(AMONG_ALL.sender(before))), ("number", AMONG_ALL.number(before))):
             values[ite(le(ONE, before), term, ZERO)] = f"the {word} of the latest message sent before {its}, or 0"
         yield [Template(eq(x, y), f"{name} is {text}") for y, text in values.items()]
     elif x.sort == PROCESS:
         yield [Template(eq(x, ME), f"{name} is this process")]
-    elif x.sort == f.BOOL:
-        yield [
-            Template(eq(x, DEST(ME, number, a)), f"{name} exactly if {its} goes to {A}")
-            for a, A in slot.axes(PROCESS).items()
-        ]
+    elif x.sort == smt.BOOL:
+        axes = slot.axes(PROCESS).items()
+        yield [Template(eq(x, DEST(ME, number, a)), f"{name} exactly if {its} goes to {A}") for a, A in axes]
 
 
 def _delivered_set_templates(slot: Slot, number: Term, T: str) -> Iterator[Template]:
@@ -155,9 +135,9 @@ def _last_delivery_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     """Yield "these two numbers of a state are the sender and the number of the last delivered message"."""
     numbers = [slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol[1:] == ((), INT)]
     for first, second in permutations(numbers, 2):
-        place = AMONG_ADDRESSED.position(f.process_of(first.value), second.value, ME)
-        none = f.all_equal((first.value, second.value), (ZERO, ZERO))
-        names = or_(none, and_(within(first.value, f.PROCESS_COUNT), within(place, NOW.addressed(ME))))
+        place = AMONG_ADDRESSED.position(smt.process_of(first.value), second.value, ME)
+        none = smt.all_equal((first.value, second.value), (ZERO, ZERO))
+        names = or_(none, and_(within(first.value, smt.PROCESS_COUNT), within(place, NOW.addressed(ME))))
         up_to = eq(_delivered(k, t), and_(not_(none), le(AMONG_ADDRESSED.position(k, t, ME), place)))
         text = f"it has delivered exactly the messages to it up to message {second.text} of {first.text}; 0 is none"
         yield Conjunct(STATE, and_(names, forall([k, t], implies(DEST(k, t, ME), up_to))), text)
@@ -204,23 +184,19 @@ class _SlotTemplates:
             yield from self._monotone_counters(at, when)
         (when, at), processes = next(iter(self.snapshots.items())), self.slot.processes.items()
         if self.holder == SIGNAL:
-            yield Template(f.plus(at.packets(SENDER, TO), 1), "its place among the packets of its channel")
-        series = [
-            (AMONG_ALL, [at.messages()], ""),
-            *((AMONG_ADDRESSED, [at.addressed(a), a], f" to {A}") for a, A in processes),
-        ]
+            yield Template(smt.plus(at.packets(SENDER, TO), 1), "its place among the packets of its channel")
+        series = [(AMONG_ALL, [at.messages()], "")]
+        series += [(AMONG_ADDRESSED, [at.addressed(a), a], f" to {A}") for a, A in processes]
         for numbering, args, to in series if self.has_token else ():
             for name, term in (("sender", RANK(numbering.sender(*args))), ("number", numbering.number(*args))):
-                yield Template(
-                    ite(le(ONE, args[0]), term, ZERO), f"the {name} of the latest message sent{to} {when}, or 0"
-                )
+                text = f"the {name} of the latest message sent{to} {when}, or 0"
+                yield Template(ite(le(ONE, args[0]), term, ZERO), text)
         for a, A in processes:
             yield Template(at.known(self.owner, a), f"the count of {self.known} messages of {A}")
         for (a, A), (b, B) in self.pairs:
             tops = [(at.known(self.owner, a), f"{self.known} message%s of {A} to {B}")]
-            tops += [
-                (at.sent(a), f"message%s of {A} to {B} {when}") for when, at in self.snapshots.items() if self.has_token
-            ]
+            if self.has_token:
+                tops += [(at.sent(a), f"message%s of {A} to {B} {when}") for when, at in self.snapshots.items()]
             for top, words in tops:
                 yield Template(COUNT_TO(a, top, b), f"the count of {words % 's'}")
                 yield Template(LATEST(a, top, b), f"the number of the latest {words % ''}")
@@ -230,12 +206,11 @@ class _SlotTemplates:
         x, name = self.slot.value, self.slot.text
         if x.sort == INT:
             for by, more in ((0, ""), (1, "one more than ")):
-                yield from (
-                    Template(eq(x, f.plus(y, by)), f"{name} is {more}{text}") for y, text, _ in self._integer_terms()
-                )
+                for y, text, _ in self._integer_terms():
+                    yield Template(eq(x, smt.plus(y, by)), f"{name} is {more}{text}")
         elif x.sort == PROCESS:
             yield from (Template(eq(x, a), f"{name} is {A}") for a, A in self.slot.processes.items())
-        elif x.sort == f.BOOL:
+        elif x.sort == smt.BOOL:
             yield from (Template(not_(x), f"it is never so that {name}"), Template(x, f"it is always so that {name}"))
 
     def statements(self) -> Iterator[Template]:
@@ -247,15 +222,15 @@ class _SlotTemplates:
         for (a, A), (b, B) in self.pairs:
             if a in axes and b is not self.owner and axes.keys() <= {a, b}:
                 holds = le(t, PACKET_PAST(a, b, x, k))
-                some = or_(exists([a], holds), f.substitute(holds, {a: self.owner}))
-                pending = and_(DEST(k, t, b), le(t, at.known(self.owner, k)), f.lt(at.known(b, k), t))
+                some = or_(exists([a], holds), smt.substitute(holds, {a: self.owner}))
+                pending = and_(DEST(k, t, b), le(t, at.known(self.owner, k)), smt.lt(at.known(b, k), t))
                 text = f"each {self.known} message to {B} is delivered, or for some {A} it is in the past of packet "
                 yield Template(forall([k, t], implies(pending, some)), f"{text}number {name} from {A} to {B}")
         if self.holder == STATE:
             yield from self._receipt_templates(x, name, axes)
 
     def _own_message_templates(self, x: Term) -> Iterator[Template]:
-        later = and_(within(t, NOW.sent(ME)), f.lt(x, AMONG_ALL.position(ME, t)))
+        later = and_(within(t, NOW.sent(ME)), smt.lt(x, AMONG_ALL.position(ME, t)))
         name = self.slot.describe(["this process"] * len(self.slot.letters))
         text = f"each of its own messages is among the first {name} of all"
         yield Template(not_(exists([t], later)), text)
@@ -273,12 +248,12 @@ class _SlotTemplates:
         if self.has_token:
             covered = forall([k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), _delivered(k, t)))
             yield Template(covered, f"it has delivered the messages to it among the first {name} of all")
-            yield from self._own_message_templates(f.substitute(x, dict.fromkeys(axes, ME)))
+            yield from self._own_message_templates(smt.substitute(x, dict.fromkeys(axes, ME)))
         for a, of in ((k, ""), *((a, f" from {A}") for a, A in axes.items())) if self.has_token else ():
             for place, words in (
                 (t, "number"), (AMONG_ALL.position(a, t), "place among all messages"),
                 (AMONG_ADDRESSED.position(a, t, ME), "place among the messages to it"),
             ):  # fmt: skip
-                for test, below in ((le(place, x), "at most"), (f.lt(place, x), "below")):
+                for test, below in ((le(place, x), "at most"), (smt.lt(place, x), "below")):
                     text = f"it has delivered a message to it{of} exactly if the message's {words} is {below} {name}"
                     yield Template(forall([k, t], implies(DEST(a, t, ME), eq(test, _delivered(a, t)))), text)

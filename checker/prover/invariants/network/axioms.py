@@ -2,7 +2,7 @@
 
 Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
 Like the base theory, this one describes a run up to its first violation of causal order. A copy is transmitted at most
-once, so a message and a receiver identify it. test_network.py cross-checks the transitions against real runs.
+once, so a message and a receiver identify it. test_network_axioms.py checks the transitions in real runs.
 """
 
 from __future__ import annotations
@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, forall, implies, ite, le, not_, or_
-from ...symexec import values as v
+from ...symexec import values as sym
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE
 from ...symexec.protocol import FROM, SIGNAL, Handler, Move, SymbolicProtocol
 from ...symexec.shapes import Entries
@@ -29,7 +29,7 @@ OLDER = Symbol("older", (PROCESS, INT, *COPY_SORTS), BOOL)
 """older(k, t, q, u, d): both messages have left for d, and k.t did so before q.u."""
 THIS = (SENDER, NUMBER, ME)
 """The copy that ME receives, or whose message it delivers."""
-SEVERAL_REMAIN = f.variable("more", BOOL)
+SEVERAL_REMAIN = smt.variable("more", BOOL)
 """Whether two or more equal signals stay in transit when ME takes one."""
 
 
@@ -41,14 +41,12 @@ def global_symbol(symbol: Symbol) -> Symbol:
 
 def to_global(term: Term) -> Term:
     """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
-    found = {
-        past_symbols(STATE)[0]: KNOWN(ME, KNOWN.axes[0]),
-        past_symbols(CONTROL)[0]: CLOCK(*THIS[:2], KNOWN.axes[0]),
-    }
+    of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
+    found = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
     for symbol in term.symbols:
         if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
             found[symbol] = global_symbol(symbol)(*at, *symbol.axes)
-    return f.expand(term, found)
+    return smt.expand(term, found)
 
 
 def signal_symbols(protocol: SymbolicProtocol, kind: int) -> tuple[Symbol, Symbol]:
@@ -80,10 +78,10 @@ DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(
 """Causal order allows ME to deliver the copy. Unlike the base theory's formula, it quantifies over messages."""
 _BASIC_INVARIANTS = {
     "a process knows only messages that are sent": forall(
-        [q, k], and_(le(f.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
+        [q, k], and_(le(smt.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
     "a sender still knows the past of its message": forall([k, t, q], implies(within(t, KNOWN(k, k)), and_(
-        le(f.ZERO, CLOCK(k, t, q)), le(CLOCK(k, t, q), KNOWN(k, q)),
-        implies(eq(q, k), eq(CLOCK(k, t, q), f.plus(t, -1)))))),
+        le(smt.ZERO, CLOCK(k, t, q)), le(CLOCK(k, t, q), KNOWN(k, q)),
+        implies(eq(q, k), eq(CLOCK(k, t, q), smt.plus(t, -1)))))),
     "a copy that has arrived was transmitted": forall([k, t, d], implies(ARRIVED(k, t, d), TRANSMITTED(k, t, d))),
     "a delivered message has arrived": forall([k, t, d], implies(delivered(k, t, d), ARRIVED(k, t, d))),
 }  # fmt: skip
@@ -92,20 +90,17 @@ _BASIC_INVARIANTS = {
 def basic_invariants(protocol: SymbolicProtocol) -> dict[str, Term]:
     """Return the invariants that every condition may assume. Every proof shows that each step preserves them."""
     is_sent = within(t, KNOWN(k, k)) if protocol.relays else sent(k, t, d)
-    return {
-        "a transmitted message is sent": forall([k, t, d], implies(TRANSMITTED(k, t, d), is_sent)),
-        **_BASIC_INVARIANTS,
-    }
+    formula = forall([k, t, d], implies(TRANSMITTED(k, t, d), is_sent))
+    return {"a transmitted message is sent": formula, **_BASIC_INVARIANTS}
 
 
-def called(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
+def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
     """Return the formulas that hold whenever the handler's method is called."""
     heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
         return (*heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
-    return (
-        (*heads, IN_TRANSIT, *[eq(FROM, TRANSMITTER(*THIS))] * protocol.relays) if handler.name == "receive" else heads
-    )
+    from_transmitter = [eq(FROM, TRANSMITTER(*THIS))] * protocol.relays
+    return (*heads, IN_TRANSIT, *from_transmitter) if handler.name == "receive" else heads
 
 
 def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
@@ -130,24 +125,23 @@ class Transition:
             whole = global_symbol(cell.symbol)
             p, axes = whole.axes[0], dict(zip(cell.symbol.axes, whole.axes[1:], strict=True))
             if name == "start":
-                found[whole] = f.substitute(cell.value, axes | {ME: p})
+                found[whole] = smt.substitute(cell.value, axes | {ME: p})
             elif cell.value is not cell.symbol(*cell.symbol.axes):
-                found[whole] = ite(eq(p, ME), f.substitute(cell.value, axes), whole(*whole.axes))
+                found[whole] = ite(eq(p, ME), smt.substitute(cell.value, axes), whole(*whole.axes))
         for kind in range(len(protocol.signals)):
             found |= self._update_signals(protocol, kind)
         if name == "start":
-            return found | {KNOWN: f.ZERO, TRANSMITTED: f.FALSE, ARRIVED: f.FALSE, OLDER: f.FALSE}
+            return found | {KNOWN: smt.ZERO, TRANSMITTED: smt.FALSE, ARRIVED: smt.FALSE, OLDER: smt.FALSE}
         (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
         if name == "send":
-            found[KNOWN] = ite(f.all_equal((p, s), (ME, ME)), NUMBER, old)
+            found[KNOWN] = ite(smt.all_equal((p, s), (ME, ME)), NUMBER, old)
         elif self.delivers:
             found[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
         if name == "receive":
-            found[ARRIVED] = or_(ARRIVED(*copy), f.all_equal(copy, THIS))
+            found[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
         both = OLDER.axes
-        found[OLDER] = or_(
-            OLDER(*both), and_(TRANSMITTED(*both[:2], both[4]), self._transmits(both[2:])), in_order(self.move)
-        )
+        follows = and_(TRANSMITTED(*both[:2], both[4]), self._transmits(both[2:]))
+        found[OLDER] = or_(OLDER(*both), follows, transmits_in_order(self.move))
         return found | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
@@ -156,54 +150,51 @@ class Transition:
     def _update_signals(self, protocol: SymbolicProtocol, kind: int) -> dict[Symbol, Term]:
         symbols = signal_symbols(protocol, kind)
         if self.handler.name == "start":
-            return dict.fromkeys(symbols, f.FALSE)
+            return dict.fromkeys(symbols, smt.FALSE)
         key = symbols[0].axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
-            taken = f.all_equal(key, received_signal_key(protocol, kind))
+            taken = smt.all_equal(key, received_signal_key(protocol, kind))
             one, several = and_(one, implies(taken, several)), and_(several, implies(taken, SEVERAL_REMAIN))
         new = find_transmissions(self.move, kind, key)
         comes = or_(*(exists(b.bound, b.test) for b in new))
-        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), v.has_several(new))}
+        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), sym.has_several(new))}
 
     @property
     def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:
         """Formulas that record the transmitter and the scalars of this step's copies in the global functions."""
         for one in (one for one in self.move.transmissions if one.kind is None):
-            for symbol, value in [
-                (TRANSMITTER, ME),
-                *((global_symbol(c.symbol), c.value) for c in one.cells if not c.symbol.takes),
-            ]:
+            scalars = ((global_symbol(c.symbol), c.value) for c in one.cells if not c.symbol.takes)
+            for symbol, value in [(TRANSMITTER, ME), *scalars]:
                 has = eq(symbol(one.origin, one.number, one.to), value)
                 yield symbol, forall(one.branch.bound, implies(one.branch.test, has))
 
 
-def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[v.Branch]:
+def find_transmissions(move: Move, kind: int | None, key: tuple[Term, ...]) -> list[sym.Branch]:
     """Return the ways in which a move transmits the signal with this kind and key, or this copy if `kind` is None."""
     found = []
     for one in (one for one in move.transmissions if one.kind == kind):
         own = (one.number, one.to) if kind is None else (one.to, *(c.value for c in one.cells if not c.symbol.takes))
-        found.append(
-            one.branch._replace(test=and_(one.branch.test, f.all_equal((one.origin, *own), key)), item=None).freshen()
-        )
+        test = and_(one.branch.test, smt.all_equal((one.origin, *own), key))
+        found.append(one.branch._replace(test=test, item=None).freshen())
     return found
 
 
-def in_order(move: Move) -> Term:
+def transmits_in_order(move: Move) -> Term:
     """Return the formula "the move transmits both copies named by the axes of OLDER, provably in that order"."""
     *first, q, u, d = OLDER.axes
     firsts, seconds = find_transmissions(move, None, (*first, d)), find_transmissions(move, None, (q, u, d))
     return or_(*(
         exists(a.bound + b.bound, and_(a.test, b.test, order))
-        for i, a in enumerate(firsts if v.is_ordered(move.packets) else ())
+        for i, a in enumerate(firsts if sym.is_ordered(move.packets) else ())
         for j, b in enumerate(seconds[i:])
-        for order in [f.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else f.FALSE]
+        for order in [smt.TRUE if j else a.ahead(*a.bound, *b.bound) if a.ahead else smt.FALSE]
     ))  # fmt: skip
 
 
 def delivers_this(move: Move) -> Term:
     """Return the formula "the move delivers the message of THIS copy"."""
-    return or_(*(exists(b.bound, and_(b.test, f.all_equal(b.item.items, THIS[:2]))) for b in move.deliveries))
+    return or_(*(exists(b.bound, and_(b.test, smt.all_equal(b.item.items, THIS[:2]))) for b in move.deliveries))
 
 
 def delivers_any(move: Move) -> Term:
@@ -216,5 +207,5 @@ def find_transitions(protocol: SymbolicProtocol) -> Iterator[Transition]:
     for handler in protocol.handlers:
         for move in handler.moves:
             for case, delivers in ((not_(delivers_any(move)), False), (delivers_this(move), True)):
-                if and_(move.guard, case) is not f.FALSE and not (delivers and handler.name == "send"):
+                if and_(move.guard, case) is not smt.FALSE and not (delivers and handler.name == "send"):
                     yield Transition(handler, move, and_(move.guard, case), delivers)

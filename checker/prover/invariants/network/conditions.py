@@ -1,36 +1,46 @@
 """Verification conditions for a model with buffers, relays or signals. Each is about one step of the global state.
 
 ME takes the step, THIS is the copy that it receives or delivers, and k.t is message t of process k.
+
+If loop iterations are separate steps, the invariant must hold between any two of them, so it cannot express what holds
+only between calls of the model. For Delivery, separate inductions then show that:
+
+- No buffered message is deliverable. One becomes deliverable only when its process receives or delivers a message, and
+  each such step continues the loop or leaves nothing deliverable.
+- A loop that waits for something is blocked, because each step that may end the wait runs the loop.
+- The system becomes quiescent after its last send: loops terminate, and an internal step that moves no message, such as
+  a timer's, stays disabled until the process handles a message.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import cache, partial
 from graphlib import CycleError, TopologicalSorter
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as f
+from ...smt import terms as smt
+from ...smt.solver import is_valid
 from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
-from ...symexec import values as v
+from ...symexec import values as sym
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.buffer_loops import OTHER_ENTRIES_STAY
-from ...symexec.protocol import FROM, SIGNAL, Handler, Move, SymbolicProtocol
-from ..base import axioms
-from ..base.axioms import CLOCK, d, k, t
+from ...symexec.buffer_loops import OTHER_ENTRIES_STAY, OUTER_VARIABLES
+from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
+from ..base import axioms as base
+from ..base.axioms import CLOCK, d, k, past_symbols, t
 from ..base.candidates import Conjunct
 from ..base.conditions import SYSTEM, WAITS_LONG_ENOUGH, WAITS_NO_LONGER, Condition, Theory, instantiation_hints
 from ..base.templates import find_slots
-from . import axioms as network_axioms
-from . import loop_conditions
+from . import axioms as network
 from .axioms import ARRIVED, HELD, KNOWN, OLDER, THIS, TRANSMITTED, TRANSMITTER, Transition
-from .redundant_fields import find_redundant_fields
+from .redundant_fields import find_collections, find_redundant_fields
 
 TRANSMITTED_ONCE = "each copy of a message is transmitted only once, and not before the send"
 DELIVERS_OWN_PACKET = "receive delivers no other message than that of its packet"
 DELIVERS_ARRIVED = "a step delivers only a message that has arrived and is not yet delivered"
-NOT_ALONE = exists([d], not_(f.eq(d, ME)))
+NOT_ALONE = exists([d], not_(smt.eq(d, ME)))
 """There is a second process. This is safe to assume, because a single process sends nothing."""
 
 
@@ -40,79 +50,60 @@ class NetworkConditions(Theory):
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.protocol, self.channel, self.redundant_fields = protocol, bounds.channel, find_redundant_fields(protocol)
-        self.finalise, self.basics = cache(self._finalise), network_axioms.basic_invariants(protocol)
-        self.steps = {step: step.post_state(protocol) for step in network_axioms.find_transitions(protocol)}
+        self.finalise, self.basics = cache(self._finalise), network.basic_invariants(protocol)
+        self.steps = {step: step.post_state(protocol) for step in network.find_transitions(protocol)}
         self.is_fifo = bounds.channel.startswith("fifo")
         copies = [(step, x) for step in self.steps for x in step.move.transmissions if x.kind is None]
-        self.is_prompt = not protocol.relays and all(
-            step.handler.name == "send" and x.number is NUMBER for step, x in copies
-        )
+        self.is_prompt = not protocol.relays and all(s.handler.name == "send" and x.number is NUMBER for s, x in copies)
         """Whether copies leave only in the step that sends their message."""
-        basics = [
-            one
-            for text, formula in self.basics.items()
-            for one in self.preservation_conditions(Conjunct(SYSTEM, formula, text))
-        ]
-        self.drains = loop_conditions.delivers_by_loops(protocol)
-        emptied = loop_conditions.drained_conditions(self.steps) if self.drains else ()
-        loops = [self._call_condition(*one) for one in (*emptied, *loop_conditions.termination_conditions(protocol))]
-        waiting = [loop for loop in protocol.loops if not loop_conditions.drains_buffer(loop)]
-        loops += [
-            self._step_condition(*one)
-            for loop in waiting
-            for one in loop_conditions.blocked_conditions(loop, self.steps)
-        ]
-        self.loops_blocked = [forall([ME], self.finalise(loop_conditions.is_blocked(loop))) for loop in waiting]
+        conjuncts = (Conjunct(SYSTEM, formula, text) for text, formula in self.basics.items())
+        basics = [one for conjunct in conjuncts for one in self.preservation_conditions(conjunct)]
+        self.drains = delivers_by_loops(protocol)
+        emptied = drained_conditions(self.steps) if self.drains else ()
+        loops = [self._call_condition(*one) for one in (*emptied, *termination_conditions(protocol))]
+        waiting = [loop for loop in protocol.loops if not drains_buffer(loop)]
+        loops += [self._step_condition(*one) for loop in waiting for one in blocked_conditions(loop, self.steps)]
+        self.loops_blocked = [forall([ME], self.finalise(is_blocked(loop))) for loop in waiting]
         """Formulas that hold between calls: no waiting loop can iterate. The loop conditions prove them."""
         self.goals = {
-            "CausalOrder": [*self._side_conditions(), *self._causal_order_conditions(), *map(loop_conditions.drop_loop_guard, basics)],
-            "Integrity": [],
-            "Delivery": [*self._delivery_conditions(), *loops], "NoNeedlessDelay": [*self._no_delay_conditions(), *loops],
+            "CausalOrder": [*self._side_conditions(), *self._causal_order_conditions(), *map(drop_loop_guard, basics)],
+            "Integrity": [], "Delivery": [*self._delivery_conditions(), *loops],
+            "NoNeedlessDelay": [*self._no_delay_conditions(), *loops],
         }  # fmt: skip
+        sends = [step for step in self.steps if step.handler.name == "send"]
         self.vacuity_checks = [
-            [
-                self._step_condition(step, (), f.FALSE, "no send happens")
-                for step in self.steps
-                if step.handler.name == "send"
-            ],
-            [self._step_condition(step, (), f.FALSE, "no delivery happens") for step in self.steps if step.delivers],
+            [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],
+            [self._step_condition(step, (), smt.FALSE, "no delivery happens") for step in self.steps if step.delivers],
         ]
 
     def _call_condition(
         self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str, has_copy: bool = False
     ) -> Condition:
         """Build a condition about any call of a method. `has_copy`: THIS copy has left, and ME has not delivered it."""
-        given = (*network_axioms.called(self.protocol, handler), *assumed)
-        return Condition(
-            handler.name,
-            handler.location,
-            given,
-            goal,
-            text,
-            has_copy,
-            self.protocol.relays and handler.name == "receive",
-        )
+        given = (*network.call_hypotheses(self.protocol, handler), *assumed)
+        may_relay = self.protocol.relays and handler.name == "receive"
+        return Condition(handler.name, handler.location, given, goal, text, has_copy, may_relay)
 
     def _step_condition(
         self, step: Transition, assumed: Sequence[Term], goal: Term, text: str, due: bool = True
     ) -> Condition:
         """Build a condition about a step that is taken. It may assume the side conditions and the channel's order."""
-        given = [*(x for x in self.step_hypotheses(step) if due or x is not network_axioms.DELIVERABLE), *assumed]
-        solution, _ = f.solve(step.move.bound, step.case)
-        given = [f.substitute(one, solution) for one in given]
-        return self._call_condition(step.handler, given, f.substitute(goal, solution), text, step.delivers)
+        given = [*(x for x in self.step_hypotheses(step) if due or x is not network.DELIVERABLE), *assumed]
+        solution, _ = smt.solve(step.move.bound, step.case)
+        given = [smt.substitute(one, solution) for one in given]
+        return self._call_condition(step.handler, given, smt.substitute(goal, solution), text, step.delivers)
 
     def step_hypotheses(self, step: Transition) -> Iterator[Term]:
         """Yield the formulas that hold when a step is taken without violating causal order."""
         handler = step.handler
         yield from (step.case, *_has_destination(step.move))
-        yield from [HELD] * (handler.name != "receive") + [network_axioms.DELIVERABLE] if step.delivers else ()
+        yield from [HELD] * (handler.name != "receive") + [network.DELIVERABLE] if step.delivers else ()
         if self.is_fifo and handler.name == "receive" and not handler.choices:
             origin = k if self.protocol.relays else SENDER
-            older = and_(TRANSMITTED(SENDER, t, ME), f.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS)
-            older = and_(older, f.eq(TRANSMITTER(k, t, ME), FROM)) if self.protocol.relays else older
+            older = and_(TRANSMITTED(SENDER, t, ME), smt.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS)
+            older = and_(older, smt.eq(TRANSMITTER(k, t, ME), FROM)) if self.protocol.relays else older
             if self.channel == "fifo":  # a copy that has to wait may be overtaken
-                older = and_(older, f.substitute(self.finalise(handler.enabled), {SENDER: origin, NUMBER: t}))
+                older = and_(older, smt.substitute(self.finalise(handler.enabled), {SENDER: origin, NUMBER: t}))
             yield forall([k, t], implies(older, ARRIVED(origin, t, ME)))
         if self.is_prompt and handler.name == "send" and self.channel == "rendezvous":
             yield forall([k, t, d], implies(TRANSMITTED(k, t, d), ARRIVED(k, t, d)))
@@ -121,43 +112,33 @@ class NetworkConditions(Theory):
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
                 own = replace(self._call_condition(handler, [], formula, text), place=location)
-                yield loop_conditions.AllCopiesCondition(**vars(own)) if text == OTHER_ENTRIES_STAY else own
+                yield AllCopiesCondition(**vars(own)) if text == OTHER_ENTRIES_STAY else own
             for move in handler.moves:
-                yield self._call_condition(
-                    handler, [move.guard], _copies_are_new(self.protocol, handler, move), TRANSMITTED_ONCE
-                )
+                are_new = _copies_are_new(self.protocol, handler, move)
+                yield self._call_condition(handler, [move.guard], are_new, TRANSMITTED_ONCE)
                 for one in move.deliveries:
                     copy = (*one.item.items, ME)
-                    goal, text = f.FALSE if handler.name == "send" else network_axioms.held(*copy), DELIVERS_ARRIVED
+                    goal, text = smt.FALSE if handler.name == "send" else network.held(*copy), DELIVERS_ARRIVED
                     if handler.name == "receive":
-                        goal, text = (
-                            and_(f.all_equal(copy, THIS), DEST(*THIS) if self.protocol.relays else f.TRUE),
-                            DELIVERS_OWN_PACKET,
-                        )
+                        is_addressed = DEST(*THIS) if self.protocol.relays else smt.TRUE
+                        goal, text = and_(smt.all_equal(copy, THIS), is_addressed), DELIVERS_OWN_PACKET
                     yield self._call_condition(handler, [move.guard, one.test], goal, text)
 
     def _causal_order_conditions(self) -> Iterator[Condition]:
         for step in (step for step in self.steps if step.delivers):
-            q, u = f.fresh(f.PROCESS), f.fresh(f.INT)
+            q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
             read = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
-            early = [
-                axioms.last_missing(q, u),
-                *instantiation_hints(frozenset(s for s in read if len(s.takes) < 4), q, u),
-            ]
-            yield self._step_condition(step, early, f.FALSE, WAITS_LONG_ENOUGH, due=False)
+            early = [base.last_missing(q, u)]
+            early += instantiation_hints(frozenset(s for s in read if len(s.takes) < 4), q, u)
+            yield self._step_condition(step, early, smt.FALSE, WAITS_LONG_ENOUGH, due=False)
 
     def _no_delay_conditions(self) -> Iterator[Condition]:
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
-        takes = or_(
-            *(exists(move.bound, and_(move.guard, network_axioms.delivers_this(move))) for move in internal.moves)
-        )
-        yield self._call_condition(
-            receive, [network_axioms.DELIVERABLE], receive.enabled, WAITS_NO_LONGER, has_copy=True
-        )
+        takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
+        yield self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER, has_copy=True)
         if not self.drains:
-            yield self._call_condition(
-                internal, [network_axioms.DELIVERABLE, HELD, *self.loops_blocked], takes, WAITS_NO_LONGER, has_copy=True
-            )
+            held = [network.DELIVERABLE, HELD, *self.loops_blocked]
+            yield self._call_condition(internal, held, takes, WAITS_NO_LONGER, has_copy=True)
 
     def _delivery_conditions(self) -> Iterator[Condition]:
         """Yield the conditions for Delivery in fair runs with finitely many sends.
@@ -171,124 +152,93 @@ class NetworkConditions(Theory):
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         signal_handlers = [handler for handler in self.protocol.handlers if handler.name == SIGNAL]
         waits = not self.is_prompt or any(step.delivers and step.handler is not receive for step in self.steps)
-        queued, moves = self.is_fifo, f.FALSE
+        queued, moves = self.is_fifo, smt.FALSE
         may_wait = self.protocol.is_stepwise and not queued
         if waits:
-            kinds = [
-                network_axioms.signal_symbols(self.protocol, kind)[0]
-                for kind in range(len(signal_handlers))
-                if _signals_die_out(signal_handlers)
-            ]
+            count = len(signal_handlers) if _signals_die_out(signal_handlers) else 0
+            kinds = [network.signal_symbols(self.protocol, kind)[0] for kind in range(count)]
             moves = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
             if may_wait and kinds:
-                ready = (
-                    exists([ME], self.finalise(loop_conditions.can_receive_signal(self.protocol, one)))
-                    for one in signal_handlers
-                )
+                ready = (exists([ME], self.finalise(can_receive_signal(self.protocol, one))) for one in signal_handlers)
                 moves = or_(internal.enabled, *ready)
             if self.protocol.relays:
                 moves = or_(moves, exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
-            if timer := self.protocol.is_stepwise and loop_conditions.has_timer(self.protocol):
-                yield from (
-                    self._step_condition(*one) for one in loop_conditions.timer_conditions(self.protocol, self.steps)
-                )
+            if timer := self.protocol.is_stepwise and has_timer(self.protocol):
+                yield from (self._step_condition(*one) for one in timer_conditions(self.protocol, self.steps))
             for move in () if timer else internal.moves:
-                goal, given = loop_conditions.moves_message(move), [move.guard, *_has_destination(move)]
+                goal, given = moves_message(move), [move.guard, *_has_destination(move)]
                 yield self._call_condition(internal, given, goal, "each internal step transmits or delivers a message")
         for handler in signal_handlers if (waits or queued) and not may_wait else ():
             yield self._call_condition(handler, [], handler.enabled, "a signal never waits")
         if self.protocol.relays or (queued and (not self.is_prompt or (waits and signal_handlers))):
             yield self._call_condition(receive, [], receive.enabled, "a copy never waits in its channel")
-        first = forall([k, t, d], implies(and_(DEST(k, t, d), f.le(t, CLOCK(*THIS[:2], k))), f.le(t, KNOWN(d, k))))
+        first = forall([k, t, d], implies(and_(DEST(k, t, d), smt.le(t, CLOCK(*THIS[:2], k))), smt.le(t, KNOWN(d, k))))
         text = "a message whose predecessors are delivered "
-        yield self._call_condition(
-            receive, [first, network_axioms.DELIVERABLE], receive.enabled, text + "is received", has_copy=True
-        )
+        oldest = [first, network.DELIVERABLE]
+        yield self._call_condition(receive, oldest, receive.enabled, text + "is received", has_copy=True)
         if not self.drains:
-            yield self._call_condition(
-                internal,
-                [first, network_axioms.DELIVERABLE, HELD, *self.loops_blocked],
-                moves,
-                text + "leaves the receiver's buffer",
-                True,
-            )
-        unsent = [
-            f.substitute(first, {SENDER: ME}),
-            network_axioms.sent(ME, NUMBER, TO),
-            not_(TRANSMITTED(ME, NUMBER, TO)),
-        ]
+            held = [*oldest, HELD, *self.loops_blocked]
+            yield self._call_condition(internal, held, moves, text + "leaves the receiver's buffer", has_copy=True)
+        unsent = [smt.substitute(first, {SENDER: ME}), network.sent(ME, NUMBER, TO), not_(TRANSMITTED(ME, NUMBER, TO))]
         yield self._call_condition(internal, [*unsent, *self.loops_blocked], moves, text + "is transmitted")
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
-        formula = f.expand(conjunct.formula, self.redundant_fields)
+        formula = smt.expand(conjunct.formula, self.redundant_fields)
         for step, after in self.steps.items():
             name, move = step.handler.name, step.move
             if conjunct.holder == SYSTEM:
-                given = [
-                    _copies_are_new(self.protocol, step.handler, move),
-                    *(x for s, x in step.copy_constraints if s in formula.symbols),
-                ]
+                given = [_copies_are_new(self.protocol, step.handler, move)]
+                given += [x for s, x in step.copy_constraints if s in formula.symbols]
                 if name == "start" or any(after.get(s, s(*s.axes)) is not s(*s.axes) for s in formula.symbols):
-                    yield self._step_condition(step, given, f.expand(formula, after), conjunct.text)
+                    yield self._step_condition(step, given, smt.expand(formula, after), conjunct.text)
             elif conjunct.holder == STATE:
-                past = (
-                    axioms.PAST_AFTER["receive"]
-                    if step.delivers
-                    else axioms.PAST_AFTER.get(name)
-                    if name != "receive"
-                    else None
-                )
+                past = None if name == "receive" else base.PAST_AFTER.get(name)
+                past = base.PAST_AFTER["receive"] if step.delivers else past
                 changes = {cell.symbol: _simplify_under(step.case, cell.value) for cell in move.cells}
-                changes |= axioms.define_past(STATE, past) if past else {}
-                yield self._step_condition(step, (), f.expand(formula, changes), conjunct.text)
+                changes |= base.define_past(STATE, past) if past else {}
+                yield self._step_condition(step, (), smt.expand(formula, changes), conjunct.text)
             for one in (one for one in move.transmissions if conjunct.holder == CONTROL and one.kind is None):
-                unknown = axioms.SymbolicPast._make(axioms.past_symbols("an earlier send"))
+                unknown = base.SymbolicPast._make(base.past_symbols("an earlier send"))
                 past = unknown._replace(known=partial(CLOCK.__call__, one.origin, one.number))
-                changes = axioms.define_past(
-                    CONTROL, axioms.STATE_PAST if name == "send" and (one.origin, one.number) == (ME, NUMBER) else past
-                )
-                about = f.substitute(formula, {SENDER: one.origin, NUMBER: one.number, TO: one.to})
-                goal = f.expand(about, changes | {cell.symbol: cell.value for cell in one.cells})
+                is_new = name == "send" and (one.origin, one.number) == (ME, NUMBER)
+                changes = base.define_past(CONTROL, base.STATE_PAST if is_new else past)
+                about = smt.substitute(formula, {SENDER: one.origin, NUMBER: one.number, TO: one.to})
+                goal = smt.expand(about, changes | {cell.symbol: cell.value for cell in one.cells})
                 yield self._step_condition(step, [one.branch.test], goal, conjunct.text)
 
     def _finalise(self, term: Term) -> Term:
-        return self.specialise(network_axioms.to_global(f.expand(term, self.redundant_fields)))
+        return self.specialise(network.to_global(smt.expand(term, self.redundant_fields)))
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [f.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
-        if isinstance(condition, loop_conditions.AllCopiesCondition):
-            known = [
-                loop_conditions.generalise_to_all_copies(self.finalise(x)) if conjunct.holder == CONTROL else x
-                for conjunct, x in zip(conjuncts, known, strict=True)
-            ]
+        known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        if isinstance(condition, AllCopiesCondition):
+            pairs = zip(conjuncts, known, strict=True)
+            known = [generalise_to_all_copies(self.finalise(x)) if c.holder == CONTROL else x for c, x in pairs]
         symbols = frozenset().union(*(x.symbols for x in (*known, condition.goal, *condition.assumed)))
         given = list(condition.assumed)
-        if is_local := any(conjunct.holder != SYSTEM for conjunct in conjuncts) or not symbols.isdisjoint(
-            axioms.COUNTERS
-        ):
-            symbols |= {axioms.LATEST}
-            given += [axioms.DELIVERABLE] * (network_axioms.DELIVERABLE in given)
-        is_global = any(conjunct.holder == SYSTEM for conjunct in conjuncts) or not condition.goal.symbols.isdisjoint(
-            {KNOWN, TRANSMITTED, ARRIVED}
-        )
+        if is_local := any(c.holder != SYSTEM for c in conjuncts) or not symbols.isdisjoint(base.COUNTERS):
+            symbols |= {base.LATEST}
+            given += [base.DELIVERABLE] * (network.DELIVERABLE in given)
+        is_global = any(conjunct.holder == SYSTEM for conjunct in conjuncts)
+        is_global |= not condition.goal.symbols.isdisjoint({KNOWN, TRANSMITTED, ARRIVED})
         if is_global or not is_local:
             given += self.basics.values() if condition.step != "start" else ()
-            given += [NOT_ALONE] + [axioms.SEND_HAS_OWN_PAST] * (condition.step == "send")
+            given += [NOT_ALONE] + [base.SEND_HAS_OWN_PAST] * (condition.step == "send")
         else:
-            given = [x for x in given if x is not network_axioms.DELIVERABLE]
+            given = [x for x in given if x is not network.DELIVERABLE]
         given = [*self.relevant_axioms(condition, symbols), *given]
         return list(map(self.finalise, given)), self.finalise(condition.goal), list(map(self.finalise, known))
 
 
 def _simplify_under(case: Term, term: Term) -> Term:
     """Simplify the term under the assumption that `case` is true."""
-    done = {x: truth for part in f.conjuncts(case) for x, truth in ((part, f.TRUE), (not_(part), f.FALSE))}
+    done = {x: truth for part in smt.conjuncts(case) for x, truth in ((part, smt.TRUE), (not_(part), smt.FALSE))}
 
     def visit(x: Term) -> Term:
         if x not in done:
-            done[x] = f.with_args(x, [visit(a) for a in x.args])
+            done[x] = smt.with_args(x, [visit(a) for a in x.args])
         return done[x]
 
     return visit(term)
@@ -298,30 +248,200 @@ def _has_destination(move: Move) -> Iterator[Term]:
     """Yield formulas which say that each message that the move may transmit has a destination."""
     for one in move.transmissions:
         if one.kind is None and one.number is not NUMBER and one.number.free.keys().isdisjoint(one.branch.bound):
-            yield implies(f.le(f.ONE, one.number), exists([d], DEST(ME, one.number, d)))
+            yield implies(smt.le(smt.ONE, one.number), exists([d], DEST(ME, one.number, d)))
 
 
 def _copies_are_new(protocol: SymbolicProtocol, handler: Handler, move: Move) -> Term:
     """Return the formula "the move transmits only messages that ME has, and no copy for a second time"."""
-    ways = network_axioms.find_transmissions(move, None, (k, t, d))
-    at_hand = and_(f.eq(k, ME), axioms.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
+    ways = network.find_transmissions(move, None, (k, t, d))
+    at_hand = and_(smt.eq(k, ME), base.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
     if not protocol.relays:
         at_hand = and_(at_hand, DEST(k, t, d))
     elif handler.name == "receive":
-        at_hand = or_(at_hand, f.all_equal((k, t), THIS[:2]))
+        at_hand = or_(at_hand, smt.all_equal((k, t), THIS[:2]))
     each = (forall([k, t, d, *way.bound], implies(way.test, and_(at_hand, not_(TRANSMITTED(k, t, d))))) for way in ways)
-    return and_(*each, forall([k, t, d], not_(v.has_several(ways))))
+    return and_(*each, forall([k, t, d], not_(sym.has_several(ways))))
 
 
 def _signals_die_out(handlers: Sequence[Handler]) -> bool:
     """Return whether no signal causes another of its kind, not even through signals of other kinds."""
-    moves = {
-        one.kind: [*one.moves, *(x for move in one.moves if move.next_loop for x in move.next_loop.moves)]
-        for one in handlers
-    }
+    moves = {h.kind: [*h.moves, *(x for m in h.moves if m.next_loop for x in m.next_loop.moves)] for h in handlers}
     caused = {kind: {x.kind for move in some for x in move.transmissions} for kind, some in moves.items()}
     try:
         TopologicalSorter(caused).prepare()
     except CycleError:
         return False
     return True
+
+
+NONE_DELIVERABLE = "when the method returns, the buffer has no message that causal order allows to deliver"
+LOOP_TERMINATES = "each turn of the loop but the last delivers or transmits a message, or all shorten one queue"
+
+
+class CallCondition(NamedTuple):
+    """A condition: at any call of the handler, `assumed` implies `goal`. `has_copy` is as in `Condition`."""
+
+    handler: Handler
+    assumed: list[Term]
+    goal: Term
+    text: str
+    has_copy: bool = False
+
+
+class AllCopiesCondition(Condition):
+    """A condition that compares entries of a buffer, and so needs the conjuncts about every copy to ME."""
+
+    @property
+    def holders(self) -> tuple[str, ...]:
+        """The holders whose conjuncts may serve as hypotheses."""
+        return STATE, SYSTEM, CONTROL
+
+
+def generalise_to_all_copies(formula: Term) -> Term:
+    """Quantify a conjunct about THIS copy over all copies; return true if the global functions cannot express it."""
+    each = forall([SENDER, NUMBER], implies(network.TRANSMITTED(*THIS), network.to_global(formula)))
+    return each if each.symbols.isdisjoint(past_symbols(CONTROL)) else smt.TRUE
+
+
+def drop_loop_guard(condition: Condition) -> Condition:
+    """Drop the loop's choice of a message from the hypotheses of a basic invariant: it only distracts Z3."""
+    if condition.step != ITERATION or network.TRANSMITTED in condition.goal.symbols:
+        return condition
+    needed = (x for x in condition.assumed if not any(symbol.name.startswith(STATE) for symbol in x.symbols))
+    return replace(condition, assumed=tuple(needed))
+
+
+def call_variables(loop: Handler) -> list[Term]:
+    """Return the variables of the call, such as its packet's sender, that decide whether the loop continues."""
+    return [x for x, name in OUTER_VARIABLES.items() if any(name in move.guard.free for move in loop.moves)]
+
+
+def drains_buffer(handler: Handler | None) -> bool:
+    """Return whether this is a loop that delivers from the whole buffer, independently of the call's arguments."""
+    if handler is None or handler.name != ITERATION:
+        return False
+    return any(move.deliveries for move in handler.moves) and not call_variables(handler)
+
+
+def delivers_by_loops(protocol: SymbolicProtocol) -> bool:
+    """Return whether only loops, and no steps of `internal`, take messages out of the buffer."""
+    internal = protocol.handler("internal")
+    return any(map(drains_buffer, protocol.handlers)) and not any(x.deliveries for x in internal.moves)
+
+
+def drained_conditions(steps: Iterable[Transition]) -> Iterator[CallCondition]:
+    """Yield the conditions which show that between calls no process buffers a deliverable message."""
+    for step in (step for step in steps if not drains_buffer(step.move.next_loop)):
+        if step.delivers:
+            alone = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), THIS[:2])))
+            yield CallCondition(step.handler, [step.case], alone, NONE_DELIVERABLE)
+        elif drains_buffer(step.handler):
+            assumed = [step.case, network.DELIVERABLE, HELD]
+            yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
+        elif step.handler.name == "receive":
+            assumed = [step.case, network.DELIVERABLE]
+            yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
+
+
+def moves_message(move: Move) -> Term:
+    """Return the formula "the move delivers a message or transmits a copy"."""
+    return or_(network.delivers_any(move), *(exists(*x.branch[:2]) for x in move.transmissions if x.kind is None))
+
+
+def termination_conditions(protocol: SymbolicProtocol) -> Iterator[CallCondition]:
+    """Yield conditions for termination: each copy is transmitted and delivered once, and collections are finite."""
+    for loop in protocol.loops:
+        iterations = [move for move in loop.moves if move.next_loop]
+        collections = find_collections(protocol.state)
+        if not any(all(_shrinks(loop, move, path) for move in iterations) for path, _ in collections):
+            yield from (CallCondition(loop, [move.guard], moves_message(move), LOOP_TERMINATES) for move in iterations)
+
+
+def _shrinks(loop: Handler, move: Move, path: str) -> bool:
+    cell = next(cell for cell in move.cells if cell.symbol.name == path)
+    axes, old, new = cell.symbol.axes, cell.symbol(*cell.symbol.axes), cell.value
+    fewer = and_(forall(axes, implies(new, old)), exists(axes, and_(old, not_(new))))
+    return fewer is not smt.FALSE and is_valid(implies(and_(move.guard, *(x.formula for x in loop.choices)), fewer))
+
+
+LOOP_BLOCKED = "when the method returns, the loop of line {} could not take another turn"
+TIMER_STOPS = "an internal step that moves no message is not possible again until a message moves"
+
+
+class StepCondition(NamedTuple):
+    """A condition: when the step is taken, `assumed` implies `goal`."""
+
+    step: Transition
+    assumed: list[Term]
+    goal: Term
+    text: str
+
+
+def _head_constraints(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
+    """Return the queue-head variables on which the formula depends, and the constraint that defines them."""
+    names, pinned = list[Term](), smt.TRUE
+    for choice in reversed(handler.choices):
+        if any(x in formula.free or x in pinned.free for x in choice.names):
+            names, pinned = [*choice.names, *names], and_(choice.formula, pinned)
+    return names, pinned
+
+
+def _as_hypothesis(handler: Handler, formula: Term) -> Term:
+    """Return the formula as a hypothesis, which also asserts that the queue heads exist."""
+    names, pinned = _head_constraints(handler, formula)
+    return exists(names, and_(pinned, formula))
+
+
+def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:
+    """Return the formula as a goal about the state after the step."""
+    names, pinned = _head_constraints(handler, formula)
+    return smt.expand(forall(names, implies(pinned, formula)), {cell.symbol: cell.value for cell in step.move.cells})
+
+
+def _exits_at_once(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
+    """Return the formula "the loop ends at once for all arguments of a call, except the values `unless`"."""
+    names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
+    goes_on = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.next_loop))
+    is_running = smt.FALSE if unless is None else smt.all_equal(list(names.values()), list(unless))
+    return forall(list(names.values()), implies(smt.substitute(goes_on, names), is_running))
+
+
+def is_blocked(loop: Handler) -> Term:
+    """Return the formula "the loop cannot iterate at ME"."""
+    return _as_hypothesis(loop, _exits_at_once(loop))
+
+
+def blocked_conditions(loop: Handler, steps: Iterable[Transition]) -> Iterator[StepCondition]:
+    """Yield the induction steps which show that the loop `is_blocked` between calls."""
+    for step in steps:
+        own = [OUTER_VARIABLES[x] if step.handler is loop else x for x in call_variables(loop)]
+        ends = (step.handler, step.move.next_loop)
+        before, after = (_exits_at_once(loop, own if one is loop else None) for one in ends)
+        assumed = [] if step.handler.name == "start" else [_as_hypothesis(loop, before)]
+        yield StepCondition(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.location[1]))
+
+
+def has_timer(protocol: SymbolicProtocol) -> bool:
+    """Return whether `internal` has a step that never transmits or delivers a message."""
+    return any(moves_message(move) is smt.FALSE for move in protocol.handler("internal").moves)
+
+
+def timer_conditions(protocol: SymbolicProtocol, steps: Iterable[Transition]) -> Iterator[StepCondition]:
+    """Yield conditions which show that each process takes at most one internal step after the last message moves."""
+    internal = protocol.handler("internal")
+    for step in steps:
+        if not step.delivers and step.handler.name not in ("start", "send", "receive"):
+            before = [] if step.handler is internal else [_as_hypothesis(internal, not_(internal.enabled))]
+            goal = _as_goal_after(step, internal, not_(internal.enabled))
+            yield StepCondition(step, [not_(moves_message(step.move)), *before], goal, TIMER_STOPS)
+
+
+def can_receive_signal(protocol: SymbolicProtocol, handler: Handler) -> Term:
+    """Return the formula "this handler of ME accepts a signal in transit"; false if its vectors or sets matter."""
+    assert handler.kind is not None
+    key = network.received_signal_key(protocol, handler.kind)
+    numbers = {x.data: smt.fresh(x.sort) for x in key[2:]}
+    in_transit = network.signal_symbols(protocol, handler.kind)[0](*key)
+    is_taken = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
+    found = exists([FROM, *numbers.values()], smt.expand(is_taken, numbers))
+    return smt.FALSE if any(s.name.startswith(SIGNAL) for s in found.symbols) or found.free.keys() - {ME} else found

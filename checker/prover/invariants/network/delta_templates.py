@@ -13,10 +13,10 @@ from itertools import permutations, product
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.proofs.framework.solver import defer_signals
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, holds_in_all
 from ...smt.terms import BOOL, INT, PROCESS, Term
-from ...symexec import values as v
+from ...symexec import values as sym
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, STATE, TO, SymbolicAlgorithm
 from ...symexec.delta_encoding import DecodingModel, add_decoded_values
 from ...symexec.protocol import SymbolicProtocol, translate_protocol
@@ -34,7 +34,7 @@ LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sende
 
 
 def extend_problem(
-    problem: Problem, algorithm: SymbolicAlgorithm | SymbolicProtocol, on_progress: Callable[[str], None]
+    problem: Problem, encoding: SymbolicAlgorithm | SymbolicProtocol, on_progress: Callable[[str], None]
 ) -> tuple[Problem, SymbolicProtocol, Samples] | None:
     """Return the problem, encoding and samples for the model whose copies also carry the decoded values.
 
@@ -46,7 +46,7 @@ def extend_problem(
     with suppress(Unsupported):
         with defer_signals():
             plain = (
-                algorithm if isinstance(algorithm, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
+                encoding if isinstance(encoding, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
             )
             found = None if plain.loops else add_decoded_values(loaded.model, plain, bounds.dests, channel)
         if found and not has_groups(plain.state, plain.control):
@@ -61,38 +61,32 @@ def find_candidates(
 ) -> tuple[list[Conjunct], list[str]]:
     """Return the candidates that hold in the sampled states, and the paths of fields that need no others."""
     (own, rebuilt), skipped = protocol.state.parts, [REBUILT, protocol.state.parts[0].with_paths(OWN)[model.index][0]]
-
-    def is_true(conjunct: Conjunct) -> bool:
-        return all(interpretation.evaluate(conjunct.formula) for interpretation in interpretations)
-
     for path, shape in own.with_paths(OWN):
         if shape == rebuilt:
             name = path.removeprefix(f"{OWN}.")
             text = f"{f'state[{name}]' if name.isdigit() else name}[d] is rebuilt_by[d]"
-            if is_true(
-                twin := Conjunct(STATE, v.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
-            ):
+            twin = Conjunct(STATE, sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
+            if holds_in_all(twin.formula, interpretations):
                 read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
                 return [twin], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
-    return list(filter(is_true, _generate_candidates(protocol))), skipped
+    return [c for c in _generate_candidates(protocol) if holds_in_all(c.formula, interpretations)], skipped
 
 
 def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
-    numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is f.TRUE]
+    numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is smt.TRUE]
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, copy in product(own, (x for x in numbers if x not in own)):
         axes = slot.symbol.axes
         for goes in _would_transmit(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
-            formula = f.forall([TO, *axes], f.or_(f.eq(TO, ME), goes, f.eq(slot.value, copy.symbol(TO, *axes))))
-            text = (
-                f"{copy.describe(['e', *slot.letters])} is {slot.text}, unless the next copy to e would carry that item"
-            )
+            formula = smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), goes, smt.eq(slot.value, copy.symbol(TO, *axes))))
+            rebuilt = copy.describe(["e", *slot.letters])
+            text = f"{rebuilt} is {slot.text}, unless the next copy to e would carry that item"
             yield Conjunct(STATE, formula, text)
     for slot, top in permutations(own, 2):  # the times of the last sends and changes lie in the past
         if top.symbol.takes in ((), (PROCESS,)):
             at = [ME] * len(top.symbol.takes)
             text = f"{slot.text} is at most {top.describe(['this process'] * len(at))}"
-            yield Conjunct(STATE, f.forall(slot.symbol.axes, f.le(slot.value, top.symbol(*at))), text)
+            yield Conjunct(STATE, smt.forall(slot.symbol.axes, smt.le(slot.value, top.symbol(*at))), text)
 
 
 def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Iterator[Term]:
@@ -101,7 +95,7 @@ def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Itera
         for cell in one.cells:
             is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL
             if is_sent and cell.symbol.axes[: len(axes)] == axes and one.to.op == "var":
-                has = f.exists(cell.symbol.axes[len(axes) :], cell.value)
-                has = f.substitute(has, {one.to: TO, NUMBER: f.plus(STATE_PAST.known(ME), 1)})
+                has = smt.exists(cell.symbol.axes[len(axes) :], cell.value)
+                has = smt.substitute(has, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
                 if has.free.keys() <= {ME, TO, *axes}:
-                    yield f.expand(has, {DEST: f.eq(DEST.axes[2], TO)})
+                    yield smt.expand(has, {DEST: smt.eq(DEST.axes[2], TO)})

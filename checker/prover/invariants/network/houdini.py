@@ -15,15 +15,15 @@ from operator import and_
 import numpy as np
 
 from precede.proofs.framework.solver import Undecided
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.small_scope import SmallScope
 from ...smt.vectorised import InterpretationBatch
 from ...symexec.algorithm import ME, SENDER
 from ..base.axioms import d, k, t
 from ..base.candidates import CandidateGenerator, Conjunct
 from ..base.conditions import SYSTEM, Condition
-from ..base.houdini import ATTEMPTS, InvariantSearch
-from . import queue_templates, templates
+from ..base.houdini import RESOURCE_LIMITS, InvariantSearch
+from . import templates
 from .conditions import NetworkConditions
 from .templates import Family
 
@@ -37,14 +37,13 @@ class ClauseCandidates:
     """The shortest clauses of one family that no sample contradicts, cheapest first."""
 
     def __init__(
-        self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[f.Term], f.Term]
+        self, family: Family, samples: Sequence[InterpretationBatch], specialise: Callable[[smt.Term], smt.Term]
     ) -> None:
         self.family, self._context = family, specialise(family.context.term)
-        self._terms = [f.TRUE, *(specialise(atom.term) for atom in family.atoms)]
+        self._terms = [smt.TRUE, *(specialise(atom.term) for atom in family.atoms)]
         self._anchors = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
-        self.cubes = sorted(
-            filter(self._is_anchored, _find_unseen_cubes(*self._truth_masks(samples), family.size)), key=self._cost
-        )
+        unseen = _find_unseen_cubes(*self._truth_masks(samples), family.size)
+        self.cubes = sorted(filter(self._is_anchored, unseen), key=self._cost)
         self._conjuncts: dict[Cube, Conjunct] = {}
 
     def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
@@ -59,7 +58,7 @@ class ClauseCandidates:
 
     def _is_anchored(self, cube: Cube) -> bool:
         """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
-        numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == f.INT}
+        numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == smt.INT}
         return not numbers.difference(*(self._anchors[literal // 2] for literal in cube))
 
     def _cost(self, cube: Cube) -> float:
@@ -78,16 +77,16 @@ class ClauseCandidates:
         if cube not in self._conjuncts:
             bound, context, atoms, _ = self.family
             given, wanted = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
-            wrong = f.and_(context.term, *(a.term for a in given), *(f.not_(a.term) for a in wanted))
+            wrong = smt.and_(context.term, *(a.term for a in given), *(smt.not_(a.term) for a in wanted))
             first, second = " and ".join(a.text for a in (context, *given)), " or ".join(a.text for a in wanted)
             text = f"if {first}, then {second}" if wanted else f"it never happens that {first}"
             text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
-            self._conjuncts[cube] = Conjunct(SYSTEM, f.not_(f.exists(bound, wrong)), text)
+            self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, wrong)), text)
         return self._conjuncts[cube]
 
 
-def _arguments(term: f.Term) -> set[f.Term]:
-    return {x for read in f.find_applications(term, term.symbols) for x in read.args}
+def _arguments(term: smt.Term) -> set[smt.Term]:
+    return {x for read in smt.find_applications(term, term.symbols) for x in read.args}
 
 
 def _find_unseen_cubes(every: int, masks: list[int], size: int) -> Iterator[Cube]:
@@ -115,29 +114,27 @@ MAX_COUNTEREXAMPLES = 60
 """The maximum number of counterexamples to one condition that are excluded."""
 QUICK_RESOURCE_LIMIT = 40_000
 """Z3's resource limit for a first attempt, with the conjuncts that are already in use."""
-TRIVIAL_CONJUNCT = Conjunct(SYSTEM, f.TRUE, "")
+TRIVIAL_CONJUNCT = Conjunct(SYSTEM, smt.TRUE, "")
 
 
 class NetworkSearch(InvariantSearch):
     """Proves goals about one protocol. Candidates about one state or copy are generated only when needed."""
 
     def __init__(
-        self, conditions: NetworkConditions, samples: Sequence[InterpretationBatch], create_generators: Callable[[], list[CandidateGenerator]],
-        hints: Sequence[Conjunct], on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
+        self, conditions: NetworkConditions, samples: Sequence[InterpretationBatch],
+        create_generators: Callable[[], list[CandidateGenerator]], hints: Sequence[Conjunct],
+        on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
     ) -> None:  # fmt: skip
         super().__init__(conditions, [], hints, on_progress, effort, deadline)
 
-        def occurs(formula: f.Term) -> bool:
+        def occurs(formula: smt.Term) -> bool:
             return any(len(one.find_assignments((k, d, t), formula).interpretation) for one in samples)
 
         self.clauses: list[ClauseCandidates] = []
-        families = (
-            queue_templates.generate_families
-            if queue_templates.has_entry_fields(conditions)
-            else templates.generate_families
-        )
+        has_fields = templates.has_entry_fields(conditions)
+        families = templates.generate_queue_families if has_fields else templates.generate_families
         for family in families(conditions, occurs):
-            on_progress("guessing facts about the whole system")
+            on_progress("generating candidates about the whole system")
             self.clauses.append(ClauseCandidates(family, samples, conditions.specialise))
         self._create_generators: Callable[[], list[CandidateGenerator]] | None = create_generators
         fixed = {ME: 1} if conditions.protocol.relays else {ME: 1, SENDER: 2}
@@ -146,22 +143,17 @@ class NetworkSearch(InvariantSearch):
 
     def should_give_up(self) -> bool:
         """Return whether too much has failed to continue. A dropped clause counts little, as there are many."""
-        unanswered = sum(
-            reply.follows is None and key[-1] >= ATTEMPTS[-1] for key, reply in self._solver_results.items()
-        )
-        return (
-            3 * unanswered + sum(1 if conjunct.holder == SYSTEM else 4 for conjunct in self.dropped) >= 30 * self.effort
-        )
+        results = self._solver_results.items()
+        undecided = sum(result.follows is None and limit >= RESOURCE_LIMITS[-1] for (*_, limit), result in results)
+        return 3 * undecided + sum(1 if c.holder == SYSTEM else 4 for c in self.dropped) >= 30 * self.effort
 
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
-        if condition.goal is f.TRUE:
+        if condition.goal is smt.TRUE:
             return ()
         if condition in self._proofs and self.dropped.keys().isdisjoint(self._proofs[condition]):
             return self._proofs[condition]
         self._proofs.pop(condition, None)
-        found = next(
-            (conjuncts for conjuncts in self._proof_attempts(condition, candidates) if conjuncts is not None), None
-        )
+        found = next((used for used in self._proof_attempts(condition, candidates) if used is not None), None)
         if found is not None:
             self._proofs[condition] = found
         return found
@@ -181,13 +173,13 @@ class NetworkSearch(InvariantSearch):
             self.generators, self._create_generators = self._create_generators(), None
         local = [x for x in dict.fromkeys([*self.candidates(), *candidates]) if x.holder in condition.holders]
         if preserved is None:
-            yield self._prove_from(condition, local, ATTEMPTS[:1])
+            yield self._prove_from(condition, local, RESOURCE_LIMITS[:1])
         elif preserved.holder != SYSTEM:
-            yield self._prove_from(condition, local, ATTEMPTS)
+            yield self._prove_from(condition, local, RESOURCE_LIMITS)
         if local or (preserved and preserved.holder != SYSTEM):
             yield self._prove_with_clauses(condition, local)
         if preserved is None:
-            yield self._prove_from(condition, local, ATTEMPTS)
+            yield self._prove_from(condition, local, RESOURCE_LIMITS)
 
     def _conjuncts_in_use(self, condition: Condition) -> list[Conjunct]:
         """Return the conjuncts that other proofs already use."""
@@ -203,7 +195,7 @@ class NetworkSearch(InvariantSearch):
                 return None
             if conjuncts is None:
                 return None
-            for seed, limit in enumerate(ATTEMPTS[: 3 + size]):
+            for seed, limit in enumerate(RESOURCE_LIMITS[: 3 + size]):
                 if (follows := self._solve(condition, conjuncts, seed, limit).follows) is not None:
                     break
             if follows:
@@ -217,12 +209,11 @@ class NetworkSearch(InvariantSearch):
         usable = SYSTEM in condition.holders
 
         def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
-            self.on_progress(f"choosing facts for {condition.step}: {condition.text}")
+            self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
             given, goal, known = self.conditions.build_query(condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * usable])
-            conflict = scope.find_unsat_core([*given, f.not_(goal), *known])
-            return (
-                None if conflict is None else [x for x, term in zip(conjuncts, known, strict=False) if term in conflict]
-            )
+            conflict = scope.find_unsat_core([*given, smt.not_(goal), *known])
+            pairs = zip(conjuncts, known, strict=False)
+            return None if conflict is None else [x for x, term in pairs if term in conflict]
 
         old = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
         conjuncts = list(dict.fromkeys([*old, *local]))
@@ -230,9 +221,7 @@ class NetworkSearch(InvariantSearch):
             if (used := find_core(conjuncts)) is not None:
                 break
             example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
-            found = [
-                pair for one in self.clauses if usable for pair in islice(one.find_excluding(example, excluded), 3)
-            ]
+            found = [x for one in self.clauses if usable for x in islice(one.find_excluding(example, excluded), 3)]
             if not found:
                 return None
             for cost, conjunct in sorted(dict.fromkeys(found), key=lambda pair: pair[0])[:5]:

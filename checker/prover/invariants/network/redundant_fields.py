@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from precede.models import Message
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.solver import is_valid
 from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term
 from ...symexec.algorithm import CONTROL, DEST, ME, STATE
@@ -52,8 +52,8 @@ def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
 
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
     for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
-        if slot.symbol.sort == INT and slot.present is f.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
-            yield slot.symbol, [f.ZERO]
+        if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
+            yield slot.symbol, [smt.ZERO]
     sources = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
     for path, shape in find_collections(protocol.state):
         if (axis := find_message_axis(shape)) is not None:
@@ -61,7 +61,7 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
                 message, rest = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
                 form = tuple(x.sort for x in rest), symbol.sort
                 found = [one(*message, ME, *rest) for one in sources if (one.takes[3:], one.sort) == form]
-                found += [f.ZERO] * (form == ((), INT))
+                found += [smt.ZERO] * (form == ((), INT))
                 yield symbol, [DEST(*message, *rest), *found] if form == ((PROCESS,), BOOL) else found
 
 
@@ -70,6 +70,7 @@ def _find_unpreserved(protocol: SymbolicProtocol, chosen: dict[Symbol, Term]) ->
         for move in handler.moves:
             carried = (cell for one in move.transmissions for cell in one.cells)
             for cell in (cell for cell in (*move.cells, *carried) if cell.symbol in chosen):
-                given = f.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
-                if not is_valid(to_global(f.expand(f.implies(given, f.eq(cell.value, chosen[cell.symbol])), chosen))):
+                given = smt.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
+                is_preserved = smt.implies(given, smt.eq(cell.value, chosen[cell.symbol]))
+                if not is_valid(to_global(smt.expand(is_preserved, chosen))):
                     yield cell.symbol

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from copy import copy
 from dataclasses import replace
+from functools import partial
 from itertools import combinations, product
 from random import Random
 from types import SimpleNamespace
@@ -24,48 +25,41 @@ from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.semantics.local_steps import Transit
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, Step
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.evaluation import Interpretation, Tables, compile_enumerator, compile_term
-from ...smt.groups import DEST
-from ...smt.terms import INT, PROCESS, Term
+from ...smt.terms import DEST, INT, PROCESS, Term
 from ...smt.vectorised import InterpretationBatch
 from ...symexec.algorithm import CONTROL, ME, STATE
 from ...symexec.concrete import ValueReader, entry_key, has_shape, integers_in, tabulate
 from ...symexec.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, SymbolicProtocol
 from ...symexec.shapes import Cell, Entries
 from ...symexec.statements import ONE_ITERATION
-from ...symexec.unsupported import Unsupported
+from ...symexec.values import Unsupported
+from ..base import sampling as base
 from ..base.axioms import CLOCK, COUNT_TO
-from ..base.sampling import (
-    Samples,
-    build_interpretation,
-    collect_integers,
-    count_by_sender,
-    mismatch_error,
-    sized_bounds,
-)
+from ..base.sampling import Samples, build_interpretation, count_by_sender, mismatch_error, sized_bounds
 from . import axioms
-from .axioms import OLDER, in_order
+from .axioms import OLDER, transmits_in_order
 from .conditions import DELIVERS_ARRIVED, DELIVERS_OWN_PACKET, TRANSMITTED_ONCE
 
 StepEffect = tuple[Any, frozenset[tuple[Packet | Signal, int]], tuple[Message, ...]]
 """A step without the order of its packets: the new state, each packet with its count, and the deliveries."""
 
 
-def bind_solutions(interpretation: Interpretation, bound: Sequence[Term], test: Term) -> Iterator[None]:
+def bind_solutions(sample: Interpretation, bound: Sequence[Term], test: Term) -> Iterator[None]:
     """Assign each solution of `test` to the `bound` variables of the interpretation, yielding after each."""
-    for values in compile_enumerator(tuple(bound), test, compile_term)(interpretation, interpretation.variables):
-        interpretation.variables.update(zip(bound, values, strict=True))
-        if interpretation.evaluate(test):
+    for values in compile_enumerator(tuple(bound), test, compile_term)(sample, sample.variables):
+        sample.variables.update(zip(bound, values, strict=True))
+        if sample.evaluate(test):
             yield
 
 
-def bind_queue_heads(handler: Handler, interpretation: Interpretation) -> None:
+def bind_queue_heads(handler: Handler, sample: Interpretation) -> None:
     """Assign values to the interpretation's variables that stand for the heads of queues."""
     for choice in handler.choices:
-        interpretation.variables |= dict.fromkeys(choice.names, 1)
-        is_there = f.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
-        next(bind_solutions(interpretation, choice.names, f.and_(is_there, choice.formula)), None)
+        sample.variables |= dict.fromkeys(choice.names, 1)
+        is_there = smt.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
+        next(bind_solutions(sample, choice.names, smt.and_(is_there, choice.formula)), None)
 
 
 def allows_packet_order(
@@ -76,50 +70,41 @@ def allows_packet_order(
     wrong = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
     if not wrong:
         return True
-    bind_queue_heads(handler, interpretation := interpret_call())
+    bind_queue_heads(handler, sample := interpret_call())
     return any(
-        not any(interpretation.evaluate(in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in wrong)
+        not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in wrong)
         for move in handler.moves
-        for _ in bind_solutions(interpretation, move.bound, move.guard)
+        for _ in bind_solutions(sample, move.bound, move.guard)
     )
 
 
 def evaluate_steps(
-    protocol: SymbolicProtocol, handler: Handler, interpretation: Interpretation, samples: Samples
+    protocol: SymbolicProtocol, handler: Handler, sample: Interpretation, samples: Samples
 ) -> set[StepEffect]:
     """Evaluate a handler's formulas in the interpretation of one call, and return the steps they allow."""
-    p, found = interpretation.variables[ME], set()
-    bind_queue_heads(handler, interpretation)
+    p, found = sample.variables[ME], set()
+    bind_queue_heads(handler, sample)
 
     def read(cells: list[Cell], shape: Any, path: str) -> Any:
-        reader = ValueReader({cell.symbol: cell.value for cell in cells}, interpretation)
+        reader = ValueReader({cell.symbol: cell.value for cell in cells}, sample)
         value = reader.read(shape, path)
         samples.values += reader.count + 1
         return value
 
     def message(sender: Term, number: Term) -> Message:
-        k, t = interpretation.evaluate(sender), interpretation.evaluate(number)
-        return Message(
-            k, t, frozenset(d for d in interpretation.domains[PROCESS] if interpretation.tables[DEST].get((k, t, d)))
-        )
+        k, t = sample.evaluate(sender), sample.evaluate(number)
+        return Message(k, t, frozenset(d for d in sample.domains[PROCESS] if sample.tables[DEST].get((k, t, d))))
 
     for move in handler.moves:
-        for _ in bind_solutions(interpretation, move.bound, move.guard):
+        for _ in bind_solutions(sample, move.bound, move.guard):
             packets = Counter(
-                Packet(
-                    p,
-                    interpretation.evaluate(x.to),
-                    message(x.origin, x.number),
-                    read(x.cells, protocol.control, CONTROL),
-                )
+                Packet(p, sample.evaluate(x.to), message(x.origin, x.number), read(x.cells, protocol.control, CONTROL))
                 if x.kind is None
-                else Signal(p, interpretation.evaluate(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
+                else Signal(p, sample.evaluate(x.to), read(x.cells, protocol.signals[x.kind], SIGNAL))
                 for x in move.transmissions
-                for _ in bind_solutions(interpretation, *x.branch[:2])
+                for _ in bind_solutions(sample, *x.branch[:2])
             )
-            delivered = tuple(
-                message(*x.item.items) for x in move.deliveries for _ in bind_solutions(interpretation, *x[:2])
-            )
+            delivered = tuple(message(*x.item.items) for x in move.deliveries for _ in bind_solutions(sample, *x[:2]))
             found.add((read(move.cells, protocol.state, STATE), frozenset(packets.items()), delivered))
     return found
 
@@ -167,7 +152,7 @@ class Observer:
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        p, old, new = event.process, self.history, defaultdict[f.Symbol, Any](dict)
+        p, old, new = event.process, self.history, defaultdict[smt.Symbol, Any](dict)
         known, taken = count_by_sender(self.run.pasts[p]), self.run.take(event)
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
@@ -180,52 +165,37 @@ class Observer:
         _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
         for message in taken.delivered:
             _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
-            _require(
-                bool(taken.message) or (*message[:2], p) in old.get(axioms.ARRIVED, ()),
-                DELIVERS_ARRIVED,
-                handler.location,
-            )
+            has_arrived = bool(taken.message) or (*message[:2], p) in old.get(axioms.ARRIVED, ())
+            _require(has_arrived, DELIVERS_ARRIVED, handler.location)
         for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
             at = (*packet.message[:2], packet.to)
             is_relayed = self.protocol.relays and (at[0] == p or packet.message == taken.message)
             _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.location)
-            _require(
-                at not in old.get(axioms.TRANSMITTED, ()) and at not in new[axioms.TRANSMITTED],
-                TRANSMITTED_ONCE,
-                handler.location,
-            )
+            is_new = at not in old.get(axioms.TRANSMITTED, ()) and at not in new[axioms.TRANSMITTED]
+            _require(is_new, TRANSMITTED_ONCE, handler.location)
             new[axioms.TRANSMITTED][at], new[axioms.TRANSMITTER][at] = True, p
             if self.run.bounds.channel.startswith("fifo"):
                 earlier = [*old.get(axioms.TRANSMITTED, {}), *new[axioms.TRANSMITTED]][:-1]
                 new[axioms.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
-            tabulate(
-                self.protocol.control,
-                packet.control,
-                f"all {CONTROL}",
-                new,
-                tuple(zip(at, axioms.COPY_SORTS, strict=True)),
-            )
+            arguments = tuple(zip(at, axioms.COPY_SORTS, strict=True))
+            tabulate(self.protocol.control, packet.control, f"all {CONTROL}", new, arguments)
         self.history = old | {symbol: old.get(symbol, {}) | table for symbol, table in new.items()}
         return taken
 
     def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
         """Return the handler that receives this packet, or else that of a send or an internal step."""
         if transit is None or transit.sent:
-            return self.protocol.handler(
-                "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
-            )
-        kinds = [
-            kind
-            for kind, shape in enumerate(self.protocol.signals)
-            if has_shape(shape, transit.packet.control, self.run.bounds.processes)
-        ]
+            name = "receive" if transit else "send" if isinstance(event, SendEvent) else "internal"
+            return self.protocol.handler(name)
+        control, processes = transit.packet.control, self.run.bounds.processes
+        kinds = [kind for kind, shape in enumerate(self.protocol.signals) if has_shape(shape, control, processes)]
         _require(len(kinds) == 1, "different kinds of signals differ in a text", self.protocol.handlers[-2].location)
         return self.protocol.handler(SIGNAL, kinds[0])
 
     def tabulate_state(self) -> Tables:
         """Return the tables of the global functions in the current state."""
         run, found = self.run, dict(self.history)
-        found[f.FIRST_PROCESS.data] = {(): 1}
+        found[smt.FIRST_PROCESS.data] = {(): 1}
         found[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
         for p, state in run.states.items():
             tabulate(self.protocol.state, state, f"all {STATE}", found, ((p, PROCESS),))
@@ -247,17 +217,14 @@ class Observer:
         if isinstance(about, Transit) and isinstance(about.packet, Packet) and about.sent:
             offered = about.packet, about.sent.past
         elif isinstance(about, Transit):
-            tabulate(
-                self.protocol.signals[self.find_handler(None, about).kind or 0], about.packet.control, SIGNAL, more
-            )
+            kind = self.find_handler(None, about).kind or 0
+            tabulate(self.protocol.signals[kind], about.packet.control, SIGNAL, more)
         local = p, run.states[p], run.pasts[p]
-        interpretation = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
-        interpretation.tables |= more | {DEST: self.history.get(DEST, {}) | interpretation.tables[DEST]}
-        interpretation.domains[INT] = sorted(
-            {*interpretation.domains[INT], *collect_integers(interpretation.tables), *integers_in(results)}
-        )
-        interpretation.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
-        return interpretation
+        sample = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
+        sample.tables |= more | {DEST: self.history.get(DEST, {}) | sample.tables[DEST]}
+        sample.add_numbers(base.collect_integers(sample.tables) | integers_in(results))
+        sample.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
+        return sample
 
     def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call give exactly the steps that Python gave."""
@@ -292,7 +259,7 @@ def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> It
         yield level
         before, level = level, []
         for one in before:
-            on_progress(f"judging the invariant: {len(seen):,} global states")
+            on_progress(f"checking the invariant: {len(seen):,} global states")
             for event in one.run.enabled():
                 if not (isinstance(event, SendEvent) and one.is_in_rendezvous()):
                     (other := one.fork()).take(event)
@@ -314,10 +281,8 @@ def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | Receive
             send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last else 1) for e in sends]
             for one in rng.choices(sends, send_weights, k=12):
                 if ways := run.ways_to_send(one.process, one.dests):
-                    others, weights = (
-                        [*others, SendEvent(one.process, one.dests, rng.randrange(ways))],
-                        [*weights, send_weight],
-                    )
+                    others.append(SendEvent(one.process, one.dests, rng.randrange(ways)))
+                    weights.append(send_weight)
                     break
         if not others:
             return
@@ -330,7 +295,7 @@ def checked_steps(
 ) -> Iterator[tuple[Observer, StepTaken, int]]:
     """Take a random run, and yield for each step the state before it, the step and its process.
 
-    The calls of the first runs (COMPARED) are compared with the formulas. A violation ends the run; `samples` keeps it.
+    The calls of the COMPARED_RUNS are compared with the formulas. A violation ends the run; `samples` has it.
     """
     run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED_RUNS)
     for p in run.processes if compares else ():
@@ -363,22 +328,16 @@ def sample_protocol(
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
     for seed, larger in enumerate(sized_bounds(bounds, runs)):
         observer = observe(loaded, protocol, larger)
-        run, processes = observer.run, larger.processes
+        run, processes, local = observer.run, larger.processes, samples.interpretations
         states[processes].append(observer.tabulate_state())
-        samples.interpretations[STATE].append(
-            build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1]))
-        )
+        local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
             states[processes] += [*observer.between, observer.tabulate_state()]
             if seed < len(RUNS) // 2:
-                samples.interpretations[STATE].append(
-                    build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p]))
-                )
+                local[STATE].append(build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
-                        samples.interpretations[CONTROL].append(
-                            build_interpretation(protocol, processes, copy=(packet, sent.past))
-                        )
+                        local[CONTROL].append(build_interpretation(protocol, processes, copy=(packet, sent.past)))
     for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
         if protocol.signals and bounds.channel.startswith("fifo"):
             on_progress("taking runs in which signals overtake")
@@ -397,10 +356,8 @@ def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) 
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
     message = Message(p, run.locals[p].sent + 1, dests)
-    calls: list[Any] = [
-        ("send", message, run.calls.send(state, message)),
-        ("internal", None, run.calls.internal(p, state)),
-    ]
+    calls: list[Any] = [("send", message, run.calls.send(state, message))]
+    calls.append(("internal", None, run.calls.internal(p, state)))
     for transit in (transit for transit in run.in_transit.values() if transit.packet.to == p):
         packet = transit.packet
         steps = run.calls.receive(state, packet) if isinstance(packet, Packet) else run.calls.signal(state, packet)
@@ -413,13 +370,9 @@ def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) 
 
 def diagnose_mismatch(observer: Observer, handler: Handler, p: int, about: Any, wanted: set[StepEffect]) -> Unsupported:
     """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
-    bind_queue_heads(handler, interpretation := observer.interpret_call(p, about, tuple(wanted)))
+    bind_queue_heads(handler, sample := observer.interpret_call(p, about, tuple(wanted)))
     for formula, text, location in handler.obligations:
-        _require(
-            interpretation.evaluate(f.forall([x for x in formula.free if x not in interpretation.variables], formula)),
-            text,
-            location,
-        )
+        _require(sample.holds_universally(formula), text, location)
     return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
 
 
@@ -428,9 +381,8 @@ def compare_steps(
 ) -> None:
     """Check that the formulas give the same steps as Python, ignoring the order of signals."""
     wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
-    in_order = all(
-        allows_packet_order(handler, lambda: observer.interpret_call(p, about, tuple(wanted)), x.packets) for x in steps
-    )
+    interpret = partial(observer.interpret_call, p, about, tuple(wanted))
+    in_order = all(allows_packet_order(handler, interpret, step.packets) for step in steps)
     if not in_order or not observer.agrees(handler, p, about, wanted, samples):
         raise diagnose_mismatch(observer, handler, p, about, wanted)
     samples.calls += 1
@@ -449,9 +401,9 @@ class IteratingObserver(Observer):
     ) -> Iterator[list[StepEffect]]:
         """Yield the ways in which a call of the handler and the iterations after it produce the `wanted` step."""
         final, packets, messages = wanted
-        interpretation = self.interpret_call(p, about, wanted)
+        sample = self.interpret_call(p, about, wanted)
         for move in handler.moves:
-            for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), interpretation, samples):
+            for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
                 (state, some, first), left = part, Counter(dict(packets))
                 left.subtract(dict(some))
                 rest = final, frozenset((+left).items()), messages[len(first) :]
@@ -463,10 +415,9 @@ class IteratingObserver(Observer):
                     seen.add((state, rest))
                     later = self.fork()
                     later.run.locals[p] = later.run.locals[p]._replace(state=state)
-                    later.history = self.history | {DEST: interpretation.tables[DEST]}
-                    yield from (
-                        [part, *more] for more in later._decompose(move.next_loop, p, None, rest, samples, seen)
-                    )
+                    later.history = self.history | {DEST: sample.tables[DEST]}
+                    for more in later._decompose(move.next_loop, p, None, rest, samples, seen):
+                        yield [part, *more]
 
     def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
@@ -487,9 +438,8 @@ class IteratingObserver(Observer):
         wanted = whole.run.states[p], frozenset(Counter(packets).items()), taken.delivered
         parts = next(self._decompose(handler, p, about, wanted, Samples(), set()), [])
         steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
-        if not steps or _copies_by_receiver([one for step in steps for one in step.packets]) != _copies_by_receiver(
-            packets
-        ):
+        reproduced = [one for step in steps for one in step.packets]
+        if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
             raise diagnose_mismatch(self, handler, p, about, {wanted})
         for i, step in enumerate(steps):
             self.between += (slow.tabulate_state(),) if 0 < i < len(steps) - 1 else ()

@@ -2,6 +2,10 @@
 
 Candidates about the global state are short clauses over the atoms of one `Family`. The variables k, d, q and e are
 processes, and t and u are message numbers; k.t is message t of process k, and a copy is a message to one destination.
+
+Queues whose entries store flags, numbers, vectors or sets beside their message have their own templates. These relate a
+*mention* of a message (a queue entry, a signal or a copy) to earlier messages, as in "if an entry of U has
+needs = False, then all earlier messages of its sender are delivered".
 """
 
 from __future__ import annotations
@@ -10,11 +14,11 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from itertools import combinations, product
 from typing import NamedTuple
 
-from ...smt import terms as f
-from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, PROCESS, Symbol, Term, and_, eq, exists, le, lt, not_, or_
 from ...symexec.algorithm import CONTROL, DEST, STATE
 from ...symexec.protocol import SymbolicProtocol, format_shape
-from ...symexec.shapes import Entries, Shape, order_symbol
+from ...symexec.shapes import Entries, Fields, Shape, field_names, order_symbol
 from ..base.axioms import CLOCK, COUNT_TO, d, k, q, t, u, within
 from ..base.templates import Slot, choose_letters, find_slots
 from . import axioms
@@ -22,7 +26,7 @@ from .axioms import ARRIVED, KNOWN, OLDER, TRANSMITTED, TRANSMITTER, delivered, 
 from .conditions import NetworkConditions
 from .redundant_fields import find_collections, find_message_axis
 
-e = f.variable("e", PROCESS)
+e = smt.variable("e", PROCESS)
 
 
 class Atom(NamedTuple):
@@ -35,7 +39,7 @@ class Atom(NamedTuple):
     def rename(self, names: dict[Term, Term]) -> Atom:
         """Return the same statement about other variables."""
         letters = {x.data: format_term(names.get(x, x)) for x in (k, t, d, q, u, e)}
-        return Atom(f.substitute(self.term, names), self.text.format_map(letters), self.cost)
+        return Atom(smt.substitute(self.term, names), self.text.format_map(letters), self.cost)
 
 
 class Family(NamedTuple):
@@ -67,8 +71,8 @@ class Relation(NamedTuple):
     def key_patterns(self) -> Iterator[tuple[list[Term], list[Term]]]:
         """Yield the keys that can be built from k, t and d, each with its wildcard variables."""
         takes = self.symbol.takes
-        others = [f.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
-        options = [{PROCESS: [k, d], INT: [t, x], BOOL: [f.TRUE, f.FALSE, x]}[x.sort] for x in others]
+        others = [smt.variable(f"any{i}", sort) for i, sort in enumerate(takes)]
+        options = [{PROCESS: [k, d], INT: [t, x], BOOL: [smt.TRUE, smt.FALSE, x]}[x.sort] for x in others]
         if self.message is not None:
             options = [[x for x in some if x is not t] for some in options]
             options[self.message : self.message + 2] = [k], [t]
@@ -79,14 +83,14 @@ class Relation(NamedTuple):
 
 def format_term(term: Term) -> str:
     """Format a variable or a constant for the description of an atom."""
-    return "process 1" if term is f.FIRST_PROCESS else f"{{{term.data}}}" if term.op == "var" else str(term.data)
+    return "process 1" if term is smt.FIRST_PROCESS else f"{{{term.data}}}" if term.op == "var" else str(term.data)
 
 
 def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Relation]:
     """Yield a relation for each flag, set and queue of the state, and for each kind of signal."""
     outermost = dict(find_collections(protocol.state))
     for slot in find_slots(protocol.state, STATE, STATE):
-        if slot.symbol.sort == BOOL and slot.present is f.TRUE and slot.symbol not in skipped:
+        if slot.symbol.sort == BOOL and slot.present is smt.TRUE and slot.symbol not in skipped:
             shape, path = outermost.get(slot.symbol.name), slot.symbol.name
 
             def words(names: Sequence[str], slot: Slot = slot, shape: Entries | None = shape) -> str:
@@ -100,9 +104,8 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
             yield Relation(global_symbol(slot.symbol), 1, words, None if axis is None else axis + 1, ahead)
     for kind, content in enumerate(protocol.signals):
         axis = find_message_axis(Entries(set, content))
-        for symbol, text in zip(
-            axioms.signal_symbols(protocol, kind), ("a signal %s is", "two signals %s are"), strict=True
-        ):
+        texts = ("a signal %s is", "two signals %s are")
+        for symbol, text in zip(axioms.signal_symbols(protocol, kind), texts, strict=True):
 
             def signal(names: Sequence[str], content: Shape = content, text: str = text) -> str:
                 return f"{text % _format_entry(content, names[2:])} in transit from {names[0]} to {names[1]}"
@@ -111,28 +114,21 @@ def find_relations(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> It
 
 
 def _format_entry(shape: Shape, names: Sequence[str]) -> str:
-    return (
-        format_shape(shape, iter(["\0"] * len(names)))
-        .replace("{", "<")
-        .replace("}", ">")
-        .replace("\0", "{}")
-        .format(*names)
-    )
+    text = format_shape(shape, iter(["\0"] * len(names)))
+    return text.replace("{", "<").replace("}", ">").replace("\0", "{}").format(*names)
 
 
 def _comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) -> Iterator[Atom]:
     """Yield comparisons of the counters and vectors of k and d, and of the scalars on the copy."""
     for slot in (slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol not in skipped):
-        for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is f.TRUE else ():
+        for p, other in ((k, d), (d, k)) if slot.symbol.takes in ((), (PROCESS,)) and slot.present is smt.TRUE else ():
             at = [other] * len(slot.symbol.takes)
-            x, text = (
-                global_symbol(slot.symbol)(p, *at),
-                f"{slot.describe(list(map(format_term, at)))} of {format_term(p)} is",
-            )
+            x = global_symbol(slot.symbol)(p, *at)
+            text = f"{slot.describe(list(map(format_term, at)))} of {format_term(p)} is"
             if x.sort == PROCESS:
                 yield Atom(eq(x, other), f"{text} {format_term(other)}")
             if x.sort == INT:
-                yield from (Atom(le(f.constant(n), x), f"{text} at least {n}", 1.3 + (n != 1)) for n in range(3))
+                yield from (Atom(le(smt.constant(n), x), f"{text} at least {n}", 1.3 + (n != 1)) for n in range(3))
             if x.sort == INT and (at or p is k):
                 yield Atom(le(t, x), text + " at least {t}", 1.1)
                 yield Atom(lt(t, x), text + " above {t}", 2.1)
@@ -140,12 +136,11 @@ def _comparison_atoms(protocol: SymbolicProtocol, skipped: Container[Symbol]) ->
             if x.sort == INT and at:
                 place = " at least the place of {k}.{t} among the messages of {k} to {d}"
                 yield Atom(and_(sent(k, t, d), le(COUNT_TO(k, t, d), x)), text + place, 2.2)
-                yield Atom(
-                    le(x, COUNT_TO(k, KNOWN(k, k), d)), text + " at most the count of messages of {k} to {d}", 2.2
-                )
+                count = COUNT_TO(k, KNOWN(k, k), d)
+                yield Atom(le(x, count), text + " at most the count of messages of {k} to {d}", 2.2)
     for slot in (slot for slot in find_slots(protocol.control, CONTROL, CONTROL) if not slot.symbol.takes):
         x, text = global_symbol(slot.symbol)(k, t, d), "{k}.{t} has left for {d} with " + slot.text
-        for value in (f.TRUE, f.FALSE) if x.sort == BOOL else ():
+        for value in (smt.TRUE, smt.FALSE) if x.sort == BOOL else ():
             yield Atom(and_(TRANSMITTED(k, t, d), eq(x, value)), f"{text} = {format_term(value)}")
 
 
@@ -162,16 +157,13 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
     own += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
-        hub = [
-            equality_atom(k, f.FIRST_PROCESS),
-            equality_atom(d, f.FIRST_PROCESS),
-            *(x.rename({d: f.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)),
-        ]
-        by = [Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, f.FIRST_PROCESS)]
+        hub = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
+        hub += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
+        by = [Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)]
         yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *hub, *by])
         own += hub
     elif HAS_LEFT in own or HAS_ARRIVED in own:
-        n, p = f.fresh(INT), f.fresh(PROCESS)
+        n, p = smt.fresh(INT), smt.fresh(PROCESS)
         for to, words in ((d, " to {d}"), (p, "")):
             travels = exists([n, p], and_(TRANSMITTED(k, n, to), not_(ARRIVED(k, n, to))))
             own.append(Atom(travels, "a copy is in transit from {k}" + words, 1.6))
@@ -200,43 +192,32 @@ def _pair_families(
     """Yield the templates that relate a copy to another copy or process. `own` are the atoms about one copy."""
     protocol, apart = conditions.protocol, not_(eq(k, d))
     timeless = [atom for atom in own if t not in atom.term.free]
-    knows = Atom(
-        and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k))), SENT.text + " and another process {q} knows of it"
-    )
+    is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
+    knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
     direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    yield Family(
-        (k, t, d, q), knows, _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in timeless))
-    )
+    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in timeless))
+    yield Family((k, t, d, q), knows, atoms)
+    in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
     for names, term, text in (
         ({t: u, d: e}, lt(t, u), "before {k}.{u} to {e}"),
         ({d: e}, not_(eq(d, e)), "and to another process {e}"),
-        (
-            {k: q, t: u, d: e},
-            and_(not_(eq(q, k)), le(t, CLOCK(q, u, k))),
-            "in the past of {q}.{u} of another sender to {e}",
-        ),
+        ({k: q, t: u, d: e}, in_past, "in the past of {q}.{u} of another sender to {e}"),
     ):
         context = Atom(and_(SENT.term, SENT.rename(names).term, term), f"{SENT.text} {text}", 0.9 + len(names) / 10)
         between = [equality_atom(d, e), *(_behind_atom(*order, names) for order in orders)]
-        for to in (
-            (d, f.FIRST_PROCESS)[: 1 + protocol.relays] if conditions.is_fifo and not conditions.is_prompt else ()
-        ):
+        tracks_order = conditions.is_fifo and not conditions.is_prompt
+        for to in (d, smt.FIRST_PROCESS)[: 1 + protocol.relays] if tracks_order else ():
             later = names.get(k, k), names.get(t, t)
-            between.append(
-                Atom(
-                    OLDER(k, t, *later, to),
-                    f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did",
-                )
-            )
+            words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did"
+            between.append(Atom(OLDER(k, t, *later, to), words))
         between += [equality_atom(k, e), equality_atom(q, d)] * (k in names)
         yield Family((k, t, d, *names.values()), context, _deduplicate(*own, *(a.rename(names) for a in own), *between))
     elsewhere = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
     stages = [atom for atom in own if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
     yield Family((k, t, d, q, e), elsewhere, [*stages, *(atom.rename({k: q, d: e}) for atom in timeless)], 2)
     second, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
-    unrelated = Atom(
-        and_(SENT.term, not_(eq(k, q)), second.term), SENT.text + " and {q}.{u} of another sender to {e}", 1.8
-    )
+    two_senders = and_(SENT.term, not_(eq(k, q)), second.term)
+    unrelated = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
     yield Family((k, t, d, q, u, e), unrelated, [*stages, *its_stages], 2)
     three = Atom(and_(apart, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
     yield Family((k, d, e), three, _deduplicate(*timeless, *(atom.rename({d: e}) for atom in timeless)))
@@ -257,35 +238,272 @@ def _deduplicate(*atoms: Atom) -> list[Atom]:
 def key_equality_family(protocol: SymbolicProtocol, relation: Relation) -> Family:
     """Return the template for equalities among the parts of a key and the values on its message's copy."""
     takes = relation.symbol.takes
-    key = [f.variable(name, sort) for name, sort in zip(choose_letters(takes), takes, strict=True)]
+    key = [smt.variable(name, sort) for name, sort in zip(choose_letters(takes), takes, strict=True)]
     atoms = [equality_atom(a, b) for a, b in combinations(key, 2) if a.sort == b.sort]
     if relation.message is not None:
         copy = *key[relation.message : relation.message + 2], key[0]
         for slot, x in product(find_slots(protocol.control, CONTROL, CONTROL), key):
             if not slot.symbol.takes and slot.symbol.sort == x.sort:
-                atoms.append(
-                    Atom(eq(global_symbol(slot.symbol)(*copy), x), f"{format_term(x)} is {slot.text} of that copy")
-                )
+                text = f"{format_term(x)} is {slot.text} of that copy"
+                atoms.append(Atom(eq(global_symbol(slot.symbol)(*copy), x), text))
     return Family(key, relation.contains(key)._replace(cost=0), atoms, 1)
 
 
 def _head_atom(relation: Relation, key: list[Term], hidden: list[Term]) -> Atom:
     """Return the atom "this entry is the head of its queue"."""
     assert relation.ahead
-    other = [f.fresh(x.sort) for x in key[1:]]
+    other = [smt.fresh(x.sort) for x in key[1:]]
     behind = exists(other, and_(relation.symbol(key[0], *other), relation.ahead(key[0], *other, *key[1:])))
-    return Atom(
-        exists(hidden, and_(relation.symbol(*key), not_(behind))),
-        relation.contains(key, hidden).text + " as its head",
-        1.5,
-    )
+    text = relation.contains(key, hidden).text + " as its head"
+    return Atom(exists(hidden, and_(relation.symbol(*key), not_(behind))), text, 1.5)
 
 
 def _behind_atom(relation: Relation, key: list[Term], hidden: list[Term], names: dict[Term, Term]) -> Atom:
     """Return the atom "this entry is not ahead of the one with the renamed variables"."""
     assert relation.ahead
-    more = {x: f.fresh(x.sort) for x in hidden}
+    more = {x: smt.fresh(x.sort) for x in hidden}
     later = [key[0], *((names | more).get(x, x) for x in key[1:])]
     term = and_(relation.symbol(*key), relation.symbol(*later), not_(relation.ahead(*key, *later[1:])))
     entry = relation.contains(later, list(more.values())).text.partition(" has ")[2]
     return Atom(exists([*hidden, *more.values()], term), f"{relation.contains(key, hidden).text} behind {entry}")
+
+
+WAS_SENT = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
+ALWAYS = Atom(smt.TRUE, "{k} is not {d}", 0)
+"""The trivial context. `ClauseCandidates` omits its description."""
+NOT_PREVIOUS = "is neither 0 nor the number of an earlier message to {d}"
+LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
+
+
+class Mention(NamedTuple):
+    """An entry, a signal or a copy that refers to k.t, and perhaps to d. `fields` are functions of its `key`."""
+
+    atom: Atom
+    symbol: Symbol
+    key: Sequence[Term]
+    hidden: Sequence[Term]
+    fields: Sequence[Slot]
+    ahead: Symbol | None = None
+    names: Sequence[str] = ()
+    """For an entry, the names of the parts of its key, without the owner."""
+
+    def rename(self, names: dict[Term, Term]) -> Mention:
+        """Return the same mention with other variables."""
+        names = names | {x: smt.fresh(x.sort) for x in self.hidden}
+        key, hidden = ([names.get(x, x) for x in some] for some in (self.key, self.hidden))
+        return self._replace(atom=self.atom.rename(names), key=key, hidden=hidden)
+
+    def satisfying(self, test: Term, text: str, more: Sequence[Term] = ()) -> Atom:
+        """Return the atom "some such mention satisfies `test`"."""
+        return Atom(exists([*self.hidden, *more], and_(self.symbol(*self.key), test)), f"{self.atom.text} {text}", 1.1)
+
+    def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
+        """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
+        for slot in self.fields:
+            whole = global_symbol(slot.symbol)
+            if (whole.sort, whole.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
+                yield whole(*self.key, *at), _field_name(slot)
+
+
+def _field_name(slot: Slot) -> str:
+    name = slot.symbol.name.rpartition(".")[2]
+    return f"item {name}" if name.isdigit() else name
+
+
+def _key_names(shape: Entries | None) -> list[str]:
+    if shape is None or not isinstance(shape.item, Fields):
+        return []
+    names = field_names(shape.item.kind)
+    return [names[place[0]] if names else f"item {place[0]}" for place in shape.keys()]  # noqa: SIM118 (no dict)
+
+
+def has_entry_fields(conditions: NetworkConditions) -> bool:
+    """Return whether queue entries store more than a key and parts of a message or a packet."""
+    relations = find_relations(conditions.protocol, conditions.redundant_fields)
+    return conditions.protocol.is_stepwise and any(x.ahead and _entry_fields(conditions, x.symbol) for x in relations)
+
+
+def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
+    slots = find_slots(conditions.protocol.state, STATE, STATE)
+    own = (slot for slot in slots if slot.symbol not in conditions.redundant_fields)
+    return [slot for slot in own if global_symbol(slot.symbol).name.startswith(f"{entries.name}.entry")]
+
+
+def _find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
+    slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
+    carried = [x for x in slots if x.symbol not in conditions.redundant_fields]
+    shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
+    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), carried)
+    for relation in find_relations(conditions.protocol, conditions.redundant_fields):
+        for key, hidden in (x for x in relation.key_patterns() if t in x[0] and k in x[0]):
+            atom = relation.contains(key, hidden)._replace(cost=1)
+            if occurs(and_(not_(eq(k, d)), atom.term)) and not occurs(and_(atom.term, not_(WAS_SENT.term))):
+                fields, names = _entry_fields(conditions, relation.symbol), _key_names(shapes.get(relation.symbol.name))
+                yield Mention(atom, relation.symbol, key, hidden, fields, relation.ahead, names)
+
+
+def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator[tuple[Term, str]]:
+    """Yield the integer fields of a process, or the items of its vectors, with their descriptions."""
+    for slot in find_slots(conditions.protocol.state, STATE, STATE):
+        fits = (slot.symbol.sort, slot.symbol.takes, slot.present) == (INT, (PROCESS,) * len(at), smt.TRUE)
+        if fits and slot.symbol not in conditions.redundant_fields:
+            text = f"{slot.describe(list(map(format_term, at)))} of {format_term(owner)}"
+            yield global_symbol(slot.symbol)(owner, *at), text
+
+
+def _flag_atoms(one: Mention) -> Iterator[Atom]:
+    """Yield the mention's atom, and its refinement by each value of each flag."""
+    yield one.atom
+    for x, name in one.fields_of_sort(BOOL):
+        yield from (one.satisfying(x, f"with {name} = True"), one.satisfying(not_(x), f"with {name} = False"))
+    yield from (one.satisfying(x, f"with {{d}} in {name}") for x, name in one.fields_of_sort(BOOL, d))
+
+
+def _is_previous(number: Term) -> Term:
+    return _is_message_or_zero(number, k, d, smt.plus(t, -1))
+
+
+def _anomaly_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
+    """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
+    x, y = smt.fresh(INT), smt.fresh(INT)
+    for has, name in one.fields_of_sort(BOOL, d, x):
+        has_two = and_(has, smt.substitute(has, {x: y}), lt(x, y))
+        yield one.satisfying(has_two, f"with two pairs ({{d}}, _) in {name}", [x, y])
+        has_none = and_(DEST(k, t, d), not_(exists([x], has)))
+        yield one.satisfying(has_none, f"with no pair for a destination {{d}} in {name}")
+        has_wrong = and_(has, not_(_is_previous(x)))
+        yield one.satisfying(has_wrong, f"with a number for {{d}} in {name} that {NOT_PREVIOUS}", [x])
+    for number, name in one.fields_of_sort(INT):
+        yield one.satisfying(not_(_is_previous(number)), f"where {name} {NOT_PREVIOUS}")
+        for counter, text in _counters(conditions, one.key[0]):
+            yield one.satisfying(lt(counter, number), f"with {name} above {text}")
+    yield from (one.satisfying(lt(number, smt.ZERO), f"with {name} below 0") for number, name in _wildcard_numbers(one))
+    for (number, name), (counter, text) in product(_wildcard_numbers(one), _counters(conditions, one.key[0])):
+        yield one.satisfying(le(counter, number), f"with {name} at least {text}")
+
+
+def _wildcard_numbers(one: Mention) -> list[tuple[Term, str]]:
+    return [(x, name) for x, name in zip(one.key[1:], one.names, strict=False) if x in one.hidden and x.sort == INT]
+
+
+def _below_atoms(one: Mention, p: Term) -> Iterator[Atom]:
+    """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
+    x, P = smt.fresh(INT), format_term(p)
+    yield from (one.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in one.fields_of_sort(INT))
+    for number, name in one.fields_of_sort(INT, p):
+        yield one.satisfying(lt(number, t), f"with {name}[{P}] below {{t}}")
+    for has, name in one.fields_of_sort(BOOL, p, x):
+        yield one.satisfying(and_(has, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
+
+
+def _successor_entry(one: Mention) -> tuple[Mention, Term]:
+    """For an entry at the receiver, return q's entry for another message of k, and the test that it follows k.t."""
+    later, n = one.rename({d: q}), smt.fresh(INT)
+    atom = later.atom._replace(text=later.atom.text.replace("{t}", "a number above {t}"))
+    return later._replace(atom=atom, key=[n if x is t else x for x in later.key], hidden=[n, *later.hidden]), lt(t, n)
+
+
+def _no_older_successor_atoms(one: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
+    """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention"."""
+    for (number, name), (entry, follows) in product(one.fields_of_sort(INT), map(_successor_entry, received)):
+        for place, its_name in (x for x in _wildcard_numbers(entry) if x[0] is not entry.hidden[0]):
+            older = entry.satisfying(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
+            yield one.satisfying(not_(older.term), f"and it is not so that {older.text}")
+
+
+def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
+    """Yield the templates "a queue is sorted by message number" and "all its messages precede another's"."""
+    for one, other in product([x for x in mentions if x.ahead and not x.hidden], repeat=2):
+        other = other.rename(LATER_MESSAGE if one.key[0] is k else {t: u})
+        both = Atom(and_(one.atom.term, other.atom.term), f"{one.atom.text} and {other.atom.text}", 0.5)
+        atom = Atom(lt(t, u), "{t} is below {u}", 0.5)
+        if one.ahead and one.ahead == other.ahead:
+            ahead = one.ahead(*one.key, *other.key[1:])
+            atom = Atom(eq(ahead, atom.term), f"the former is ahead exactly if {atom.text}", 0.5)
+        yield Family(list(both.term.free), both, [atom], 1)
+
+
+def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -> Term:
+    return or_(eq(number, smt.ZERO), and_(DEST(sender, number, receiver), le(number, top)))
+
+
+def _waiting_families(conditions: NetworkConditions, one: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
+    """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
+    p, reasons, odd = smt.fresh(PROCESS), [], []
+    for x, name in one.fields_of_sort(INT, p):
+        strange = not_(_is_message_or_zero(x, p, k, CLOCK(k, t, p)))
+        text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
+        odd.append(one.satisfying(strange, text, [p]))
+        odd.append(one.satisfying(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
+        for y, text in _counters(conditions, k, q):
+            is_above = lt(smt.substitute(y, {q: p}), x)
+            reasons.append(one.satisfying(is_above, f"with {name}[q] above {text} for some q", [p]))
+    reasons += [_for_earlier_message(other.atom) for other in queues]
+    yield Family((k, t, d), ALWAYS._replace(cost=2), odd, 1)
+    yield Family((k, t, d), one.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", 2)], 1)
+    for stage in _flag_atoms(one):
+        first = and_(stage.term, not_(_for_earlier_message(stage).term))
+        yield Family((k, t, d), stage._replace(cost=2), reasons, 2)
+        yield Family((k, t, d), Atom(first, stage.text + " and no such entry of an earlier message", 2.5), reasons, 2)
+
+
+def _for_earlier_message(atom: Atom) -> Atom:
+    other = atom.rename(LATER_MESSAGE)
+    return Atom(exists([u, e], and_(other.term, lt(u, t))), other.text + " for some {u} below {t}")
+
+
+def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
+    """Yield the templates for a protocol that `has_entry_fields`. `occurs` tests a formula on the samples."""
+    protocol, mentions = conditions.protocol, list(_find_mentions(conditions, occurs))
+    for relation in find_relations(protocol, conditions.redundant_fields):
+        yield key_equality_family(protocol, relation)
+    stages = [atom for one in mentions for atom in _flag_atoms(one) if occurs(atom.term)]
+    vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
+    reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
+    beyond = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
+    odd = [x for one in mentions for x in _anomaly_atoms(conditions, one)]
+    yield Family((k, d, t), ALWAYS, [*beyond, *odd], 1)
+    yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
+    yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
+    yield from _queue_order_families(mentions)
+    text = " is 0 or the number of a message of {k} that {d} has delivered"
+    named = [Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)]
+    text = " is 0 or the number of a message that {k} has sent to {d}"
+    sent_counters = _counters(conditions, k, d)
+    named += [Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3) for x, name in sent_counters]
+    for one in mentions:
+        for x, name in _wildcard_numbers(one):
+            yield Family((k, t, d), one.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages)
+    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), named, 1)
+    yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
+    queues = [one for one in mentions if one.key[0] is k and one.ahead]
+    yield from (family for one in queues for family in _waiting_families(conditions, one, queues))
+
+    later = [atom.rename(LATER_MESSAGE) for atom in stages]
+    later += [x for one in mentions for x in _below_atoms(one.rename(LATER_MESSAGE), d)]
+    older = [Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7)] * conditions.is_fifo
+    earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead), *older, equality_atom(d, e)]
+    before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
+    yield Family((k, t, d, u, e), before, [*earlier, *later])
+
+    received = [one for one in mentions if one.key[0] is d and one.symbol.name.startswith(f"all {STATE}")]
+    pending = and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k)))
+    text = SENT.text + " and is not delivered and {q} is another process"
+    heard = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
+    heard += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
+    successors = map(_successor_entry, received)
+    heard += [one.satisfying(follows, "")._replace(text=one.atom.text) for one, follows in successors]
+    yield Family((k, t, d, q), Atom(pending, text), heard, 2)
+
+    follows = and_(pending, SENT.rename(OTHER_SENDER).term, le(t, CLOCK(q, u, k)))
+    own = [one.rename(OTHER_SENDER) for one in queues]
+    waits = [HAS_LEFT.rename(OTHER_SENDER)]
+    waits += [x for one in own for x in (*_below_atoms(one, k), *_no_older_successor_atoms(one, received))]
+    for one, entry in product(own, (x.rename({d: q}) for x in received)):
+        for (number, name), (place, its_name) in product(one.fields_of_sort(INT), _wildcard_numbers(entry)):
+            prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")
+            both = one.satisfying(prior.term, f"and {prior.text}")
+            in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
+            yield Family(list(both.term.free), both, [in_past], 1)
+    context = Atom(follows, text + " which knew of it when it sent {q}.{u} to {e}")
+    yield Family((k, t, d, q, u, e), context, [*waits, equality_atom(k, e)], 2)

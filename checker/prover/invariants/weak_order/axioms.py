@@ -5,7 +5,7 @@ delivered. It adds the events of semantic order, each of which names the event i
 
 A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
 of a known barrier are "awaited". Barriers are auxiliary: the axioms hold whichever events are chosen.
-test_weak_pasts.py cross-checks every axiom and every step against random runs.
+test_weak_order_axioms.py cross-checks every axiom and every step against random runs.
 """
 
 from __future__ import annotations
@@ -13,30 +13,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NamedTuple
 
-from ...smt.terms import (  # fmt: skip
-    BOOL,
-    FALSE,
-    INT,
-    PROCESS,
-    ZERO,
-    Symbol,
-    Term,
-    and_,
-    arithmetic,
-    constant,
-    eq,
-    exists,
-    forall,
-    implies,
-    ite,
-    le,
-    lt,
-    not_,
-    or_,
-    plus,
-)
+from ...smt import terms as smt
+from ...smt.terms import BOOL, INT, PROCESS, ZERO, Symbol, Term, and_, eq, forall, implies, ite, le, lt, or_, plus
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE
-from ..base import axioms as clock_axioms
+from ..base import axioms as base
 from ..base.axioms import CLOCK, COUNT_TO, LATEST, d, k, maximum, q, t, u, within
 
 Function = Callable[..., Term]
@@ -62,8 +42,8 @@ class Barriers(NamedTuple):
     with the next barrier.
     """
 
-    send: Term = FALSE
-    internal: Term = FALSE
+    send: Term = smt.FALSE
+    internal: Term = smt.FALSE
     at_sender: bool = False
     at_receiver: bool = False
 
@@ -141,7 +121,7 @@ class View(NamedTuple):
         return View(
             past._replace(seen=lambda k, d: ite(eq(d, ME), here(k), past.seen(k, d))),
             awaited._replace(
-                seen=lambda k, d: ite(eq(d, ME), arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
+                seen=lambda k, d: ite(eq(d, ME), smt.arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
             ),
             lambda k: maximum(self.events(k), sent.events(k)),
             lambda k, t, d: or_(
@@ -195,14 +175,14 @@ def _define_view(holder: str, view: View) -> dict[Symbol, Term]:
 def views_after(step: str, barriers: Barriers) -> dict[Symbol, Term]:
     """Define the view of ME after a step, and that of a copy that it sends, in terms of the views before."""
     if step == "start":
-        return {symbol: ZERO if symbol.sort == INT else FALSE for symbol in view_symbols(STATE)}
+        return {symbol: ZERO if symbol.sort == INT else smt.FALSE for symbol in view_symbols(STATE)}
     if step == "internal":
         return _define_view(STATE, STATE_VIEW.after_barrier(barriers.internal).after_event(ME))
     if step == "receive":
-        sent = COPY_VIEW.after_send(SENDER).after_barrier(and_(IS_BARRIER, constant(barriers.at_receiver)))
+        sent = COPY_VIEW.after_send(SENDER).after_barrier(and_(IS_BARRIER, smt.constant(barriers.at_receiver)))
         return _define_view(STATE, STATE_VIEW.after_delivery(sent))
     copy = STATE_VIEW.after_barrier(barriers.send)
-    state = copy.after_send(ME).after_barrier(and_(barriers.send, constant(barriers.at_sender)))
+    state = copy.after_send(ME).after_barrier(and_(barriers.send, smt.constant(barriers.at_sender)))
     about_send = {COPY_DEPENDS_ON.data: DEPENDS_ON, IS_BARRIER.data: barriers.send}
     return _define_view(STATE, state) | _define_view(CONTROL, copy) | about_send
 
@@ -215,7 +195,7 @@ def dependency_axioms(step: str) -> list[Term]:
 
 
 def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
-    own = eq(k, sender) if sender else FALSE
+    own = eq(k, sender) if sender else smt.FALSE
     depends, top, top_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
     if sender:
         top_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
@@ -250,7 +230,7 @@ def has_delivered_up_to(count: Function) -> Term:
 
 def missing(k: Term, t: Term) -> Term:
     """Return the formula "k.t goes to ME and is not delivered there"."""
-    return and_(DEST(k, t, ME), not_(STATE_VIEW.delivered(k, t, ME)))
+    return and_(DEST(k, t, ME), smt.not_(STATE_VIEW.delivered(k, t, ME)))
 
 
 def last_missing(k: Term, t: Term) -> Term:
@@ -259,9 +239,8 @@ def last_missing(k: Term, t: Term) -> Term:
     Such a message exists if an awaited message is missing and every copy so far has waited for its awaited messages and
     for FIFO order: a past is finite, so some missing message is a last one.
     """
-    return and_(
-        missing(k, t), COPY_VIEW.awaited.outstanding(k, t, ME), eq(t, LATEST(k, COPY_VIEW.awaited.known(k), ME))
-    )
+    awaited = COPY_VIEW.awaited
+    return and_(missing(k, t), awaited.outstanding(k, t, ME), eq(t, LATEST(k, awaited.known(k), ME)))
 
 
 def weak_axioms(step: str, load: str) -> list[Term]:
@@ -269,7 +248,7 @@ def weak_axioms(step: str, load: str) -> list[Term]:
     delivered), or an `internal` event."""
     top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     found = [
-        *clock_axioms.axioms("start", load),
+        *base.step_axioms("start", load),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, top))),
         forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, top_to))),
@@ -290,13 +269,13 @@ def weak_axioms(step: str, load: str) -> list[Term]:
         forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), before.delivered(k, t, d))),
     ]
     if step == "send":
-        return [*found, exists([d], DEST(ME, NUMBER, d))]
+        return [*found, smt.exists([d], DEST(ME, NUMBER, d))]
     return [
         *found,
         *COPY_VIEW.axioms(),
         *_event_axioms((SENDER, plus(COPY_VIEW.events(SENDER), 1)), [(SENDER, COPY_DEPENDS_ON)], SENDER),
         DEST(SENDER, NUMBER, ME),
-        not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
+        smt.not_(STATE_VIEW.delivered(SENDER, NUMBER, ME)),
         and_(le(ZERO, COPY_DEPENDS_ON), le(COPY_DEPENDS_ON, COPY_VIEW.events(SENDER))),
         le(COPY_VIEW.past.known(ME), STATE_VIEW.past.known(ME)),
         le(COPY_VIEW.events(ME), STATE_VIEW.events(ME)),

@@ -10,18 +10,18 @@ from functools import cache
 from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import Term
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, TO, Action, SymbolicAlgorithm
 from ..base.axioms import BROADCAST_DEFINITIONS, CLOCK, LATEST
 from ..base.candidates import Conjunct
 from ..base.conditions import WAITS_NO_LONGER, Condition, Theory, at_step, instantiation_hints
-from . import axioms as w
+from . import axioms as weak
 from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, IN_FIFO_ORDER, STATE_VIEW, Barriers
 
 AWAITED = "the awaited messages"
-WAIT_RULES: dict[str, w.Function] = {
-    "no message of a third process": lambda k: f.ZERO,
+WAIT_RULES: dict[str, weak.Function] = {
+    "no message of a third process": lambda k: smt.ZERO,
     "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
     AWAITED: COPY_VIEW.awaited.known,
 }
@@ -48,34 +48,30 @@ class WeakConditions(Theory):
         super().__init__(bounds.dests)
         assert plan.in_order or not plan.waits
         self.algorithm, self.plan, send, receive = algorithm, plan, algorithm.send, algorithm.receive
-        self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in w.weak_axioms(step, load)])
-        self._at_delivery = (
-            *[IN_FIFO_ORDER] * bool(plan.in_order),
-            *([w.has_delivered_up_to(WAIT_RULES[plan.waits])] if plan.waits else []),
-        )
-        tried = (f.substitute(receive.guard, {DEPENDS_ON: x}) for x in (f.ZERO, STATE_VIEW.events(ME)))
-        self._ready = f.or_(*tried, f.exists([DEPENDS_ON], receive.guard))
-        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
-        due: tuple[Term, ...] = (
-            f.forall([k, t], f.not_(f.and_(COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t)))),
-        )
-        due = (IN_FIFO_ORDER, w.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
+        self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
+        self._at_delivery: tuple[Term, ...] = (IN_FIFO_ORDER,) if plan.in_order else ()
+        self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),) if plan.waits else ()
+        tried = (smt.substitute(receive.guard, {DEPENDS_ON: x}) for x in (smt.ZERO, STATE_VIEW.events(ME)))
+        self._ready = smt.or_(*tried, smt.exists([DEPENDS_ON], receive.guard))
+        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
+        lacks = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
+        lacks = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
+        due: tuple[Term, ...] = (smt.forall([k, t], smt.not_(lacks)),)
+        due = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
         own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, WAITS_NO_LONGER))
         if algorithm.semantic:
-            needed = f.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), w.missing(k, t))
-            early, text = (
-                (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t)),
-                "on which it depends",
-            )
-            own["CausalOrder"] = at_step(receive, early, f.not_(receive.guard), f"a copy waits for the messages {text}")
-            none = f.not_(f.exists([k, t], needed))
+            needed = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
+            early = (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t))
+            text, held = "on which it depends", smt.not_(receive.guard)
+            own["CausalOrder"] = at_step(receive, early, held, f"a copy waits for the messages {text}")
+            none = smt.not_(smt.exists([k, t], needed))
             own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
         common = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
         self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
         self.vacuity_checks = [
-            [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), f.FALSE, "no send happens")],
-            [at_step(receive, self._step_hypotheses(receive), f.FALSE, "no delivery happens")],
+            [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
+            [at_step(receive, self._step_hypotheses(receive), smt.FALSE, "no delivery happens")],
         ]
 
     def _plan_conditions(self, channel: str) -> Iterator[Condition]:
@@ -85,28 +81,22 @@ class WeakConditions(Theory):
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
         receive, (in_order, waits, _) = self.algorithm.receive, self.plan
-        offered, held = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), f.not_(receive.guard)
-        k, t = f.fresh(f.PROCESS), f.fresh(f.INT)
+        offered, held = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), smt.not_(receive.guard)
+        k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
-            last = [w.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
-            yield at_step(
-                receive,
-                (*offered, f.not_(w.has_delivered_up_to(WAIT_RULES[waits])), *last),
-                held,
-                f"a copy waits for {waits}",
-            )
+            last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
+            early = (*offered, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
+            yield at_step(receive, early, held, f"a copy waits for {waits}")
         if waits and in_order == "channel" and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not offered:
-            previous = instantiation_hints(
-                receive.guard.symbols, SENDER, LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
-            )
-            yield at_step(
-                receive, (f.not_(IN_FIFO_ORDER), *previous), held, "a copy waits for the earlier ones of its sender"
-            )
+            latest = LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
+            previous = instantiation_hints(receive.guard.symbols, SENDER, latest)
+            text = "a copy waits for the earlier ones of its sender"
+            yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *previous), held, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
-        earlier = f.and_(f.le(f.ZERO, DEPENDS_ON), f.le(DEPENDS_ON, STATE_VIEW.events(ME)))
+        earlier = smt.and_(smt.le(smt.ZERO, DEPENDS_ON), smt.le(DEPENDS_ON, STATE_VIEW.events(ME)))
         for action in self.algorithm.actions:
             for formula, text, location in dict.fromkeys(action.obligations):
                 yield Condition(action.name, location, (), formula, text)
@@ -119,30 +109,29 @@ class WeakConditions(Theory):
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
         is_copy = conjunct.holder == CONTROL
-        formula = self._assume_fifo(f.substitute(conjunct.formula, {SENDER: ME}))
+        formula = self._assume_fifo(smt.substitute(conjunct.formula, {SENDER: ME}))
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
-            after = w.views_after(action.name, self.plan.barriers) | {cell.symbol: cell.value for cell in action.cells}
+            after = weak.views_after(action.name, self.plan.barriers) | {c.symbol: c.value for c in action.cells}
             assumed = [*self._step_hypotheses(action), *[DEST(ME, NUMBER, TO)] * is_copy]
-            if about := formula.symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO} if action.name != "start" else None:
-                assumed += [one for one in w.dependency_axioms(action.name) if one.symbols & about]
-            yield at_step(action, tuple(assumed), f.expand(formula, after), conjunct.text)
+            if about := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
+                assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & about]
+            yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)
 
     def _assume_fifo(self, term: Term) -> Term:
-        return f.expand(term, w.FIFO_DEFINITIONS) if self.plan.in_order else term
+        return smt.expand(term, weak.FIFO_DEFINITIONS) if self.plan.in_order else term
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [self._assume_fifo(f.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
+        known = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
-        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, f.PROCESS_COUNT.data})
+        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, smt.PROCESS_COUNT.data})
         symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
-        if symbols & {DEPENDS, w.HIGHEST, w.HIGHEST_TO}:
+        if symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO}:
             symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
         given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
         if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
-            given += [
-                f.forall(x.axes, f.eq(x(*x.axes), value)) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols
-            ]
+            used = ((x, value) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols)
+            given += [smt.forall(x.axes, smt.eq(x(*x.axes), value)) for x, value in used]
             return given, goal, known
         return list(map(self.specialise, given)), self.specialise(goal), list(map(self.specialise, known))

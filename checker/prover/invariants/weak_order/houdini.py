@@ -6,14 +6,15 @@ It first picks a proof plan, which says for which messages a copy waits, and the
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any
 
 from precede.checker.core.causal_past import Past
 from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.models import Packet
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, holds_in_all
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, SymbolicAlgorithm
 from ...tla_codegen.expressions import DefinitionWriter, state_variables
 from ..base.candidates import CandidateGenerator, Conjunct
@@ -21,8 +22,7 @@ from ..base.conditions import Condition
 from ..base.houdini import InvariantSearch
 from ..base.templates import find_slots
 from .conditions import Plan, WeakConditions
-from .interpretations import EventGraph, InterpretationBuilder
-from .sampling import WeakSamples
+from .sampling import EventGraph, InterpretationBuilder, WeakSamples
 from .templates import WeakTemplates, dependency_candidates
 
 MAX_PLANS = 4
@@ -52,36 +52,23 @@ class WeakSearch(InvariantSearch):
 
         def prepare(plan: Plan) -> tuple[Plan, dict[str, list[Interpretation]], list[CandidateGenerator]]:
             interpretations, load = samples.interpret(plan.barriers), self.bounds.dests
-            found = [
-                CandidateGenerator(
-                    x, interpretations[x.holder], load, on_progress, WeakTemplates(x, plan, algorithm.semantic)
-                )
-                for x in stored
-            ]
+            templates = partial(WeakTemplates, plan=plan, semantic=algorithm.semantic)
+            found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in stored]
             return plan, interpretations, found
 
         options = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
         self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one[2]))
         used, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
-        self._dependency_candidates = [
-            [
-                conjunct
-                for conjunct in conjuncts
-                if all(interpretation.evaluate(conjunct.formula) for interpretation in interpretations[conjunct.holder])
-            ]
-            for conjuncts in (dependency_candidates(algorithm, barriers, used) if algorithm.semantic else ())
-        ]
+        lists = dependency_candidates(algorithm, barriers, used) if algorithm.semantic else ()
+        self._dependencies = [[c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in lists]
         self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
         super().__init__(conditions, generators, hints, on_progress, effort, deadline)
 
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
-        ties = (
-            [conjunct for conjunct in conjuncts if conjunct not in self.dropped]
-            for conjuncts in self._dependency_candidates
-        )
-        return [*super().candidates(), *(conjuncts[0] for conjuncts in ties if conjuncts)]
+        left = ([c for c in conjuncts if c not in self.dropped] for conjuncts in self._dependencies)
+        return [*super().candidates(), *(conjuncts[0] for conjuncts in left if conjuncts)]
 
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
@@ -100,9 +87,8 @@ class WeakSearch(InvariantSearch):
 
     def lemmas(self) -> list[str]:
         """Return the arguments of the plan that are not mechanised."""
-        return [FIFO_LEMMA] * (
-            self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits)
-        )
+        relies_on_fifo = self.plan.in_order == "channel" and self.bounds.channel == "fifo" and bool(self.plan.waits)
+        return [FIFO_LEMMA] * (relies_on_fifo)
 
     def notes(self) -> dict[str, str]:
         """Return explanations of the special terms in the conjuncts."""
@@ -110,13 +96,10 @@ class WeakSearch(InvariantSearch):
         roots = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
         events = []
         for name, test in (("send", send), ("internal event", internal)):
-            words = (
-                DefinitionWriter(roots, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
-                .format_definition("", test)
-                .split()[1:]
-            )
-            if test is not f.FALSE:
-                events.append(f"each {name}" + f" of a process i with {' '.join(words)}" * (test is not f.TRUE))
+            writer = DefinitionWriter(roots, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
+            words = writer.format_definition("", test).split()[1:]
+            if test is not smt.FALSE:
+                events.append(f"each {name}" + f" of a process i with {' '.join(words)}" * (test is not smt.TRUE))
         own = "; so is its own message" + ("" if at_receiver else ", at its sender")
         awaited = f'the messages in the causal past of a known barrier are "awaited"{own * at_sender}'
         return {"awaited": f"{awaited}\n  a barrier is {', and '.join(events)}", "outstanding": OUTSTANDING_NOTE}
@@ -124,6 +107,4 @@ class WeakSearch(InvariantSearch):
 
 def _count_exact_slots(generators: Sequence[CandidateGenerator]) -> int:
     conjuncts = (one.select_strongest(()) for one in generators)
-    return sum(
-        all(conjunct.template and conjunct.template.op == "=" for conjunct in some) for some in conjuncts if some
-    )
+    return sum(all(c.template and c.template.op == "=" for c in some) for some in conjuncts if some)

@@ -1,6 +1,7 @@
 """Samples random runs of a model with an order weaker than causal order, and finds the proof plans that fit them.
 
 A plan says for which messages a copy waits, and which events are barriers (later messages await their whole past).
+Candidates are evaluated in finite interpretations: tables of the theory's functions, computed from the runs' pasts.
 """
 
 from __future__ import annotations
@@ -8,24 +9,206 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Container, Iterator
 from dataclasses import dataclass, field
+from functools import cache
 from itertools import product
 from typing import Any, NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId, Past, Sent
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.models import Message, Packet, Step
-from ...smt import terms as f
-from ...smt.evaluation import Interpretation
+from ...smt import terms as smt
+from ...smt.evaluation import Interpretation, Tables
 from ...smt.terms import Term
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, ME, STATE, Action, SymbolicAlgorithm
+from ...symexec.concrete import tabulate
 from ...symexec.values import Unsupported
+from ..base import sampling as base
 from ..base.sampling import RandomWalk, Samples, build_interpretation, count_by_sender, mismatch_error, take_walks
+from . import axioms as weak
 from .axioms import Barriers
 from .conditions import AWAITED, WAIT_RULES, Plan
-from .interpretations import EventGraph, InterpretationBuilder, tabulate_seen
+
+Counts = Counter[tuple[int, ...]]
+"""A table of numbers. `|` is the maximum of two tables."""
+
+
+class EventNode:
+    """A process after one of its events under semantic order, or at its start. `origin` is a delivery's send."""
+
+    def __init__(
+        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        origin: EventNode | None = None,
+    ) -> None:  # fmt: skip
+        self.process, self.before, self.sent, self.depends_on, self.origin = process, before, sent, depends_on, origin
+        self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
+        """The nodes of this process up to this one, indexed by event number."""
+        sources = [x for x in (before and before.timeline[depends_on], origin) if x]
+        own = [sent.message] if sent else []
+        self.dependencies: frozenset[Any] = frozenset(own).union(*(x.dependencies for x in sources))
+        """The messages that this event sends or depends on."""
+        self.known: frozenset[EventNode] = frozenset([self]).union(*(x.known for x in (before, origin) if x))
+
+
+class EventGraph:
+    """The interned event nodes of one model with a fixed number of processes, and the model's step at each."""
+
+    def __init__(self, calls: ModelCalls, algorithm: SymbolicAlgorithm, processes: int) -> None:
+        self.calls, self.algorithm, self.processes = calls, algorithm, processes
+        self.step, self.holds = cache(self._step), cache(self._holds)
+        self._interpretation = cache(self._interpret_pre_state)
+        self._nodes: dict[Any, EventNode] = {}
+        self._sends: dict[int, tuple[Sent, EventNode]] = {}  # by identity: a Sent with events is slow to hash
+
+    def node_at(self, process: int, past: Past) -> EventNode:
+        """Return the node of a process with this past."""
+        node = self._intern(process)
+        for kind, sent, depends_on in past.events:
+            origin = self.node_of_send(sent) if sent and kind != "send" else None
+            node = self._intern(process, node, sent, depends_on, origin)
+        return node
+
+    def node_of_send(self, sent: Sent) -> EventNode:
+        """Return the node just after a send."""
+        if id(sent) not in self._sends:
+            sender = sent.message.sender
+            node = self._intern(sender, self.node_at(sender, sent.past), sent, sent.depends_on or 0)
+            self._sends[id(sent)] = (sent, node)
+        return self._sends[id(sent)][1]
+
+    def _intern(
+        self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
+        origin: EventNode | None = None,
+    ) -> EventNode:  # fmt: skip
+        if (key := (process, before, sent and sent.message, depends_on, origin)) not in self._nodes:
+            self._nodes[key] = EventNode(process, before, sent, depends_on, origin)
+        return self._nodes[key]
+
+    def state(self, node: EventNode) -> Any:
+        """Return the model's state at a node. `depends_on` identifies the alternative that each event took."""
+        return self.step(node).state if node.before else self.calls.start(node.process)
+
+    def _step(self, node: EventNode) -> Any:
+        state, p = self.state(node.timeline[-2]), node.process
+        if node.origin:
+            steps = self.calls.receive(state, next(x for x in self.step(node.origin).packets if x.to == p))
+        else:
+            steps = self.calls.send(state, node.sent.message) if node.sent else self.calls.internal(p, state)
+        return next(step for step in steps if step.depends_on == node.depends_on)
+
+    def _interpret_pre_state(self, node: EventNode) -> Interpretation:
+        tables = Tables()
+        tabulate(self.algorithm.state, self.state(node.timeline[-2]), STATE, tables)
+        numbers = sorted({*range(len(node.timeline)), *base.collect_integers(tables)})
+        return Interpretation(self.processes, numbers, tables, {ME: node.process, DEPENDS_ON: node.depends_on})
+
+    def _holds(self, test: Term, node: EventNode) -> bool:
+        return bool(test.data if test.op == "const" else self._interpretation(node).evaluate(test))
+
+    def find_sends(self, packet: Packet, past: Past) -> list[Sent]:
+        """Return the sends after this past that transmit the packet: one for each dependency that yields it."""
+        if not self.algorithm.semantic:
+            return [Sent(packet.message, past)]
+        steps = self.calls.send(self.state(self.node_at(packet.sender, past)), packet.message)
+        return [Sent(packet.message, past, step.depends_on) for step in steps if packet in step.packets]
+
+
+class ViewTables(NamedTuple):
+    """The tables of `View.past` and of `View.awaited`."""
+
+    past: tuple[Counts, ...]
+    awaited: tuple[Counts, ...]
+
+    def after_barrier(self, test: bool) -> ViewTables:
+        """Return the tables in which the whole past is awaited if the test holds."""
+        return ViewTables(self.past, self.past) if test else self
+
+
+class InterpretationBuilder:
+    """Builds the interpretations of states and of copies for one choice of barriers."""
+
+    def __init__(self, graph: EventGraph, barriers: Barriers) -> None:
+        self.graph, self.barriers = graph, barriers
+        self._tables_after: Callable[[EventNode], ViewTables] = cache(self._compute_tables)
+
+    def is_barrier(self, node: EventNode) -> bool:
+        """Return whether this send or internal event is a barrier."""
+        return self.graph.holds(self.barriers.send if node.sent else self.barriers.internal, node)
+
+    def tables_before(self, node: EventNode) -> ViewTables:
+        """Return the tables before a send or an internal event, but after its barrier."""
+        return self._tables_after(node.timeline[-2]).after_barrier(self.is_barrier(node))
+
+    def _compute_tables(self, node: EventNode) -> ViewTables:
+        if node.before is None:
+            return ViewTables(*[(Counts(),) * 3] * 2)
+        if node.sent is None:
+            return self.tables_before(node)
+        send, (sender, number, dests), p = node.origin or node, node.sent.message, node.process
+        (known, seen, covered), awaited = self.tables_before(send)
+        waited = awaited[0] | Counts({(sender,): number - 1})
+        past = (
+            known | Counts({(sender,): number}),
+            seen | Counts({(sender, sender): number, (sender, p): number}),
+            covered | Counts({(k, d): t for (k,), t in waited.items() for d in dests}),
+        )
+        at_once = self.barriers.at_receiver if node.origin else self.barriers.at_sender
+        sent = ViewTables(past, awaited).after_barrier(at_once and self.is_barrier(send))
+        if node.origin is None:
+            return sent
+        both = zip(self._tables_after(node.before), sent, strict=True)
+        whole, (known, seen, covered) = (tuple(a | b for a, b in zip(*x, strict=True)) for x in both)
+        seen = seen | Counts({(k, p): min(t, whole[1][k, p]) for (k,), t in known.items()})
+        return ViewTables(whole, (known, seen, covered))
+
+    def interpret_state(self, process: int, state: Any, past: Past) -> Interpretation:
+        """Build the interpretation of a process."""
+        interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, state=(process, state, past))
+        node = self.graph.node_at(process, past)
+        return _add_view(interpretation, STATE, past, node, node, self._tables_after(node))
+
+    def interpret_copy(self, packet: Packet, sent: Sent) -> Interpretation:
+        """Build the interpretation of a copy."""
+        interpretation = build_interpretation(self.graph.algorithm, self.graph.processes, copy=(packet, sent.past))
+        send = self.graph.node_of_send(sent)
+        interpretation.tables[weak.COPY_DEPENDS_ON.data] = {(): send.depends_on}
+        interpretation.tables[weak.IS_BARRIER.data] = {(): self.is_barrier(send)}
+        return _add_view(interpretation, CONTROL, sent.past, send.timeline[-2], send, self.tables_before(send))
+
+
+def tabulate_seen(past: Past) -> dict[tuple[int, ...], int]:
+    """Compute the table of `PastCounters.seen` for a whole past."""
+    own: dict[tuple[int, ...], int] = {(k, k): t for k, t in sorted(one.id for one in past.sent)}
+    return {**own, **{(k, d): t for (k, t), d in sorted(past.delivered)}}
+
+
+def _add_view(
+    interpretation: Interpretation, holder: str, past: Past, node: EventNode, last: EventNode, view_tables: ViewTables
+) -> Interpretation:
+    """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
+    events = Counts((x.process,) for x in node.known if x.before)
+    delivered = {(k, t, d): True for (k, t), d in past.delivered}
+    whole = count_by_sender(past)
+    whole = count_by_sender(past), tabulate_seen(past), view_tables.past[2]
+    view: list[Any] = [*whole, *view_tables.awaited, events, delivered]
+    tables = interpretation.tables
+    tables |= zip(weak.view_symbols(holder), view, strict=True)
+    for symbol in (weak.DEPENDS, weak.HIGHEST, weak.HIGHEST_TO, weak.SEEN_BEFORE, weak.DELIVERED_BEFORE):
+        tables[symbol] = {}
+    for one in past.sent:
+        tables[weak.SEEN_BEFORE] |= {(*one.id, *at): t for at, t in tabulate_seen(one.past).items()}
+        tables[weak.DELIVERED_BEFORE] |= {(*one.id, *m, d): True for m, d in one.past.delivered}
+    for event in last.known:
+        q, u = event.process, len(event.timeline) - 1
+        for k, t, dests in sorted(event.dependencies):
+            tables[weak.DEPENDS][q, u, k, t], tables[weak.HIGHEST][q, u, k] = True, t
+            tables[weak.HIGHEST_TO] |= {(q, u, k, d): t for d in dests}
+    interpretation.add_numbers(range(max(len(x.timeline) for x in last.known)))
+    return interpretation
+
 
 MAX_BARRIER_TESTS = 6
 """The number of a step's Boolean subterms that are tried as the definition of a barrier."""
@@ -52,7 +235,7 @@ class WeakSamples(Samples):
 
     def interpret(self, barriers: Barriers) -> dict[str, list[Interpretation]]:
         """Build the interpretations of all states and all copies for these barriers."""
-        made = [(walk, InterpretationBuilder(walk.points, barriers)) for walk in self.walks]
+        made = [(walk, InterpretationBuilder(walk.graph, barriers)) for walk in self.walks]
         return {
             STATE: [builder.interpret_state(*state) for walk, builder in made for state in walk.states],
             CONTROL: [builder.interpret_copy(*copy) for walk, builder in made for copy in walk.copies],
@@ -75,12 +258,12 @@ class WeakSamples(Samples):
         """Return how many messages of each process each copy waits for by this rule; None if the model differs."""
         found = []
         for walk in self.walks:
-            builder = InterpretationBuilder(walk.points, barriers)
+            builder = InterpretationBuilder(walk.graph, barriers)
             for offer in (one for one in walk.offers if one.in_fifo_order):
                 sent, count = offer.sent, dict[tuple[int, ...], int]()
                 if waits == AWAITED:
-                    count = builder.tables_before(walk.points.node_of_send(sent)).awaited[0]
-                elif WAIT_RULES[waits](ME) is not f.ZERO:
+                    count = builder.tables_before(walk.graph.node_of_send(sent)).awaited[0]
+                elif WAIT_RULES[waits](ME) is not smt.ZERO:
                     count = {(k,): t for (k, d), t in tabulate_seen(sent.past).items() if d == sent.message.sender}
                 if offer.ready != all(count.get((k,), 0) < t for k, t in offer.missing):
                     return None
@@ -93,13 +276,13 @@ def find_predicates(action: Action | None, holder: str, variables: Container[Ter
 
     def fits(term: Term) -> bool:
         own = all(symbol.name.partition(".")[0] == holder for symbol in term.symbols)
-        return own and term.sort == f.BOOL and term.op != "const" and all(x in variables for x in term.free)
+        return own and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
 
     todo, found = [cell.value for cell in action.cells] if action else [], dict[Term, None]()
     seen = set(todo)
     for term in todo:
         if fits(term):
-            found |= {term: None, f.not_(term): None}
+            found |= {term: None, smt.not_(term): None}
         todo += [part for part in term.args if part not in seen]
         seen.update(term.args)
     return list(found)[: 2 * MAX_BARRIER_TESTS]
@@ -107,8 +290,8 @@ def find_predicates(action: Action | None, holder: str, variables: Container[Ter
 
 def _candidate_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
     sends, internals = (find_predicates(step, STATE, (ME, DEPENDS_ON)) for step in (algorithm.send, algorithm.internal))
-    internals = [f.FALSE, f.TRUE, *internals] if algorithm.internal else [f.FALSE]
-    for send, internal in product([f.TRUE, *sends], internals) if algorithm.semantic else ():
+    internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
+    for send, internal in product([smt.TRUE, *sends], internals) if algorithm.semantic else ():
         yield from (Barriers(send, internal, *own) for own in ((False, False), (True, False), (True, True)))
 
 
@@ -127,7 +310,7 @@ class WeakWalk(RandomWalk):
     def __init__(self, run: Run, algorithm: SymbolicAlgorithm, samples: WeakSamples, seed: int) -> None:
         super().__init__(run, algorithm, samples, seed)
         samples.walks.append(self)
-        self.points, self.overtaken = EventGraph(run.calls, algorithm, self.process_count), False
+        self.graph, self.overtaken = EventGraph(run.calls, algorithm, self.process_count), False
         self.unicast_bias *= 2
         self.receive_bias *= 2
         self.states: list[tuple[int, Any, Past]] = [self._local_view(1)]
@@ -178,10 +361,8 @@ class WeakWalk(RandomWalk):
         """Under semantic order, compare the dependencies that the model offers, and two of its alternatives."""
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **about)
-        interpretation, offered = (
-            build_interpretation(self.algorithm, self.process_count, self._local_view(p), **about),
-            [s.depends_on for s in steps],
-        )
+        interpretation = build_interpretation(self.algorithm, self.process_count, self._local_view(p), **about)
+        offered = [step.depends_on for step in steps]
         if len(set(offered)) < len(offered):
             what = f"{action.name} gives two alternatives with the same depends_on"
             raise Unsupported(what, "make each a reading, and prove them one by one").at(action.location)

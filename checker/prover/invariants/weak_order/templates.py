@@ -9,24 +9,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import permutations, product
 
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import BOOL, INT, PROCESS, Term, and_, eq, le, lt
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, SENDER, STATE, SymbolicAlgorithm
 from ..base.axioms import COUNT_TO, LATEST, within
 from ..base.candidates import Conjunct
 from ..base.templates import Slot, Template
-from .axioms import (
-    COPY_DEPENDS_ON,
-    COPY_VIEW,
-    DEPENDS,
-    HIGHEST,
-    HIGHEST_TO,
-    IS_BARRIER,
-    STATE_VIEW,
-    VIEWS,
-    Barriers,
-    PastCounters,
-)
+from . import axioms as weak
+from .axioms import COPY_DEPENDS_ON, COPY_VIEW, DEPENDS, HIGHEST, HIGHEST_TO, IS_BARRIER, STATE_VIEW, VIEWS, Barriers
 from .conditions import Plan
 from .sampling import find_predicates
 
@@ -43,7 +33,7 @@ class WeakTemplates:
         if slot.holder == CONTROL:
             self.views = {"earlier": COPY_VIEW, "earlier or present": COPY_VIEW.after_send(SENDER)}
         self.has_barriers = plan.barriers != Barriers()
-        self.parts: dict[str, PastCounters] = {word: view.past for word, view in self.views.items()}
+        self.parts: dict[str, weak.PastCounters] = {word: view.past for word, view in self.views.items()}
         self.parts |= {"awaited": self.view.awaited} if self.has_barriers else {}
         self.pairs = list(permutations(slot.processes.items(), 2))
 
@@ -58,11 +48,11 @@ class WeakTemplates:
             yield from ((u, f"event {U} sends or depends on") for u, U in self.slot.axes(INT).items())
         if self.semantic and self.slot.holder == CONTROL:
             yield COPY_DEPENDS_ON, "the copy depends on"
-            yield f.plus(COPY_VIEW.events(SENDER), 1), "the copy carries or depends on"
+            yield smt.plus(COPY_VIEW.events(SENDER), 1), "the copy carries or depends on"
 
     def _depends(self, u: Term, k: Term, t: Term) -> Term:
         """Return the formula "the owner's event u sends or depends on k.t". An event in the slot must have happened."""
-        happened = le(u, self.view.events(self.owner)) if u.op == "var" else f.TRUE
+        happened = le(u, self.view.events(self.owner)) if u.op == "var" else smt.TRUE
         return and_(happened, DEPENDS(self.owner, u, k, t))
 
     def _count_templates(self) -> Iterator[Template]:
@@ -71,11 +61,11 @@ class WeakTemplates:
         for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
             yield Template(view.events(k), f"the count of {word} events of {K}")
         if self.semantic and self.slot.holder == STATE:
-            yield Template(f.plus(STATE_VIEW.events(ME), 1), "the number of the next event of this process")
+            yield Template(smt.plus(STATE_VIEW.events(ME), 1), "the number of the next event of this process")
 
     def _integer_templates(self) -> Iterator[Template]:
         seen = self.view.past.seen
-        yield Template(f.ZERO, "0")
+        yield Template(smt.ZERO, "0")
         for k, K in self.slot.axes(PROCESS).items() if self.plan.in_order and self.slot.holder == STATE else ():
             yield from _prefix_templates(seen(k, ME), k, ME, f"of {K} delivered here")
         yield from self._count_templates()
@@ -87,7 +77,7 @@ class WeakTemplates:
                 yield from _prefix_templates(seen(k, d), k, d, f"of {K} known to be delivered at {D}")
                 yield from _prefix_templates(seen(k, self.owner), k, d, f"of {K} to {D}, {heard}")
             for word, view in self.views.items() if self.has_barriers else ():
-                rest = f.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
+                rest = smt.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
                 yield Template(rest, f"the count of {word} messages of {K} to {D} that are not awaited")
             for u, text in self._events():
                 yield Template(HIGHEST_TO(self.owner, u, k, d), f"the latest message of {K} to {D} that {text}")
@@ -97,26 +87,25 @@ class WeakTemplates:
 
     def _boolean_templates(self) -> Iterator[Template]:
         slot = self.slot
-        yield Template(f.FALSE, "never")
-        yield Template(f.TRUE, "always")
+        yield Template(smt.FALSE, "never")
+        yield Template(smt.TRUE, "always")
         if self.has_barriers and slot.holder == CONTROL:
             yield Template(IS_BARRIER, "the send is a barrier")
         for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._count_templates()):
             yield Template(within(t, term), f"{T} is from 1 to {text}")
-            yield Template(and_(le(f.ZERO, t), le(t, term)), f"{T} is from 0 to {text}")
-            yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+            yield Template(and_(le(smt.ZERO, t), le(t, term)), f"{T} is from 0 to {text}")
+            yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
         for (t, T), (term, text, _) in product(slot.axes(INT).items(), self._integer_templates()):
-            if len(slot.axes(PROCESS)) > 1 and slot.present is f.TRUE:
-                yield Template(and_(le(f.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
+            if len(slot.axes(PROCESS)) > 1 and slot.present is smt.TRUE:
+                yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
         for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
-            M, some = f"{K}.{T}", f.fresh(PROCESS)
+            M, some = f"{K}.{T}", smt.fresh(PROCESS)
             yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._events() if u is not t)
             for d, D in slot.processes.items():
                 yield from self._destination_templates(k, t, d, M, D) if d is not k else ()
-            for term, text, _ in (
-                self._destination_templates(k, t, some, M, "some process") if len(slot.axes(PROCESS)) < 2 else ()
-            ):
-                yield Template(f.exists([some], term), text)
+            if len(slot.axes(PROCESS)) < 2:
+                for term, text, _ in self._destination_templates(k, t, some, M, "some process"):
+                    yield Template(smt.exists([some], term), text)
 
     def _destination_templates(self, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
         yield Template(DEST(k, t, d), f"{M} goes to {D}")
@@ -143,19 +132,18 @@ def dependency_candidates(
     algorithm: SymbolicAlgorithm, barriers: Barriers, slots: Sequence[Slot]
 ) -> Iterator[list[Conjunct]]:
     """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list."""
-    u, k = f.fresh(INT), f.fresh(PROCESS)
+    u, k = smt.fresh(INT), smt.fresh(PROCESS)
 
     def awaited(holder: str, bound: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:
         view = VIEWS[holder]
         if holder == CONTROL and bound and barriers.at_receiver:
             view = view.after_send(SENDER).after_barrier(IS_BARRIER)
         top = le(HIGHEST(q, u, k), view.awaited.known(k))
-        return [
-            Conjunct(holder, f.forall([*bound, u, k], f.implies(test, claim)), f"{text} only on awaited messages{more}")
-            for claim, more in ((top, ""), (f.or_(eq(k, q), top), ", and on messages of its own process"))
-        ]
+        text, variables = f"{text} only on awaited messages", [*bound, u, k]
+        cases = (top, ""), (smt.or_(eq(k, q), top), ", and on messages of its own process")
+        return [Conjunct(holder, smt.forall(variables, smt.implies(test, x)), text + more) for x, more in cases]
 
-    yield [Conjunct(CONTROL, eq(COPY_DEPENDS_ON, f.ZERO), "the send depends on no event")]
+    yield [Conjunct(CONTROL, eq(COPY_DEPENDS_ON, smt.ZERO), "the send depends on no event")]
     if barriers == Barriers():
         return
     yield [Conjunct(CONTROL, IS_BARRIER, "the send is a barrier")]
@@ -164,7 +152,7 @@ def dependency_candidates(
         if slot.symbol.sort == INT and slot.symbol.takes == (PROCESS,):
             (q,) = slot.symbol.axes
             yield awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
-    plain = and_(le(u, STATE_VIEW.events(ME)), f.not_(f.substitute(barriers.send, {DEPENDS_ON: u})))
+    plain = and_(le(u, STATE_VIEW.events(ME)), smt.not_(smt.substitute(barriers.send, {DEPENDS_ON: u})))
     yield awaited(STATE, (), ME, plain, "a send that is no barrier would depend")
     for test in find_predicates(algorithm.receive, CONTROL, [SENDER]) if barriers.at_receiver else ():
         names = " and ".join(sorted(symbol.name for symbol in test.symbols))

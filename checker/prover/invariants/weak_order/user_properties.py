@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from precede.checker.core.causal_past import Sent
 from precede.models import Model
-from ...smt import terms as f
+from ...smt import terms as smt
 from ...smt.terms import INT, PROCESS
-from ...symexec import values as v
+from ...symexec import values as sym
 from ...symexec.algorithm import DEST, symbolic_message
 from ...symexec.scopes import BoundMethod
 from ...symexec.values import Branch, SymCollection, SymTuple, Unsupported, Value
@@ -24,7 +24,7 @@ class Events:
 
 
 def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
-    return SymTuple(Past, (v.vector(tuple, known), facts_where(delivered), Events))
+    return SymTuple(Past, (sym.vector(tuple, known), facts_where(delivered), Events))
 
 
 class WeakPropertyInterpreter(PropertyInterpreter):
@@ -40,15 +40,15 @@ class WeakPropertyInterpreter(PropertyInterpreter):
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
-        if v.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
+        if sym.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
             raise Unsupported("depends_on of a message is read", "judge this property with `precede check`")
-        if not v.is_a(owner, Past):
+        if not sym.is_a(owner, Past):
             return super().attribute(owner, name)
         counts, delivered, _ = owner.items
         if name == "sent":
-            k, t = f.fresh(PROCESS), f.fresh(INT)
+            k, t = smt.fresh(PROCESS), smt.fresh(INT)
             before = _symbolic_past(lambda q: CLOCK(k, t, q), lambda *at: DELIVERED_BEFORE(k, t, *at))
-            sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, f.ZERO))
+            sent = SymTuple(Sent, (symbolic_message(k, t), before, self._depends_on, smt.ZERO))
             return SymCollection(frozenset, (Branch((k, t), within(t, counts.at(k)), sent),), distinct=True)
         if name in ("delivered", "to", "delivered_at"):
             return delivered if name == "delivered" else BoundMethod(name, owner)
@@ -56,10 +56,10 @@ class WeakPropertyInterpreter(PropertyInterpreter):
 
     def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `value.name(*args, **keywords)`."""
-        if not v.is_a(value, Past) or keywords or len(args) != 1:
+        if not sym.is_a(value, Past) or keywords or len(args) != 1:
             return super().call_method(value, name, args, keywords)
         counts, pairs, _ = value.items
         if name == "to":
-            pairs = facts_where(lambda k, t, d: f.and_(DEST(k, t, d), within(t, counts.at(k))))
-        there = v.filter_branches(pairs, lambda fact: v.equal(fact.items[1], args[0]))
+            pairs = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
+        there = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
         return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
