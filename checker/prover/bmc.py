@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from rich.text import Text
 
@@ -32,16 +32,14 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, U
 from precede.checker.support.formats.proofs import BOUNDED
 from precede.checker.support.progress import counted
 from precede.checker.support.stop_reason import Stopped, StopReason
-from precede.proofs.bounded import Bounds as Runs
-from precede.proofs.bounded import search
+from precede.proofs import bounded
+from precede.proofs.bounded import ALGORITHMS, PROPERTIES, Algorithm, Finding, FoundStep
 from precede.proofs.framework.solver import DeadlineExceeded
-
-if TYPE_CHECKING:
-    from precede.proofs.bounded import Algorithm, Finding, FoundStep
-
 
 CHANNELS = ("unordered", "fifo", "fifo-delivery")
 DESTS = ("unicast", "multicast", "broadcast")
+REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, DeadlineExceeded: StopReason.TIME_LIMIT}
+"""The stop reason for each type of exception that ends the search."""
 
 
 @dataclass(frozen=True)
@@ -122,8 +120,6 @@ class BoundedResult:
 
 def load_encoding(calls: ModelCalls) -> Algorithm:
     """Return the SMT encoding of a model. Raises UsageError if the model, a reading or a parameter has none."""
-    from precede.proofs.bounded import ALGORITHMS
-
     loaded = calls.loaded
     if loaded.name not in ALGORITHMS:
         raise UsageError(f"{loaded.name} is not written as formulas; {', '.join(ALGORITHMS)} are (use `precede check`)")
@@ -135,16 +131,14 @@ def load_encoding(calls: ModelCalls) -> Algorithm:
 
 def select_encoded_properties(properties: Iterable[object], algorithm: Algorithm) -> tuple[str, ...]:
     """Return the names of the properties. Raises UsageError for one that has no SMT encoding."""
-    from precede.proofs.bounded import PROPERTIES
-
     names = []
     for property in properties:
         if not isinstance(property, str) or property not in PROPERTIES:
             name = getattr(property, "name", property)
             raise UsageError(f"--property {name}: only {', '.join(PROPERTIES)} are formulas here")
         if property == "Minimality" and not algorithm.has_facts:
-            problem = f"--property Minimality: {algorithm.name} does not say what its control information asserts"
-            raise UsageError(problem)
+            message = f"--property Minimality: {algorithm.name} does not say what its control information asserts"
+            raise UsageError(message)
         names.append(property)
     return tuple(names)
 
@@ -161,13 +155,13 @@ def build_counterexample(calls: ModelCalls, bounds: Bounds, finding: Finding) ->
     except ImpossibleStep as error:
         raise AssertionError(f"the model cannot do what Z3 found: {error}") from error
     try:
-        witness = explain_violation(run, finding.name, schedule)
+        example = explain_violation(run, finding.name, schedule)
     except AssertionError as error:
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model: {error}") from error
-    trace = record_schedule(calls, bounds, finding.name, witness)
+    trace = record_schedule(calls, bounds, finding.name, example)
     if replay(trace).violation != "there":
         raise AssertionError(f"the run that Z3 found does not violate {finding.name} of the model")
-    return witness
+    return example
 
 
 def record_schedule(calls: ModelCalls, bounds: Bounds, property: str, witness: Counterexample) -> Trace:
@@ -201,10 +195,6 @@ def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ..
     return ReceiveEvent(step.process, transit.message, alternative, transit.packet.sender, run.place_of(transit))
 
 
-REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, DeadlineExceeded: StopReason.TIME_LIMIT}
-"""The stop reason for each type of exception that ends the search."""
-
-
 def check_bounded(
     problem: Problem, steps: int, sends: int | None, seconds: float | None, on_text: Callable[[str], None]
 ) -> BoundedResult:
@@ -216,19 +206,17 @@ def check_bounded(
     algorithm = load_encoding(calls)
     names = select_encoded_properties(problem.properties, algorithm)
     started = time.perf_counter()
-    findings = search(
-        algorithm,
-        Runs(bounds.processes, sends, bounds.dests, bounds.channel),
-        names,
-        steps,
-        time_limit=seconds,
-        on_depth=lambda depth, name: on_text(f"runs of {depth} steps: {name}"),
-    )
-    taken = time.perf_counter() - started
+    runs = bounded.Bounds(bounds.processes, sends, bounds.dests, bounds.channel)
+
+    def on_depth(depth: int, name: str) -> None:
+        on_text(f"runs of {depth} steps: {name}")
+
+    findings = bounded.search(algorithm, runs, names, steps, time_limit=seconds, on_depth=on_depth)
+    elapsed = time.perf_counter() - started
     witnesses = {found.name: build_counterexample(calls, bounds, found) for found in findings if found.is_violated}
     reasons = (Stopped(f.stopped, REASONS.get(f.stopped_by, StopReason.OTHER)) for f in findings if f.stopped)
     stopped = next(reasons, None)
-    return BoundedResult(calls, bounds, steps, findings, witnesses, stopped, taken)
+    return BoundedResult(calls, bounds, steps, findings, witnesses, stopped, elapsed)
 
 
 def format_result(result: BoundedResult) -> list[str | Text]:

@@ -229,7 +229,7 @@ class MinimalityResult:
         return f"holds within the bound: {holds}; for all {runs}"
 
     def _describe_figures(self) -> Iterator[str]:
-        yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} questions to Z3"
+        yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} queries to Z3"
         if self.lengths:
             total, longest = sum(self.lengths.values()), max(self.lengths)
             yield f"{total:,} continuations, one for each fact that is needed; the longest has {longest} steps"
@@ -391,7 +391,7 @@ def _check_pasts(
     try:
         with defer_signals():
             for group in groups:
-                on_text(f"{result.pasts_decided:,} of {len(groups):,} pasts, {result.questions:,} questions")
+                on_text(f"{result.pasts_decided:,} of {len(groups):,} pasts, {result.questions:,} queries")
                 try:
                     _check_past(result, group, deadline)
                 except DeadlineExceeded:

@@ -27,41 +27,41 @@ CASES = [
 
 def sample_steps(model, runs):
     """Yield steps of random runs, each with the run before it, after it, and at its end."""
-    question = build_problem(model, sends=5)
-    conditions = GhostConditions(translate_prompt(question.calls.model, question.bounds.dests), question.bounds)
+    problem = build_problem(model, sends=5)
+    conditions = GhostConditions(translate_prompt(problem.calls.model, problem.bounds.dests), problem.bounds)
     conditions.load = "multicast"  # the axiom of broadcasts speaks of messages that a finite run does not have
     for seed in range(1, runs + 1):
-        counted = GhostObserver(question.calls.loaded, conditions, question.bounds)
-        taken = [(counted.fork(), counted.take(event), counted.fork()) for event in random_events(counted, seed)]
-        yield from ((conditions, *one, counted) for one in taken[:30])
+        observer = GhostObserver(problem.calls.loaded, conditions, problem.bounds)
+        taken = [(observer.fork(), observer.take(event), observer.fork()) for event in random_events(observer, seed)]
+        yield from ((conditions, *one, observer) for one in taken[:30])
 
 
-def interpretation_at(counted, end, p, transit=None):
+def interpretation_at(observer, end, p, transit=None):
     """Return the finite interpretation at a process. Immutable functions get their values from the run's `end`."""
-    world = counted.interpret(p, transit)
-    world.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
-    behind, everyone = world.tables[axioms.PACKET_PAST], world.domains[smt.PROCESS]
-    world.domains[smt.INT] = numbers = range(-1, max(world.domains[smt.INT]) + 2)
-    world.tables[axioms.PACKET_PAST] = {
+    sample = observer.interpret(p, transit)
+    sample.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
+    behind, everyone = sample.tables[axioms.PACKET_PAST], sample.domains[smt.PROCESS]
+    sample.domains[smt.INT] = numbers = range(-1, max(sample.domains[smt.INT]) + 2)
+    sample.tables[axioms.PACKET_PAST] = {
         (q, d, u, k): behind.get((q, d, min(u, end.counters[PACKETS].get((q, d), 0)), k), 0)
         for q, d, u, k in product(everyone, everyone, numbers, everyone)
     }
-    return world
+    return sample
 
 
-def axioms_hold(conditions, world, step, kind=None):
+def axioms_hold(conditions, sample, step, kind=None):
     given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), smt.TRUE, ""), USED)
     assert set(given) >= set(axioms.ghost_axioms(step))
     given += conditions.token.consequences(step, kind) if conditions.token else ()
-    return all(world.evaluate(conditions.finalise(x)) for x in given)
+    return all(sample.evaluate(conditions.finalise(x)) for x in given)
 
 
-def definitions_match(conditions, world, definitions, tables, symbols):
+def definitions_match(conditions, sample, definitions, tables, symbols):
     return all(
-        world.evaluate(conditions.finalise(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
+        sample.evaluate(conditions.finalise(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
         == tables.get(s, {}).get(at, 0)
         for s in symbols
-        for at in product(*(world.domains[sort] for sort in s.takes))
+        for at in product(*(sample.domains[sort] for sort in s.takes))
     )
 
 
@@ -70,17 +70,17 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
     seen = set()
     for conditions, before, taken, after, end in sample_steps(model, runs):
         p, handler = taken.event.process, before.find_handler(taken.event, taken.taken)
-        world = interpretation_at(before, end, p, taken.taken)
-        world.variables |= {NUMBER: taken.message.number} if taken.message else {}
-        assert axioms_hold(conditions, world, handler.name, handler.kind)
-        bind_queue_heads(handler, world)
+        sample = interpretation_at(before, end, p, taken.taken)
+        sample.variables |= {NUMBER: taken.message.number} if taken.message else {}
+        assert axioms_hold(conditions, sample, handler.name, handler.kind)
+        bind_queue_heads(handler, sample)
         assert any(
-            definitions_match(conditions, world, effect.after, after.interpret(p).tables, (*NOW, axioms.TAKEN))
-            and all(world.evaluate(conditions.finalise(x)) for x in effect.stamps)
+            definitions_match(conditions, sample, effect.after, after.interpret(p).tables, (*NOW, axioms.TAKEN))
+            and all(sample.evaluate(conditions.finalise(x)) for x in effect.stamps)
             and all(
                 any(
                     definitions_match(
-                        conditions, world, axioms.define_snapshot("then", then), after.at_departure[one.number], THEN
+                        conditions, sample, axioms.define_snapshot("then", then), after.at_departure[one.number], THEN
                     )
                     for _, then in effect.leaves
                 )
@@ -89,7 +89,7 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
             )
             for move in handler.moves
             for effect in [conditions.compute_effect(handler, move)]
-            for _ in bind_solutions(world, move.bound, conditions.finalise(move.guard))
+            for _ in bind_solutions(sample, move.bound, conditions.finalise(move.guard))
         )
         other = interpretation_at(before, end, p % 3 + 1)
         other.tables |= {later: after.counters.get(now, {}) for now, later in zip(NOW, LATER, strict=True)}

@@ -39,8 +39,8 @@ BITS = 11
 
 def run_long_on(model, effort=100, **options):
     """Make the long runs of a model. The default effort is so high that machine speed does not matter."""
-    question = build_problem(model, **options)
-    return run_long(question.calls, question.properties, effort)
+    problem = build_problem(model, **options)
+    return run_long(problem.calls, problem.properties, effort)
 
 
 @pytest.mark.parametrize(("case", "violated"), [
@@ -139,8 +139,8 @@ def test_unreached_constants_and_lines_are_reported():
     ("sa", None), ("centralised", None), ("synchronous", None), ("gk", None),
 ])  # fmt: skip
 def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name, channel):
-    question = build_problem(name, processes=4, channel=channel)
-    simulator, is_wrong = Simulator(question.calls, 4, ["CausalOrder"], lambda: None), False
+    problem = build_problem(name, processes=4, channel=channel)
+    simulator, is_wrong = Simulator(problem.calls, 4, ["CausalOrder"], lambda: None), False
     try:
         simulator.start()
         for send in random_traffic(simulator, 6 if name == "gk" else 30):
@@ -148,8 +148,8 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
         simulator.drain()
     except Violation:
         is_wrong = True
-    bounds = replace(question.bounds, sends=30)
-    run = Run(ModelCalls(question.calls.loaded, bounds), bounds)
+    bounds = replace(problem.bounds, sends=30)
+    run = Run(ModelCalls(problem.calls.loaded, bounds), bounds)
     *before, last = ("CausalOrder" in run.take(event).wrong for event in simulator.schedule)
     assert not any(before) and last == is_wrong == (name == "null")
     assert is_wrong or not run.undelivered()

@@ -59,7 +59,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
             any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [found.invariant]))
             for one in [
                 *goals,
-                *(kept for fact in found.invariant for kept in conditions.preservation_conditions(fact)),
+                *(kept for conjunct in found.invariant for kept in conditions.preservation_conditions(conjunct)),
             ]
         )
 

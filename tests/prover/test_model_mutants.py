@@ -85,35 +85,35 @@ def write_mutant(folder, number, source, name):
     return f"{folder / f'changed{number}.py'}:{CATALOG[name].__name__}"
 
 
-def is_proved(question, facts):
-    conditions = DirectConditions(translate_direct(question.calls.model), question.bounds)
+def is_proved(problem, conjuncts):
+    conditions = DirectConditions(translate_direct(problem.calls.model), problem.bounds)
     goals = [goal for name in CHECKED_PROPERTIES for goal in conditions.goals[name]]
-    prover = houdini.InvariantSearch(conditions, [], facts, lambda text: None)
+    prover = houdini.InvariantSearch(conditions, [], conjuncts, lambda text: None)
     prover._minimise_core = lambda condition, used: used  # every conjunct is proved here anyway
-    return not prover.find_invariant(goals, facts).failed
+    return not prover.find_invariant(goals, conjuncts).failed
 
 
 @cache
 def invariant_of(name):
     found = prove_model(build_problem(name, sends=2))
     assert found.verdict == "proved", found.reasons
-    return [fact for fact in found.invariant if fact.template]
+    return [conjunct for conjunct in found.invariant if conjunct.template]
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", MODELS)
 def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
-    facts, counts = invariant_of(name), Counter()
+    conjuncts, counts = invariant_of(name), Counter()
     attempts = {"ks": None, "jang": None, "ks-hardware": None, "prs": 3, "bss-groups": None}.get(
         name, 2
     )  # enough for the unchanged model
     monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:attempts])
-    assert is_proved(build_problem(name), facts)
+    assert is_proved(build_problem(name), conjuncts)
     for number, (change, source) in enumerate(mutants(source_of(name))):
         model = write_mutant(tmp_path, number, source, name)
         try:
             if check(model, sends=3, property=CHECKED_PROPERTIES).verdict == "violated":
-                assert not is_proved(build_problem(model), facts), change
+                assert not is_proved(build_problem(model), conjuncts), change
                 counts["refuted and not proved"] += 1
         except (ModelError, Unsupported) as error:
             counts[type(error).__name__] += 1
@@ -128,10 +128,10 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path, monkeypatch):
 ])  # fmt: skip
 def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp_path):
     """Z3 gets each condition with the invariant conjuncts that the original's proof used for it."""
-    judged = {"property": ["CausalOrder", "Delivery"]} if name.startswith(("ks", "differential")) else {}
-    found = prove(name, sends=2, seeds=1, **options, **judged).result
+    checked = {"property": ["CausalOrder", "Delivery"]} if name.startswith(("ks", "differential")) else {}
+    found = prove(name, sends=2, seeds=1, **options, **checked).result
     assert found.verdict == "proved"
-    facts, bounds, counts = found.invariant, found.question.bounds, Counter()
+    conjuncts, bounds, counts = found.invariant, found.question.bounds, Counter()
 
     def is_proved(model, wanted):
         protocol = translate_protocol(model, bounds.dests)
@@ -139,8 +139,11 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
         conditions = NetworkConditions(protocol, bounds)
         goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
-            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [facts]))
-            for one in [*goals, *(kept for fact in facts for kept in conditions.preservation_conditions(fact))]
+            any(is_implied(conditions, one, some) for some in uses.get((one.step, one.text), [conjuncts]))
+            for one in [
+                *goals,
+                *(kept for conjunct in conjuncts for kept in conditions.preservation_conditions(conjunct)),
+            ]
         )
 
     uses = {}
@@ -152,10 +155,10 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
         ending = with_bounded_loops(source)
         try:
             ends = write_mutant(tmp_path, f"{number}e", ending, name)
-            if judged:  # these go wrong only when a channel has carried several copies
-                question = build_problem(ends, sends=10, properties=judged["property"])
+            if checked:  # these go wrong only when a channel has carried several copies
+                problem = build_problem(ends, sends=10, properties=checked["property"])
                 violated = list(
-                    find_violations(question.calls.loaded, question.bounds, question.properties, runs=40).violations
+                    find_violations(problem.calls.loaded, problem.bounds, problem.properties, runs=40).violations
                 )
             else:
                 result = check(ends, sends=3, engine="states", max_states=20_000, **options)
@@ -170,8 +173,10 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
     assert counts["refuted and not proved"] > 0
 
 
-def is_implied(conditions, condition, facts):
-    given, goal, known = conditions.build_query(condition, [fact for fact in facts if fact.holder in condition.holders])
+def is_implied(conditions, condition, conjuncts):
+    given, goal, known = conditions.build_query(
+        condition, [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
+    )
     whole = terms.and_(*given, *known, terms.not_(goal))
     names = {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)}
     return is_contradictory(terms.substitute(whole, names))

@@ -26,7 +26,7 @@ class Chatty(provable_protocols.Numbers):
         return step._replace(packets=(*step.packets, idle, idle))
 
 
-def describes(conditions, step, world, after):
+def describes(conditions, step, sample, after):
     """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
     given = [
         *axioms.call_hypotheses(conditions.protocol, step.handler),
@@ -37,15 +37,17 @@ def describes(conditions, step, world, after):
     changed = [s for s in {*changes, *after} if s not in conditions.redundant_fields and ".entry" not in s.name]
     changed = [s for s in changed if s != axioms.OLDER or conditions.is_fifo]
     for choice in step.handler.choices:
-        next(bind_solutions(world, choice.names, choice.formula))
+        next(bind_solutions(sample, choice.names, choice.formula))
     return any(
         all(
-            world.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
+            sample.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
             == after.get(s, {}).get(at, 0)
             for s in changed
-            for at in product(*(world.domains[sort] for sort in s.takes))
+            for at in product(*(sample.domains[sort] for sort in s.takes))
         )
-        for _ in bind_solutions(world, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(smt.and_(*given)))
+        for _ in bind_solutions(
+            sample, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(smt.and_(*given))
+        )
     )
 
 
@@ -57,26 +59,26 @@ def describes(conditions, step, world, after):
     pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
 ])  # fmt: skip
 def test_each_step_of_a_run_is_a_transition(model, options):
-    question = build_problem(model, sends=5, **options)
-    lift = translate_with_loops if model is provable_loops.Window else translate_protocol
-    conditions = NetworkConditions(lift(question.calls.model, question.bounds.dests), question.bounds)
+    problem = build_problem(model, sends=5, **options)
+    translate = translate_with_loops if model is provable_loops.Window else translate_protocol
+    conditions = NetworkConditions(translate(problem.calls.model, problem.bounds.dests), problem.bounds)
     used = set()
     for seed in range(3):
-        observed = Observer(question.calls.loaded, conditions.protocol, question.bounds)
-        for event in random_events(observed, seed):
-            before, taken, after = observed.fork(), observed.take(event), observed.tabulate_state()
-            world = before.interpret_call(event.process, taken.taken or taken.message)
+        observer = Observer(problem.calls.loaded, conditions.protocol, problem.bounds)
+        for event in random_events(observer, seed):
+            before, taken, after = observer.fork(), observer.take(event), observer.tabulate_state()
+            sample = before.interpret_call(event.process, taken.taken or taken.message)
             timeless = {
                 s: x
                 for s, x in after.items()
                 if s in (DEST, CLOCK, COUNT_TO, axioms.TRANSMITTER) or s.name.startswith("all control")
             }
-            world.tables |= before.tabulate_state() | timeless
+            sample.tables |= before.tabulate_state() | timeless
             for message in taken.delivered:
-                world.variables |= {SENDER: message.sender, NUMBER: message.number}
+                sample.variables |= {SENDER: message.sender, NUMBER: message.number}
             handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
             steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
-            fitting = {step for step in steps if describes(conditions, step, world, after)}
-            assert fitting and all(map(world.evaluate, conditions.basics.values())), (seed, event)
+            fitting = {step for step in steps if describes(conditions, step, sample, after)}
+            assert fitting and all(map(sample.evaluate, conditions.basics.values())), (seed, event)
             used |= fitting
     assert used == {step for step in conditions.steps if step.handler.name != "start"}

@@ -43,9 +43,9 @@ def write_mutant(folder, name, old, new):
 
 
 def compare_with_python(model, spoil=lambda protocol: None):
-    question = build_problem(model)
-    spoil(protocol := translate_with_loops(question.calls.model, question.bounds.dests))
-    return sample_protocol(question.calls.loaded, protocol, question.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
+    problem = build_problem(model)
+    spoil(protocol := translate_with_loops(problem.calls.model, problem.bounds.dests))
+    return sample_protocol(problem.calls.loaded, protocol, problem.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
 
 
 @pytest.mark.parametrize("model", LOOP_STYLES)

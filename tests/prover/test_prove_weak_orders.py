@@ -77,12 +77,14 @@ def test_these_readings_are_proved(words):
 ])  # fmt: skip
 def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch):
     """The second attempt ignores the violation and takes its candidates from the runs before it."""
-    question = parse_problem(words)
-    found = theorem.prove_model(question, seeds=1)
+    problem = parse_problem(words)
+    found = theorem.prove_model(problem, seeds=1)
     assert found.verdict == "violated" and found.trace
     monkeypatch.setattr(houdini, "RESOURCE_LIMITS", houdini.RESOURCE_LIMITS[:2])
-    (way,) = choose_strategies(found.question, (), lambda text: None)
-    proved, _ = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._prove_by_induction(way, way.sample_runs())
+    (strategy,) = choose_strategies(found.question, (), lambda text: None)
+    proved, _ = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._prove_by_induction(
+        strategy, strategy.sample_runs()
+    )
     assert not set(proved) & set(found.violated)
 
 
@@ -113,9 +115,9 @@ def test_two_alternatives_for_one_dependency_are_outside_the_subset():
 
 
 def test_a_random_run_reports_a_dependency_on_a_later_event():
-    question = build_problem(Hasty)
+    problem = build_problem(Hasty)
     with pytest.raises(ModelError, match="depends on an event that has not happened"):
-        sample_weak(question.calls.loaded, translate_direct(Hasty()), question.bounds, lambda text: None)
+        sample_weak(problem.calls.loaded, translate_direct(Hasty()), problem.bounds, lambda text: None)
 
 
 @sweep

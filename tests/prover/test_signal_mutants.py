@@ -22,7 +22,7 @@ from precede.checker.support.errors import ModelError
 )
 def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
     found, counts, uses = prove(name, sends=2, seeds=1, set=settings).result, Counter(), {}
-    facts, bounds = found.invariant, found.question.bounds
+    conjuncts, bounds = found.invariant, found.question.bounds
     for condition, used in found.uses.items():
         uses.setdefault((condition.step, condition.text), []).append(used)
 
@@ -32,8 +32,11 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
         )
         goals = [goal for each in dict.fromkeys(["CausalOrder", wanted]) for goal in conditions.goals[each]]
         return all(
-            any(is_implied(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), facts))
-            for one in [*goals, *(kept for fact in facts for kept in conditions.preservation_conditions(fact))]
+            any(is_implied(conditions, one, some) for some in (*uses.get((one.step, one.text), ()), conjuncts))
+            for one in [
+                *goals,
+                *(kept for conjunct in conjuncts for kept in conditions.preservation_conditions(conjunct)),
+            ]
         )
 
     assert found.verdict == "proved" and is_proved(name)

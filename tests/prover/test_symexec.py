@@ -58,9 +58,9 @@ def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1
         D, S = (frozenset(x for x in of if chance.random() < 0.35) for of in (everyone, product(everyone, (-1, 1, 2))))
         arguments, tables = (n, *chance.choices(everyone, k=2), V, W, tuple(M), D, S), {}
         tabulate(ARGUMENTS, arguments, "in", tables)
-        world = Interpretation(n, numbers, tables, {})
-        if all(world.evaluate(smt.forall(list(o.formula.free), o.formula)) for o in obligations):
-            assert ValueReader(cells, world).read(shape, "out") == code(*arguments), arguments
+        sample = Interpretation(n, numbers, tables, {})
+        if all(sample.evaluate(smt.forall(list(o.formula.free), o.formula)) for o in obligations):
+            assert ValueReader(cells, sample).read(shape, "out") == code(*arguments), arguments
             count += 1
     return count
 

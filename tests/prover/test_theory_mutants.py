@@ -37,7 +37,7 @@ from provable_loops import Walrus
 
 
 class Case(NamedTuple):
-    strategy: type
+    kind: type
     model: type
     options: dict
     mutations: list
@@ -69,12 +69,12 @@ CASES = {
 }  # fmt: skip
 
 
-def conditions_of(question, way):
-    """Return a model's conditions in the theory, and under the plan, with which `way` proved the original."""
-    model, bounds = question.calls.model, question.bounds
-    match way:
+def conditions_of(problem, strategy):
+    """Return a model's conditions in the theory, and under the plan, with which `strategy` proved the original."""
+    model, bounds = problem.calls.model, problem.bounds
+    match strategy:
         case WeakOrderStrategy():
-            return WeakConditions(translate_direct(model), bounds, way.weak_search.plan, Outcome(question, 1).names)
+            return WeakConditions(translate_direct(model), bounds, strategy.weak_search.plan, Outcome(problem, 1).names)
         case GhostCounterStrategy():
             return GhostConditions(translate_prompt(model, bounds.dests), bounds)
         case DeltaStrategy():
@@ -83,45 +83,47 @@ def conditions_of(question, way):
             )
             return NetworkConditions(protocol, bounds)
         case NetworkStrategy():
-            translate = translate_with_loops if way.encoding.loops else translate_protocol
+            translate = translate_with_loops if strategy.encoding.loops else translate_protocol
             return NetworkConditions(translate(model, bounds.dests), bounds)
-    return (EventConditions if isinstance(way, EventClockStrategy) else DirectConditions)(
+    return (EventConditions if isinstance(strategy, EventClockStrategy) else DirectConditions)(
         translate_direct(model), bounds
     )
 
 
 def prove_original(case):
     found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
-    way = next(way for way in choose_strategies(found.question, (), lambda text: None) if type(way) is case.strategy)
-    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, way.on_progress)._prove_by_induction(
-        way, way.sample_runs()
+    strategy = next(
+        strategy for strategy in choose_strategies(found.question, (), lambda text: None) if type(strategy) is case.kind
+    )
+    found.proved, found.invariant = theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._prove_by_induction(
+        strategy, strategy.sample_runs()
     )
     assert found.verdict == "proved", found.reasons
-    return way, found
+    return strategy, found
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", CASES)
 def test_wrong_models_are_killed_and_the_original_is_proved(name, tmp_path):
     case = CASES[name]
-    way, found = prove_original(case)
-    assert verdict_on(conditions_of(found.question, way), found.names, found) == PROVED
+    strategy, found = prove_original(case)
+    assert verdict_on(conditions_of(found.question, strategy), found.names, found) == PROVED
     source = inspect.getsource(sys.modules[case.model.__module__]).replace("from .", "from precede.models.")
     for number, (old, new) in enumerate(case.mutations):
         (file := tmp_path / f"mutant{number}.py").write_text(source.replace(old, new))
-        question = build_problem(f"{file}:{case.model.__name__}", **case.options)
-        assert run_long(question.calls, question.properties, effort=20).violation, f"no bug: {old} -> {new}"
-        assert verdict_on(conditions_of(question, way), found.names, found) == KILLED, f"{old} -> {new}"
+        problem = build_problem(f"{file}:{case.model.__name__}", **case.options)
+        assert run_long(problem.calls, problem.properties, effort=20).violation, f"no bug: {old} -> {new}"
+        assert verdict_on(conditions_of(problem, strategy), found.names, found) == KILLED, f"{old} -> {new}"
 
 
 @pytest.mark.sweep
 def test_a_solver_that_gives_up_kills_nothing():
-    way, found = prove_original(CASES["clocks"])
-    assert verdict_on(conditions_of(found.question, way), found.names, found, attempts=()) == UNDECIDED
+    strategy, found = prove_original(CASES["clocks"])
+    assert verdict_on(conditions_of(found.question, strategy), found.names, found, attempts=()) == UNDECIDED
 
 
 def test_every_proof_strategy_has_mutants():
     def below(base):
         return {cls for child in base.__subclasses__() for cls in (child, *below(child))}
 
-    assert {case.strategy for case in CASES.values()} == below(Strategy)
+    assert {case.kind for case in CASES.values()} == below(Strategy)

@@ -246,6 +246,6 @@ while more:
     ("len({before for _, before, _, _ in past.sent}) > 1", "the past of a message is hashed"),
 ])  # fmt: skip
 def test_a_property_whose_formula_would_differ_from_its_check_is_refused(answer, message):
-    question = build_problem("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
+    problem = build_problem("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
     with pytest.raises(Unsupported, match=rf"line 1: .*{message}"):
-        translate_property(question.properties[-1], question.calls.model, translate_direct(question.calls.model))
+        translate_property(problem.properties[-1], problem.calls.model, translate_direct(problem.calls.model))

@@ -12,7 +12,7 @@ from precede.checker.core.problem import build_problem
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run
 from precede.checker.prover.invariants.base import axioms as clock_axioms
-from precede.checker.prover.invariants.weak_order import axioms as w
+from precede.checker.prover.invariants.weak_order import axioms as weak
 from precede.checker.prover.invariants.weak_order.conditions import WAIT_RULES
 from precede.checker.prover.invariants.weak_order.sampling import EventGraph, InterpretationBuilder
 from precede.checker.prover.smt import terms as smt
@@ -22,8 +22,19 @@ from precede.models import Model, Packet, Step
 
 k, t = clock_axioms.k, clock_axioms.t
 ODD = smt.eq(smt.arithmetic("mod", DEPENDS_ON, smt.constant(2)), smt.ONE)
-IMMUTABLE_SYMBOLS = (DEST, clock_axioms.CLOCK, w.DEPENDS, w.HIGHEST, w.HIGHEST_TO, w.SEEN_BEFORE, w.DELIVERED_BEFORE)
-OF_STATE, OF_COPY = w.view_symbols("state"), [*w.view_symbols("control"), w.COPY_DEPENDS_ON.data, w.IS_BARRIER.data]
+IMMUTABLE_SYMBOLS = (
+    DEST,
+    clock_axioms.CLOCK,
+    weak.DEPENDS,
+    weak.HIGHEST,
+    weak.HIGHEST_TO,
+    weak.SEEN_BEFORE,
+    weak.DELIVERED_BEFORE,
+)
+OF_STATE, OF_COPY = (
+    weak.view_symbols("state"),
+    [*weak.view_symbols("control"), weak.COPY_DEPENDS_ON.data, weak.IS_BARRIER.data],
+)
 
 
 class Anything(Model):
@@ -85,31 +96,31 @@ def immutable_tables(run, worlds, top):
     return tables
 
 
-def definitions_match(world, definitions, real):
+def definitions_match(sample, definitions, real):
     return all(
-        world.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
+        sample.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
         for symbol, table in real.items()
-        for at in product(*(world.domains[sort] for sort in symbol.takes))
+        for at in product(*(sample.domains[sort] for sort in symbol.takes))
     )
 
 
 def check_run(seed, order):
     """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
     chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
-    question = build_problem(Anything, count, 6 + seed % 7, dests=load)
-    barriers = w.Barriers(chance.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
+    problem = build_problem(Anything, count, 6 + seed % 7, dests=load)
+    barriers = weak.Barriers(chance.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
     run, worlds = (
-        Run(question.calls, question.bounds),
-        InterpretationBuilder(EventGraph(question.calls, translate_direct(Anything()), count), barriers),
+        Run(problem.calls, problem.bounds),
+        InterpretationBuilder(EventGraph(problem.calls, translate_direct(Anything()), count), barriers),
     )
     situations = list(random_run(run, worlds, order, chance))
     top = max(run.states.values())
     always, waited, answers = immutable_tables(run, worlds, top), {}, set()
-    axioms = {step: w.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
-    world = Interpretation(count, range(-1, top + 1), always, {})
-    assert all(map(world.evaluate, axioms["start"]))
+    axioms = {step: weak.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
+    sample = Interpretation(count, range(-1, top + 1), always, {})
+    assert all(map(sample.evaluate, axioms["start"]))
     assert order == "any" or definitions_match(
-        world, w.FIFO_DEFINITIONS, {w.DELIVERED_BEFORE: always[w.DELIVERED_BEFORE]}
+        sample, weak.FIFO_DEFINITIONS, {weak.DELIVERED_BEFORE: always[weak.DELIVERED_BEFORE]}
     )
 
     def view(p, local):
@@ -125,44 +136,46 @@ def check_run(seed, order):
                 if s in OF_COPY
             }
             variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
-        world = Interpretation(count, range(-1, top + 1), always | view(p, before) | copy, variables)
-        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not world.evaluate(x)] == []
-        assert before.state or definitions_match(world, w.views_after("start", barriers), view(p, before))
+        sample = Interpretation(count, range(-1, top + 1), always | view(p, before) | copy, variables)
+        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not sample.evaluate(x)] == []
+        assert before.state or definitions_match(sample, weak.views_after("start", barriers), view(p, before))
         if after:
-            assert all(map(world.evaluate, w.dependency_axioms(step)))
+            assert all(map(sample.evaluate, weak.dependency_axioms(step)))
             assert definitions_match(
-                world, w.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
+                sample, weak.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
             )
         if step == "send":
-            now = [world.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
+            now = [sample.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
             assert all(a <= b for a, b in zip(waited.get(p, now), now, strict=True))
             waited[p] = now
         if step == "receive":
-            answers.add(check_copy(world, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
+            answers.add(check_copy(sample, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
     return answers
 
 
-def check_copy(world, sent, missing, order):
+def check_copy(sample, sent, missing, order):
     def messages(term):
         return {
             (q, n)
-            for q in world.domains[smt.PROCESS]
-            for n in world.domains[smt.INT]
-            if world.evaluate(term, {k: q, t: n})
+            for q in sample.domains[smt.PROCESS]
+            for n in sample.domains[smt.INT]
+            if sample.evaluate(term, {k: q, t: n})
         }
 
-    assert messages(w.DEPENDS(SENDER, w.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
-    assert messages(smt.and_(w.COPY_VIEW.past.has_message_to(k, t, ME), w.missing(k, t))) == missing
-    lacking = missing & messages(w.COPY_VIEW.awaited.has_message_to(k, t, ME))
+    assert messages(weak.DEPENDS(SENDER, weak.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
+    assert messages(smt.and_(weak.COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))) == missing
+    lacking = missing & messages(weak.COPY_VIEW.awaited.has_message_to(k, t, ME))
     if order != "any":
         assert definitions_match(
-            world, w.FIFO_DEFINITIONS, {view.delivered: world.tables[view.delivered] for view in w.VIEWS.values()}
+            sample,
+            weak.FIFO_DEFINITIONS,
+            {view.delivered: sample.tables[view.delivered] for view in weak.VIEWS.values()},
         )
-        assert world.evaluate(w.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
-        assert world.evaluate(w.has_delivered_up_to(w.COPY_VIEW.awaited.known)) == all(
+        assert sample.evaluate(weak.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
+        assert sample.evaluate(weak.has_delivered_up_to(weak.COPY_VIEW.awaited.known)) == all(
             q == sent.id[0] for q, _ in lacking
         )
-    assert order != "awaited" or bool(lacking) == bool(messages(w.last_missing(k, t)))
+    assert order != "awaited" or bool(lacking) == bool(messages(weak.last_missing(k, t)))
     return bool(lacking)
 
 

@@ -33,18 +33,18 @@ CHECKED_PROPERTIES = {
 @cache
 def proof_of(name):
     found = Outcome(build_problem(name, sends=2, properties=CHECKED_PROPERTIES[name]), 1)
-    (way,) = choose_strategies(found.question, (), lambda text: None)
-    theorem._ProofAttempt(found, (), 1, None, way.on_progress)._try_strategy(way)
+    (strategy,) = choose_strategies(found.question, (), lambda text: None)
+    theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._try_strategy(strategy)
     assert found.verdict == "proved"
-    return way.weak_search.plan, found.invariant
+    return strategy.weak_search.plan, found.invariant
 
 
 def is_proved(model, name, properties):
-    (plan, facts), question = proof_of(name), build_problem(model)
-    conditions = WeakConditions(translate_direct(question.calls.model), question.bounds, plan, properties)
-    prover = houdini.InvariantSearch(conditions, [], facts, lambda text: None)
+    (plan, conjuncts), problem = proof_of(name), build_problem(model)
+    conditions = WeakConditions(translate_direct(problem.calls.model), problem.bounds, plan, properties)
+    prover = houdini.InvariantSearch(conditions, [], conjuncts, lambda text: None)
     prover._minimise_core = lambda condition, used: used  # every conjunct is proved here anyway
-    return not prover.find_invariant([goal for each in properties for goal in conditions.goals[each]], facts).failed
+    return not prover.find_invariant([goal for each in properties for goal in conditions.goals[each]], conjuncts).failed
 
 
 @pytest.mark.parametrize("name", CHECKED_PROPERTIES)

@@ -180,7 +180,7 @@ class Outcome:
     def _format_trusted_base(self) -> Iterator[str]:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
-        but = f"; for {self.hard}, other seeds ran out of work" if self.hard else ""
+        but = f"; for {self.hard}, other seeds hit the resource limit" if self.hard else ""
         shown = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
         yield f"  Z3 proved {shown} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
@@ -198,7 +198,7 @@ class Outcome:
 
     def _format_advice(self) -> Iterator[str]:
         if self.lost:
-            yield "\nfacts that a step was not shown to keep; the first often points to a bug"
+            yield "\nconjuncts that a step was not shown to preserve; the first often points to a bug"
             yield from (f"  lost at {step.where}: {conjunct.text}" for conjunct, step in list(self.lost.items())[:3])
             if len(self.lost) > 3:
                 yield f"  and {len(self.lost) - 3} more, which --json lists"

@@ -1,8 +1,8 @@
 """Path-by-path symbolic execution: it forks at each `if`, whereas the default interpreter merges both branches.
 
-It executes a method with a loop over a buffer, and each iteration of that loop.
-Where the code takes one of several entries (`ready[0]`, `min(ready)`, an inner `for`), the iteration takes an arbitrary
-one, unless they are in a queue. So the formulas over-approximate Python, and a proof covers every order.
+It executes a method with a buffer loop, and each iteration of that loop. Where an iteration takes one of several
+entries (`ready[0]`, `min(ready)`, an inner `for`), it takes an arbitrary one, unless they are in a queue. So the
+formulas over-approximate Python, and a proof covers every order.
 """
 
 from __future__ import annotations

@@ -20,7 +20,7 @@ from ..smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
 
 
 class Unsupported(SpecificationError):
-    """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source `location`."""
+    """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
 
     def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
         super().__init__(what)

@@ -18,19 +18,9 @@ from precede.checker.tlc.custom_specs import GENERATED_MARKER
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.solver import is_valid
+from ..symexec import algorithm as direct
 from ..symexec import values as sym
-from ..symexec.algorithm import (
-    CONTROL,
-    DEPENDS_ON,
-    ME,
-    NUMBER,
-    SENDER,
-    STATE,
-    TO,
-    Action,
-    symbolic_packet,
-    translate_direct,
-)
+from ..symexec.algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action
 from ..symexec.interpreter import Interpreter
 from ..symexec.prompt_protocol import simplify_without_self_sends
 from ..symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
@@ -183,7 +173,7 @@ class _DirectModule:
     base, base_variables = "CausalSystem", "systemVars"
 
     def __init__(self, model: Model) -> None:
-        self.model, self.algorithm = model, translate_direct(model)
+        self.model, self.algorithm = model, direct.translate_direct(model)
         self.variables = state_variables(self.algorithm.state)
         if any(getattr(x, "kind", None) is AnyOrder for x in walk_shapes(self.algorithm.state, self.algorithm.control)):
             what = "a tuple of varying length is stored, and its order is not known"
@@ -219,7 +209,7 @@ class _DirectModule:
         with suppress(Unsupported):
             of_state = self._evaluate_facts("state_facts", arbitrary_value(algorithm.state, STATE))
             state_facts = self._define("StateFacts", "i", of_state)
-            of_packet = self._evaluate_facts("packet_facts", symbolic_packet(algorithm.control, TO))
+            of_packet = self._evaluate_facts("packet_facts", direct.symbolic_packet(algorithm.control, TO))
             yield from [state_facts, self._define("PacketFacts", "packet", of_packet), MINIMALITY]
 
     def _semantic_actions(self) -> Iterator[str]:

@@ -104,36 +104,38 @@ def random_arguments(random):
     return n, *random.choices(everyone, k=3), numbers[0], V, W, tuple(M), frozenset(D), frozenset(S), tuple(Q)
 
 
-def obligations_hold(handler, world):
-    bind_queue_heads(handler, world)
+def obligations_hold(handler, sample):
+    bind_queue_heads(handler, sample)
     formulas = (one.formula for one in handler.obligations)
-    return all(world.evaluate(smt.forall([x for x in one.free if x not in world.variables], one)) for one in formulas)
+    return all(sample.evaluate(smt.forall([x for x in one.free if x not in sample.variables], one)) for one in formulas)
 
 
-def instances(branch, world, at):
+def instances(branch, sample, at):
     """Return the item of a branch with each assignment that passes its test, in the order of the branch."""
-    keys = product(*(world.domains[x.sort] for x in branch.bound))
+    keys = product(*(sample.domains[x.sort] for x in branch.bound))
     found = {
-        key: full for key in keys if world.evaluate(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
+        key: full
+        for key in keys
+        if sample.evaluate(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
     }
-    order = branch.ahead and cmp_to_key(lambda a, b: -1 if world.tables.get(branch.ahead, {}).get(a + b) else 1)
+    order = branch.ahead and cmp_to_key(lambda a, b: -1 if sample.tables.get(branch.ahead, {}).get(a + b) else 1)
     return [(branch.item, found[key]) for key in sorted(found, key=order)]
 
 
-def matches(value, real, world, at, typed=True):
+def matches(value, real, sample, at, typed=True):
     """Return whether a symbolic value denotes the Python value."""
     if isinstance(value, smt.Term):
-        return world.evaluate(value, at) == real and (
+        return sample.evaluate(value, at) == real and (
             not typed or type(real) is (bool if value.sort == smt.BOOL else int)
         )
     if isinstance(value, sym.Maybe):
-        return matches(value.value, real, world, at, typed) if world.evaluate(value.test, at) else real is None
+        return matches(value.value, real, sample, at, typed) if sample.evaluate(value.test, at) else real is None
     if isinstance(value, sym.TruthOnly):
-        return bool(world.evaluate(value.test, at)) == bool(real)
+        return bool(sample.evaluate(value.test, at)) == bool(real)
     if isinstance(value, SymString):
-        return Words(value.words).select([world.evaluate(test, at) for test in value.tests]) == real
+        return Words(value.words).select([sample.evaluate(test, at) for test in value.tests]) == real
     if isinstance(value, Slice):
-        return matches(value.items(), real, world, at, typed)
+        return matches(value.items(), real, sample, at, typed)
     if not isinstance(value, sym.SymTuple | sym.SymCollection):
         return value == real
     if typed and value.kind not in (type(real), object, sym.Keys, sym.Mixed):
@@ -141,17 +143,17 @@ def matches(value, real, world, at, typed=True):
     if isinstance(value, sym.SymTuple):
         parts = real if isinstance(real, list) else field_values(real)
         return len(parts) == len(value.items) and all(
-            matches(item, part, world, at, typed) for item, part in zip(value.items, parts, strict=True)
+            matches(item, part, sample, at, typed) for item, part in zip(value.items, parts, strict=True)
         )
-    return hasattr(real, "__iter__") and collection_matches(value, real, world, at, typed)
+    return hasattr(real, "__iter__") and collection_matches(value, real, sample, at, typed)
 
 
-def collection_matches(value, real, world, at, typed):
-    ours = [one for branch in value.branches for one in instances(branch, world, at)]
+def collection_matches(value, real, sample, at, typed):
+    ours = [one for branch in value.branches for one in instances(branch, sample, at)]
     theirs = list(real.items() if isinstance(real, dict) else real)
 
     def same(one, item, typed=typed):
-        return matches(one[0], item, world, one[1], typed)
+        return matches(one[0], item, sample, one[1], typed)
 
     if isinstance(real, set | frozenset) and not value.distinct:  # the formulas may name an item twice
         complete = all(any(same(one, item) for one in ours) for item in theirs)
@@ -177,15 +179,15 @@ def compare_function(source, random, inputs=12):
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
         tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
-        world = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
-        world.tables = MeteredTables(world.tables)
+        sample = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
+        sample.tables = MeteredTables(sample.tables)
         try:
             real = tuple(code(*arguments)) if is_lazy else code(*arguments)
         except Exception as error:
             real = error
         try:
-            if holds := obligations_hold(handler, world):
-                assert not isinstance(real, Exception) and matches(value, real, world, {}), (arguments, real)
+            if holds := obligations_hold(handler, sample):
+                assert not isinstance(real, Exception) and matches(value, real, sample, {}), (arguments, real)
             outcomes[outcome(holds, real)] += 1
         except TooCostly:
             outcomes["skipped"] += 1
@@ -231,11 +233,11 @@ def replay(protocol, start, packet, real):
         handler, state, delivered = todo.pop()
         tabulate(protocol.state, state, STATE, tables := {DEST: dests})
         tabulate(protocol.control, packet.control, CONTROL, tables)
-        world = Interpretation(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
-        if not obligations_hold(handler, world):
+        sample = Interpretation(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
+        if not obligations_hold(handler, sample):
             return False
         for move in handler.moves:
-            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), world, Samples()):
+            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), sample, Samples()):
                 so_far = () if raised else delivered + more
                 if not move.next_loop and not raised and (after, so_far) == (real.state, real.delivered):
                     return True

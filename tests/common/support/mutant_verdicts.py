@@ -24,14 +24,14 @@ def verdict_on(theory, properties, original, attempts=RESOURCE_LIMITS):
         uses[condition.step, condition.text][used] = None
     goals = [goal for name in properties for goal in theory.goals[name]]
     for condition in dict.fromkeys(
-        [*goals, *(one for fact in original.invariant for one in theory.preservation_conditions(fact))]
+        [*goals, *(one for conjunct in original.invariant for one in theory.preservation_conditions(conjunct))]
     ):
         whole = negation(theory, condition, original.invariant)
         formulas = [*(negation(theory, condition, used) for used in uses[condition.step, condition.text]), whole]
-        for seed, work in enumerate(attempts):
-            if any(is_unsatisfiable(formula, seed, work) for formula in formulas):
+        for seed, limit in enumerate(attempts):
+            if any(is_unsatisfiable(formula, seed, limit) for formula in formulas):
                 break
-            if is_unsatisfiable(whole, seed, work) is False:
+            if is_unsatisfiable(whole, seed, limit) is False:
                 return KILLED
         else:
             if has_small_model(whole):
@@ -40,16 +40,18 @@ def verdict_on(theory, properties, original, attempts=RESOURCE_LIMITS):
     return verdict
 
 
-def negation(theory, condition, facts):
+def negation(theory, condition, conjuncts):
     """Return the negated condition with canonical names, so that unchanged conditions hit the caches."""
-    given, goal, known = theory.build_query(condition, [fact for fact in facts if fact.holder in condition.holders])
+    given, goal, known = theory.build_query(
+        condition, [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
+    )
     whole = terms.and_(*given, *known, terms.not_(goal))
     return terms.substitute(whole, {x: terms.variable(f"free{i}", x.sort) for i, x in enumerate(whole.free)})
 
 
 @cache
-def is_unsatisfiable(formula, seed, work):
-    return check_implication([formula], terms.FALSE, resource_limit=work, seed=seed).follows
+def is_unsatisfiable(formula, seed, limit):
+    return check_implication([formula], terms.FALSE, resource_limit=limit, seed=seed).follows
 
 
 @cache

@@ -55,7 +55,6 @@ class WeakConditions(Theory):
         self._ready = smt.or_(*tried, smt.exists([DEPENDS_ON], receive.guard))
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         lacks = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
-        lacks = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
         due: tuple[Term, ...] = (smt.forall([k, t], smt.not_(lacks)),)
         due = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
         own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, WAITS_NO_LONGER))

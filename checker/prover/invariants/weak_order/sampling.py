@@ -191,7 +191,6 @@ def _add_view(
     """Add the view at `node`, and the dependencies of the events up to `last`, to the interpretation."""
     events = Counts((x.process,) for x in node.known if x.before)
     delivered = {(k, t, d): True for (k, t), d in past.delivered}
-    whole = count_by_sender(past)
     whole = count_by_sender(past), tabulate_seen(past), view_tables.past[2]
     view: list[Any] = [*whole, *view_tables.awaited, events, delivered]
     tables = interpretation.tables
