@@ -10,8 +10,8 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past, Sent, required_on_copy
-from precede.checker.prover.invariants.base import axioms, templates
 from precede.checker.prover.invariants.base import axioms as clock_axioms
+from precede.checker.prover.invariants.base import templates
 from precede.checker.prover.smt import terms as smt
 from precede.checker.prover.smt.evaluation import Interpretation
 from precede.checker.prover.symexec.algorithm import DEST, ME, NUMBER, SENDER, TO
@@ -77,9 +77,9 @@ def random_run(bounds, chance, ticks=False):
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     answers, axioms = (
         set(),
-        {step: clock_axioms.step_axioms(step, load) + axioms.group_axioms(step) for step in ("send", "receive")},
+        {step: clock_axioms.step_axioms(step, load) + clock_axioms.group_axioms(step) for step in ("send", "receive")},
     )
-    timeless = axioms.group_axioms("start")
+    timeless = clock_axioms.group_axioms("start")
     axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
     for seed in range(runs):
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
@@ -92,18 +92,18 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             clock_axioms.LATEST: {at: max(found, default=0) for at, found in going.items()},
             clock_axioms.COUNT_TO: {at: len(found) for at, found in going.items()},
             clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in places},
-            **axioms.tabulate_counters(s.message for s in sent.values()),
+            **clock_axioms.tabulate_counters(s.message for s in sent.values()),
         }
-        world = Interpretation(bounds.processes, numbers, tables, {})
-        assert all(map(world.evaluate, timeless))
+        sample = Interpretation(bounds.processes, numbers, tables, {})
+        assert all(map(sample.evaluate, timeless))
         for step, p, past, s in situations:
             tables |= zip(clock_axioms.STATE_PAST, counters(past, p, everyone), strict=True)
             tables |= zip(clock_axioms.COPY_PAST, counters(s.past, s.id[0], everyone), strict=True)
-            world = Interpretation(bounds.processes, numbers, tables, {ME: p, TO: p, SENDER: s.id[0], NUMBER: s.id[1]})
-            assert [i for i, axiom in enumerate(axioms[step]) if not world.evaluate(axiom)] == []
+            sample = Interpretation(bounds.processes, numbers, tables, {ME: p, TO: p, SENDER: s.id[0], NUMBER: s.id[1]})
+            assert [i for i, axiom in enumerate(axioms[step]) if not sample.evaluate(axiom)] == []
 
-            def facts(term, world=world, places=places):
-                return {((q, n), e) for q, n, e in places if world.evaluate(term, {k: q, t: n, d: e})}
+            def facts(term, sample=sample, places=places):
+                return {((q, n), e) for q, n, e in places if sample.evaluate(term, {k: q, t: n, d: e})}
 
             assert facts(clock_axioms.STATE_PAST.required(k, t, d)) == past.required()
             assert facts(smt.and_(DEST(k, t, d), smt.le(t, clock_axioms.STATE_PAST.seen(k, d)))) == past.delivered
@@ -111,11 +111,11 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             if step == "receive":
                 missing, after = s.past.to(p) - past.delivered_at(p), past.after_delivery(s, p)
                 assert (
-                    world.evaluate(clock_axioms.DELIVERABLE)
+                    sample.evaluate(clock_axioms.DELIVERABLE)
                     == (not missing)
                     == (not facts(clock_axioms.last_missing(k, t)))
                 )
-                assert world.evaluate(clock_axioms.IN_FIFO_ORDER) == all(q != s.id[0] for q, _ in missing)
+                assert sample.evaluate(clock_axioms.IN_FIFO_ORDER) == all(q != s.id[0] for q, _ in missing)
                 assert facts(templates.required_on_copy(k, t, d)) == required_on_copy(s, p)
                 answers.add(not missing)
             defined = clock_axioms.define_past("state", clock_axioms.PAST_AFTER[step]) | (
@@ -123,6 +123,6 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             )
             real = tables | dict(zip(clock_axioms.STATE_PAST, counters(after, p, everyone), strict=True))
             for symbol, term in defined.items():
-                found = {at: world.evaluate(term, dict(zip(symbol.axes, at, strict=True))) for at in real[symbol]}
+                found = {at: sample.evaluate(term, dict(zip(symbol.axes, at, strict=True))) for at in real[symbol]}
                 assert found == real[symbol]
     assert answers == {True, False}
