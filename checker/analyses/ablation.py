@@ -1,16 +1,19 @@
 """Ablation: removes each labelled step of a model in turn, and model-checks the rest to see what the step is for.
 
 Steps can be redundant with each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds
-these.
+these. `AblationReport` runs a whole ablation, and reports it as a table, as JSON and as trace files.
 """
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any
+
+from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
@@ -20,11 +23,13 @@ from precede.checker.core.loading.user_code import execute_module, format_except
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.report import describe_bounds, format_readings, format_table
 from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.trace import record_trace, write_trace
 from precede.checker.search.dispatch import model_check
-from precede.checker.support.errors import HOLDS, INCOMPLETE, ModelError, PropertyError, UsageError
+from precede.checker.support.errors import HOLDS, INCOMPLETE, ConfigurationError, ModelError, PropertyError, UsageError
 from precede.checker.support.formats import ABLATION
-from precede.checker.support.progress import Progress
+from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, is_interrupt, reason_of
 from precede.models import Model
 from .sizes import MeanSize, measure_mean_size
@@ -119,7 +124,8 @@ class Ablation:
         self.module = _read_model_source(type(self.model))
         own = [cls for cls in type(self.model).__mro__ if cls.__module__ == type(self.model).__module__]
         self.steps = find_labelled_steps(self.module.source, self.module.file, {cls.__name__ for cls in own})
-        self.bases = [cls.__name__ for cls in type(self.model).__mro__ if cls not in own and _is_algorithm(cls)]
+        inherited = [cls for cls in type(self.model).__mro__ if cls not in own and cls is not Model]
+        self.bases = [cls.__name__ for cls in inherited if issubclass(cls, Model)]
         self.requested = properties
         self.checked = properties
         self.measures_sizes = measures_sizes
@@ -142,9 +148,8 @@ class Ablation:
         broken = {p.name for p in result.properties if p.verdict in ("violated", "not applicable") or p.empty}
         self.checked = tuple(p for p in self.requested if property_name(p) not in broken)
         if not self.checked:
-            raise UsageError(
-                f"{self.calls.loaded.name} satisfies none of {format_names(sorted(broken))} with all its steps"
-            )
+            names = format_names(sorted(broken))
+            raise UsageError(f"{self.calls.loaded.name} satisfies none of {names} with all its steps")
         return result
 
     def ablate_each(
@@ -185,12 +190,10 @@ class Ablation:
         except PropertyError as error:
             return AblationResult(step, None, note=f"{error}{remaining}", complete=False)
         if result.complete and not result.transitions:
-            return AblationResult(
-                step, (PURPOSE_RUNNING,), note=f"no message is ever sent{remaining}", distinct_states=1
-            )
-        purposes = tuple(
-            dict.fromkeys(PURPOSES.get(p.name, p.name) for p in result.properties if p.verdict == "violated")
-        )
+            note = f"no message is ever sent{remaining}"
+            return AblationResult(step, (PURPOSE_RUNNING,), note=note, distinct_states=1)
+        violated = [p.name for p in result.properties if p.verdict == "violated"]
+        purposes = tuple(dict.fromkeys(PURPOSES.get(name, name) for name in violated))
         if not purposes and (empty := next((p.note for p in result.properties if p.empty), None)):
             return AblationResult(step, (PURPOSE_RUNNING,), result.properties, f"{empty}{remaining}", calls=calls)
         undecided = any(p.verdict == "incomplete" and not p.empty for p in result.properties)
@@ -287,10 +290,6 @@ def _read_model_source(cls: type[Model]) -> ModelSource:
     return ModelSource(module.__name__, file, module.__package__, source)
 
 
-def _is_algorithm(cls: type) -> bool:
-    return issubclass(cls, Model) and cls is not Model
-
-
 MAX_JOINT_STEPS = 12
 """With more candidate steps than this, they are not put back one by one."""
 
@@ -304,11 +303,7 @@ def add_joint_purposes(
     repairs it, that step is needed for it. If a limit or Ctrl-C stops the joint removal, the steps are marked
     incomplete.
     """
-    dispensable = [
-        i
-        for i, result in enumerate(found)
-        if result.calls is not None and result.complete and not _is_essential(result)
-    ]
+    dispensable = [i for i, result in enumerate(found) if _is_dispensable(result)]
     completed = list(found)
     if len(dispensable) < 2:
         return completed
@@ -330,30 +325,26 @@ def add_joint_purposes(
             labels = tuple(step.label for step in others)
             size = f": packets then have {without_all.size.text}" if without_all.size else ""
             note = f"matters only if {format_names(labels)} {'is' if len(labels) == 1 else 'are'} taken out too{size}"
-            completed[i] = replace(
-                result,
-                needed_for=(*(result.needed_for or ()), *more),
-                note=_join_notes(result.note, note),
-                together_with=labels,
-            )
+            purposes, note = (*(result.needed_for or ()), *more), _join_notes(result.note, note)
+            completed[i] = replace(result, needed_for=purposes, note=note, together_with=labels)
     return completed
 
 
 def merge_steps(steps: Sequence[LabelledStep]) -> LabelledStep:
     """Combine several labelled steps into one."""
-    return LabelledStep(
-        " and ".join(step.label for step in steps),
-        tuple(statement for step in steps for statement in step.statements),
-        tuple(text for step in steps for text in step.texts),
-    )
+    statements = tuple(statement for step in steps for statement in step.statements)
+    texts = tuple(text for step in steps for text in step.texts)
+    return LabelledStep(" and ".join(step.label for step in steps), statements, texts)
 
 
 def _join_notes(*notes: str) -> str:
     return "; ".join(note for note in notes if note)
 
 
-def _is_essential(result: AblationResult) -> bool:
-    return result.needed_for is None or not {PURPOSE_SIZE}.issuperset(result.needed_for)
+def _is_dispensable(result: AblationResult) -> bool:
+    """Return whether a complete search has shown that the step affects at most the size of packets."""
+    affects_only_size = result.needed_for is not None and {PURPOSE_SIZE}.issuperset(result.needed_for)
+    return affects_only_size and result.calls is not None and result.complete
 
 
 def _restores(purpose: str, put_back: AblationResult, without_all: AblationResult) -> bool:
@@ -363,3 +354,102 @@ def _restores(purpose: str, put_back: AblationResult, without_all: AblationResul
     if purpose == PURPOSE_SIZE and put_back.size is not None and without_all.size is not None:
         return without_all.size.is_larger_than(put_back.size)
     return purpose not in put_back.needed_for
+
+
+class AblationReport:
+    """Runs the searches of `precede ablate`, each within `limits`, and holds their results.
+
+    Without `keeps_properties`, the default properties of an ablation replace those of the problem, and packets are
+    measured too. Counterexamples are written into `trace_folder` as they are found.
+    """
+
+    trace = None
+
+    def __init__(
+        self, problem: Problem, keeps_properties: bool, limits: Limits, trace_folder: Path | None,
+        on_text: Callable[[str], None],
+    ) -> None:  # fmt: skip
+        def show(label: str, progress: Progress) -> None:
+            on_text(f"{label}: {format_progress(progress)}")
+
+        properties = problem.properties if keeps_properties else default_properties(problem.calls)
+        self.ablation = Ablation(problem.calls, problem.bounds, properties, limits, measures_sizes=not keeps_properties)
+        self.baseline = self.ablation.run_baseline(lambda progress: on_text(format_progress(progress)))
+        self.notes = [*problem.notes, *self._general_notes()]
+        self.trace_files: dict[str, dict[str, str]] = {}
+        removals = []
+        for removal in self.ablation.ablate_each(self.baseline, show):
+            removals.append(removal)
+            if trace_folder is not None:
+                self.trace_files[removal.step.label] = dict(self._write_traces(removal, trace_folder))
+        self.removals = add_joint_purposes(self.ablation, removals, show)
+        self.exit_code = exit_code(self.baseline, self.removals)
+
+    def as_json(self) -> Any:
+        """Return the JSON object of `precede ablate`."""
+        return as_json(self.baseline, self.removals, self.trace_files, self.notes, self.ablation.size)
+
+    def lines(self) -> list[Text]:
+        """Return the table: what each step is needed for, and the lengths of the shortest counterexamples."""
+        baseline, model = self.baseline, self.ablation.model
+        readings = f", readings {format_readings(baseline)}" if baseline.readings else ""
+        verdicts = ", ".join(f"{p.name} {p.verdict}" for p in baseline.properties)
+        sizes = [size.text if size else "" for size in (self.ablation.size, *(one.size for one in self.removals))]
+        rows = [("without", "needed for", "shortest counterexample", "global states", "mean packet", "statement")]
+        rows.append(("nothing", "", "", f"{baseline.distinct_states:,}" if baseline.complete else "", sizes[0], ""))
+        for one, size in zip(self.removals, sizes[1:], strict=True):
+            lengths = [f"{p.name} {p.trace_length}" for p in one.properties if p.trace_length is not None]
+            states = "" if one.distinct_states is None else f"{one.distinct_states:,}"
+            texts = "; ".join(dict.fromkeys(one.step.texts))
+            rows.append((one.step.label, describe_purpose(one), ", ".join(lengths), states, size, texts))
+        return [
+            Text(f"{baseline.model}: {model.title or type(model).__name__}{readings}"),
+            Text(f"{describe_bounds(baseline.bounds)}; with all steps: {verdicts}"),
+            Text(),
+            *format_table(rows if any(sizes) else [(*row[:4], row[5]) for row in rows], right=[3]),
+            *(Text(f"  {one.step.label}: {one.note}") for one in self.removals if one.note),
+            *([Text()] if self.notes else []),
+            *(Text(f"note: {note}") for note in self.notes),
+        ]
+
+    def _general_notes(self) -> Iterator[str]:
+        """Yield the notes that apply to the whole table."""
+        if self.ablation.bases:
+            yield (
+                f"only the labels in {Path(self.ablation.module.file).name} are taken out; those that the model "
+                f"inherits from {', '.join(self.ablation.bases)}, in other files, stay"
+            )
+        for p in self.baseline.properties:
+            if p.verdict in ("violated", "not applicable") or p.empty:
+                yield f"{p.name} is {p.verdict} with all steps already, so it is left out"
+        if not self.baseline.complete:
+            yield f"with all steps the search is incomplete: {self.baseline.stopped}"
+        elif not self.baseline.transitions:
+            yield "no message is ever sent, so the verdicts are about nothing"
+
+    def _write_traces(self, removal: AblationResult, folder: Path) -> Iterator[tuple[str, str]]:
+        """Write the counterexamples of one removal; yield (property, file). Add a note if the changed model fails."""
+        without, model = f"without {removal.step.label}", Path(self.ablation.calls.loaded.name.replace(":", "-")).name
+        for p in removal.properties:
+            if p.witness is None or removal.calls is None:
+                continue
+            try:
+                trace = record_trace(removal.calls, self.ablation.bounds, p.witness.schedule, property=p.name,
+                                     witness=p.witness, source=f"precede ablate, {without}")  # fmt: skip
+            except (ModelError, ConfigurationError) as error:
+                self.notes.append(f"{without}, {p.name}: no trace was written, since {error}")
+                continue
+            names = (model, "without", removal.step.label, p.name)
+            file = folder / ("-".join(re.sub(r"\W+", "-", name).strip("-") for name in names) + ".json")
+            write_trace(replace(trace, title=f"{trace.title or trace.model}, {without}"), file)
+            yield p.name, str(file)
+
+
+def describe_purpose(one: AblationResult) -> str:
+    """Say what a step is needed for."""
+    if one.needed_for is None:
+        return "cannot be taken out" if one.complete else "not known"
+    if not one.complete and not one.needed_for:
+        return "nothing alone"
+    so_far = "" if one.complete else " at least"
+    return f"{', '.join(one.needed_for)}{so_far}" if one.needed_for else "nothing at this bound"

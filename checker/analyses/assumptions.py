@@ -81,9 +81,9 @@ LEGEND = (
 class Cell:
     """One model under one switch: holds | violated (safety) | stuck (Delivery) | not applicable | incomplete.
 
-    `property` is the violated one and `trace_length` the steps of its counterexample; a safety property goes before
-    Delivery, and `note` names what else is violated or undecided, why there is no verdict, or the warnings about
-    blocked senders where all hold. `loop`: the counterexample is a run that goes on for ever, not a stuck state.
+    `property` is the violated one; safety takes priority over Delivery. `trace_length` counts the steps of its
+    counterexample, and `loop` says that this is an infinite run, not a stuck state. `note` names what else is violated
+    or undecided, why there is no verdict, or the warnings about blocked senders where all properties hold.
     """
 
     model: str
@@ -181,12 +181,8 @@ def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bo
     changed = SWITCHES[switch]
     few = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
     default = SENDS if few else REDUCED_SENDS
-    system: dict[str, Any] = {
-        "dests": model.load,
-        "channel": model.channel,
-        "self_addressed": SELF_ADDRESSING_MODES[0],
-    } | changed
-    return Bounds(processes=PROCESSES, sends=default if sends is None else sends, **system)
+    defaults: dict[str, Any] = {"dests": model.load, "channel": model.channel}
+    return Bounds(processes=PROCESSES, sends=default if sends is None else sends, **defaults | changed)
 
 
 def compute_cells(

@@ -69,10 +69,8 @@ def describe_machine() -> dict[str, Any]:
     cpu = platform.processor() or platform.machine()
     cpuinfo = Path("/proc/cpuinfo")
     if cpuinfo.exists():
-        models = [
-            line.partition(":")[2].strip() for line in cpuinfo.read_text().splitlines() if line.startswith("model name")
-        ]
-        cpu = models[0] if models else cpu
+        lines = cpuinfo.read_text().splitlines()
+        cpu = next((line.partition(":")[2].strip() for line in lines if line.startswith("model name")), cpu)
     return {
         "processor": cpu,
         "cores": os.cpu_count(),
@@ -129,16 +127,9 @@ def measure_precede(model: str, bounds: Bounds) -> Measurement:
     """Measure `precede check`."""
     smallest = run_child(build_check_command(model, BASELINE_BOUNDS))
     child = run_child(build_check_command(model, bounds))
-    states = child.output["distinct_states"]
-    return Measurement(
-        model,
-        "precede",
-        states,
-        child.output["transitions"],
-        round(child.seconds, 3),
-        child.peak_memory_bytes,
-        round((child.peak_memory_bytes - smallest.peak_memory_bytes) / states, 1),
-    )
+    states, transitions, peak = child.output["distinct_states"], child.output["transitions"], child.peak_memory_bytes
+    per_state = round((peak - smallest.peak_memory_bytes) / states, 1)
+    return Measurement(model, "precede", states, transitions, round(child.seconds, 3), peak, per_state)
 
 
 def measure_tlc(
@@ -155,9 +146,8 @@ def measure_tlc(
     raise_if_interrupted(result.stopped)
     if result.distinct_states is None or result.transitions is None or result.verdict == "incomplete":
         raise EnvironmentProblem(f"TLC did not explore the whole bound: {result.stopped}")
-    return Measurement(
-        model, f"TLC -workers {workers}", result.distinct_states, result.transitions, round(result.seconds, 3)
-    )
+    tool = f"TLC -workers {workers}"
+    return Measurement(model, tool, result.distinct_states, result.transitions, round(result.seconds, 3))
 
 
 def as_json(measurements: Sequence[Measurement], bounds: Bounds) -> dict[str, Any]:

@@ -6,9 +6,12 @@ model's assertion that a message must still reach a destination. A *copy* is a p
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
+
+from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
@@ -16,14 +19,18 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
+from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Result, Schedule
 from precede.checker.core.semantics import Run
+from precede.checker.core.trace import record_trace
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import HOLDS, INCOMPLETE, UsageError
+from precede.checker.support.formats import COMPARE
 from precede.checker.support.progress import Progress
 from precede.models import Fact, Packet
 from .product_model import SIDES, Diverged, Pair, ProductModel, project_packet
+from .sizes import NO_SIZE
 
 PACKET_MEASURES = ("facts", "units", "bytes")
 STATE_FACTS = "state facts"
@@ -110,14 +117,12 @@ def compare_models(
     _require_comparable(a, b, bounds)
     calls = build_product_calls(a, b, bounds)
     recorder = Recorder(calls)
-    result = model_check(
-        Problem(calls, bounds, recorder.build_properties(), search=STATE_SEARCH, limits=limits), on_progress
-    )
-    return recorder.build_comparison(result)
+    problem = Problem(calls, bounds, recorder.build_properties(), search=STATE_SEARCH, limits=limits)
+    return recorder.build_comparison(model_check(problem, on_progress))
 
 
 def common_load(*models: LoadedModel) -> str:
-    """Return the widest destinations that all are made for. Raises UsageError where there are none."""
+    """Return the widest kind of destination set that all models support. Raises UsageError if there is none."""
     made_for = {loaded.model.load: loaded.name for loaded in models}
     if {"unicast", "broadcast"} <= set(made_for):
         apart = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
@@ -126,7 +131,7 @@ def common_load(*models: LoadedModel) -> str:
 
 
 def common_channel(*models: LoadedModel) -> str:
-    """Return the weakest channels that all are made for."""
+    """Return the weakest channel type that satisfies the assumptions of all models."""
     return max((loaded.model.channel for loaded in models), key=CHANNELS_BY_STRENGTH.index)
 
 
@@ -155,8 +160,8 @@ def _require_comparable(a: LoadedModel, b: LoadedModel, bounds: Bounds) -> None:
 class Tally:
     """Running totals for one measure."""
 
-    def __init__(self, known: bool) -> None:
-        self.is_defined = known
+    def __init__(self, is_defined: bool) -> None:
+        self.is_defined = is_defined
         self.count = 0
         self.equal = 0
         self.totals = dict.fromkeys(SIDES, 0)
@@ -186,10 +191,8 @@ class Recorder:
         assert isinstance(calls.model, ProductModel)
         self.sides = {"a": calls.model.a, "b": calls.model.b}
         has_facts = all(side.has_facts() for side in self.sides.values())
-        self.tallies = {
-            measure: Tally(has_facts or measure in ("units", "bytes"))
-            for measure in ("facts", STATE_FACTS, "units", "bytes")
-        }
+        measures = ("facts", STATE_FACTS, "units", "bytes")
+        self.tallies = {measure: Tally(has_facts or measure in ("units", "bytes")) for measure in measures}
         self.divergences = dict.fromkeys(SIDES, 0)
         self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
         self._cache: dict[tuple[str, Any], Pair | None] = {}
@@ -202,16 +205,12 @@ class Recorder:
             UserProperty("every state", "state", states, self._record_state, for_each_past=True),
         ]
         for side in SIDES:
-            found.append(
-                UserProperty(
-                    _property_name(DELIVERIES, side), "step", steps, self._does_not_diverge(side), for_each_past=True
-                )
-            )
-            found.append(UserProperty(_property_name(STATE_FACTS, side), "state", states, self._stores_no_more(side)))
-            for measure in PACKET_MEASURES:
-                found.append(
-                    UserProperty(_property_name(measure, side), "packet", copies, self._carries_no_more(measure, side))
-                )
+            name = partial(_property_name, side=side)
+            found += [
+                UserProperty(name(DELIVERIES), "step", steps, self._does_not_diverge(side), for_each_past=True),
+                UserProperty(name(STATE_FACTS), "state", states, self._stores_no_more(side)),
+                *(UserProperty(name(m), "packet", copies, self._carries_no_more(m, side)) for m in PACKET_MEASURES),
+            ]
         return tuple(found)
 
     def measure_both(self, measure: str, item: Packet | Pair) -> Pair | None:
@@ -249,9 +248,9 @@ class Recorder:
 
     def _does_not_diverge(self, side: str) -> Callable[..., bool]:
         def check(after: Pair | Diverged) -> bool:
-            parted = isinstance(after, Diverged) and after.taken_by == side
-            self.divergences[side] += parted
-            return not parted
+            diverged = isinstance(after, Diverged) and after.taken_by == side
+            self.divergences[side] += diverged
+            return not diverged
 
         return check
 
@@ -287,9 +286,8 @@ class Recorder:
 
     def _build_difference(self, measure: str, side: str, cases: int | None, runs: dict[str, Schedule]) -> Difference:
         schedule = runs.get(_property_name(measure, side))
-        return Difference(
-            cases, schedule, "" if schedule is None else self._explain_difference(measure, side, schedule)
-        )
+        explanation = "" if schedule is None else self._explain_difference(measure, side, schedule)
+        return Difference(cases, schedule, explanation)
 
     def _explain_difference(self, measure: str, side: str, schedule: Schedule) -> str:
         """Describe the difference at the end of the run."""
@@ -342,3 +340,103 @@ def _describe_copy(packet: Packet) -> str:
 
 def _describe_facts(facts: Iterable[Fact]) -> str:
     return ", ".join(f"{sender}.{number} is outstanding at {d}" for (sender, number), d in sorted(facts))
+
+
+NOTHING_COMPARED = "no message was sent in any run that both allow, so nothing was compared"
+NOTHING_DELIVERED = "neither of the two ever delivers a message, so equal deliveries say nothing"
+
+
+class ComparisonReport:
+    """The output of `precede compare`. `traces` has a shortest run for each (measure, side that has more)."""
+
+    def __init__(self, problem: Problem, models: tuple[LoadedModel, LoadedModel], comparison: Comparison) -> None:
+        self.bounds, self.models, self.comparison = problem.bounds, models, comparison
+        self.exit_code = HOLDS if comparison.complete and comparison.copies else INCOMPLETE
+        record = partial(record_trace, comparison.calls, self.bounds, source="precede compare")
+        self.traces = {(measure, side): record(run.schedule or ()) for measure, side, run in comparison.differences()}
+        self.notes = list(problem.notes)
+        if not (comparison.copies and comparison.delivers):
+            self.notes.append(NOTHING_DELIVERED if comparison.copies else NOTHING_COMPARED)
+
+    def lines(self) -> Iterator[Text]:
+        """Yield the models, the bound, the table, and a shortest run to each kind of difference."""
+        found = self.comparison
+        yield from (Text(f"{side}: {_describe_model(model)}") for side, model in zip("AB", self.models, strict=True))
+        yield Text(describe_bounds(self.bounds))
+        if found.stopped:
+            yield Text(f"incomplete: {found.stopped}; more differences may exist", style="bold yellow")
+        rows = [["", "compared", "equal", "A more", "B more", "mean of A", "mean of B"]]
+        exclusive = [_format_count(found.exclusive_deliveries[side].cases) for side in SIDES]
+        rows.append(["deliveries", "", "", *exclusive, "", ""])
+        for measure, compared in found.measures.items():
+            if compared is None:
+                rows.append([measure, NO_SIZE if measure in ("units", "bytes") else "not applicable", *[""] * 5])
+                continue
+            means = [f"{mean:.2f}" for mean in compared.means] if compared.means else ["", ""]
+            counts = compared.count, compared.equal, *(compared.more[side].cases for side in "ab")
+            rows.append([measure, *map(_format_count, counts), *means])
+        yield from (Text(), *format_table(rows, right=range(1, 7)))
+        yield Text(f"  {found.copies:,} distinct copies compared for facts, units and bytes; {found.seconds:.2f} s")
+        if found.distinct_states is not None:
+            yield Text(f"  over {found.distinct_states:,} distinct global states of both side by side")
+        for measure, side, difference in found.differences():
+            steps = self.traces[measure, side].steps
+            length = f"{len(steps)} step{'s' if len(steps) != 1 else ''}"
+            yield from (Text(), Text(f"{measure}, {side.upper()} more, {length}: {difference.explanation}"))
+            yield from (Text(f"  {number:>3}  {step.label}") for number, step in enumerate(steps, 1))
+        yield from (Text(f"note: {note}") for note in self.notes)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede compare`."""
+        found, compared = self.comparison, {}
+        for measure, values in found.measures.items():
+            mean_a, mean_b = (values.means if values else None) or (None, None)
+            compared[measure.replace(" ", "_")] = values and {
+                "count": values.count,
+                "equal": values.equal,
+                "mean_a": mean_a,
+                "mean_b": mean_b,
+                **dict(self._difference_fields(measure, values.more)),
+            }
+        models = {
+            side: {
+                "model": loaded.name,
+                "readings": loaded.readings,
+                "settings": [f"{name}={value}" for name, value in loaded.settings.items()],
+            }
+            for side, loaded in zip("ab", self.models, strict=True)
+        }
+        return COMPARE.document(
+            **models,
+            bounds=self.bounds.as_json(),
+            complete=found.complete,
+            stopped=found.stopped,
+            exit_code=self.exit_code,
+            distinct_states=found.distinct_states,
+            copies=found.copies,
+            deliveries=dict(self._difference_fields("deliveries", found.exclusive_deliveries)),
+            **compared,
+            seconds=round(found.seconds, 3),
+            notes=self.notes,
+        )
+
+    def _difference_fields(self, measure: str, more: dict[str, Difference]) -> Iterator[tuple[str, dict[str, Any]]]:
+        for side in "ab":
+            trace = self.traces.get((measure, side))
+            fields = {
+                "cases": more[side].cases,
+                "explanation": more[side].explanation or None,
+                "trace_length": len(trace.steps) if trace else None,
+                "steps": [step.label for step in trace.steps] if trace else None,
+            }
+            yield f"more_{side}", fields
+
+
+def _describe_model(loaded: LoadedModel) -> str:
+    title = f"{loaded.name}: {loaded.model.title}" if loaded.model.title else loaded.name
+    readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
+    return f"{title}, readings {readings}" if readings else title
+
+
+def _format_count(count: int | None) -> str:
+    return "not counted" if count is None else f"{count:,}"

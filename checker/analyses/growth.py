@@ -93,19 +93,11 @@ def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, s
     except PrecedeError as error:
         verdict = "not applicable" if error.exit_code == USAGE else "failed"
         return GrowthRow(bounds.sends, engine, verdict, None, None, None, None, str(error), error.exit_code)
-    output = child.output
-    by_histories = engine != "states"
-    return GrowthRow(
-        bounds.sends,
-        engine,
-        output["verdict"],
-        output["local_states" if by_histories else "distinct_states"],
-        output["pairs" if by_histories else "transitions"],
-        round(child.seconds, 2),
-        child.peak_memory_bytes,
-        output["stopped"] if output["verdict"] == "incomplete" else None,
-        explored=output["stopped"] is None,
-    )
+    output, verdict = child.output, child.output["verdict"]
+    objects, steps = ("distinct_states", "transitions") if engine == "states" else ("local_states", "pairs")
+    figures = output[objects], output[steps], round(child.seconds, 2), child.peak_memory_bytes
+    note = output["stopped"] if verdict == "incomplete" else None
+    return GrowthRow(bounds.sends, engine, verdict, *figures, note, explored=output["stopped"] is None)
 
 
 def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
@@ -127,10 +119,8 @@ def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: f
     properties = select_properties((), loaded.model)
     found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=seconds)
     stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
-    states, transitions, taken = found.distinct_states, found.transitions, round(found.seconds, 2)
-    return GrowthRow(
-        bounds.sends, "tlc", found.verdict, states, transitions, taken, None, stopped, explored=found.stopped is None
-    )
+    figures = found.distinct_states, found.transitions, round(found.seconds, 2), None
+    return GrowthRow(bounds.sends, "tlc", found.verdict, *figures, stopped, explored=found.stopped is None)
 
 
 def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:

@@ -137,11 +137,6 @@ def measure_mean_size(
     return MeanSize(units, sizes), found.stopped
 
 
-def statistics_json(sizes: SizeResult) -> dict[str, Any]:
-    """Return the size statistics of packets and signals, for the JSON document."""
-    return {"packets": asdict(sizes.packets), "signals": asdict(sizes.signals)}
-
-
 def _measure_packets(model: Model, counts: list[tuple[Any, int]]) -> PacketSizes:
     units, sizes = (_compute_statistics(model, measure, counts) for measure in ("units", "bytes"))
     return PacketSizes(sum(count for _, count in counts), units, sizes)
@@ -175,11 +170,8 @@ def _find_largest(
         return size is None or size < spread.largest
 
     smaller = UserProperty(f"fewer than {spread.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
-    found = (
-        model_check(Problem(calls, bounds, (smaller,), search=STATE_SEARCH, limits=limits), on_progress)
-        .properties[0]
-        .witness
-    )
+    problem = Problem(calls, bounds, (smaller,), search=STATE_SEARCH, limits=limits)
+    found = model_check(problem, on_progress).properties[0].witness
     if found is None:
         return None
     run = Run(calls, bounds)
@@ -206,6 +198,11 @@ class SizesReport:
         """3 if the search was stopped or no packet was measured, else 0."""
         return HOLDS if self.result.complete and not self.result.is_empty else INCOMPLETE
 
+    @property
+    def notes(self) -> list[str]:
+        """The notes that accompany the sizes."""
+        return [*self.problem.notes, *([NOTHING_MEASURED] if self.result.is_empty else [])]
+
     def lines(self) -> Iterator[str | Text]:
         """Yield the model, the bounds, the table of sizes and the run to a largest packet."""
         calls, sizes = self.problem.calls, self.result
@@ -219,7 +216,7 @@ class SizesReport:
         yield ""
         yield from format_table(rows, right=[1, 3, 4, 5])
         yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
-        yield from (f"note: {note}" for note in collect_notes(self.problem, sizes))
+        yield from (f"note: {note}" for note in self.notes)
         if self.trace and sizes.largest:
             yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}\n"
             yield format_run(self.trace, differences=True)
@@ -235,10 +232,11 @@ class SizesReport:
             stopped=sizes.stopped,
             exit_code=self.exit_code,
             distinct_states=sizes.distinct_states,
-            **statistics_json(sizes),
+            packets=asdict(sizes.packets),
+            signals=asdict(sizes.signals),
             largest=largest_json(sizes, self.trace),
             seconds=round(sizes.seconds, 3),
-            notes=collect_notes(self.problem, sizes),
+            notes=self.notes,
         )
 
 
@@ -246,11 +244,6 @@ def record_largest_trace(problem: Problem, measured: SizeResult) -> Trace | None
     """Return a shortest run to a largest packet; None if nothing was measured."""
     largest = measured.largest
     return record_trace(problem.calls, problem.bounds, largest.schedule, source="precede sizes") if largest else None
-
-
-def collect_notes(problem: Problem, measured: SizeResult) -> list[str]:
-    """Return the notes that accompany the sizes."""
-    return [*problem.notes, *([NOTHING_MEASURED] if measured.is_empty else [])]
 
 
 def largest_json(measured: SizeResult, trace: Trace | None) -> dict[str, Any] | None:

@@ -66,9 +66,8 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
         (folder / "bound.h").write_text(generate_bound_header(bounds))
         building = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, "-o", "pan", "pan.c")
         compiling = sum(_run_program(folder, *command)[1].seconds for command in building)
-        text, search = _run_program(
-            folder, str(folder / "pan"), "-n", f"-w{max(12, reference.distinct_states.bit_length() + 1)}"
-        )
+        hash_bits = max(12, reference.distinct_states.bit_length() + 1)
+        text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
         raise EnvironmentProblem(f"SPIN did not explore the whole bound: {problem[1]}")
     states, transitions = _parse_count(text, "states, stored"), _parse_count(text, "transitions")
@@ -79,15 +78,9 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
             f"{reference.distinct_states:,} and {reference.transitions:,}, so their times cannot be compared"
         )
     version = re.search(r"Spin Version ([\d.]+)", text)
-    return Measurement(
-        reference.model,
-        f"SPIN {version[1]}" if version else "SPIN",
-        states,
-        transitions - 1,
-        max(0.001, round(search.seconds, 3)),
-        search.peak_memory_bytes,
-        compile_seconds=round(compiling, 3),
-    )
+    tool, seconds = f"SPIN {version[1]}" if version else "SPIN", max(0.001, round(search.seconds, 3))
+    figures = states, transitions - 1, seconds, search.peak_memory_bytes
+    return Measurement(reference.model, tool, *figures, compile_seconds=round(compiling, 3))
 
 
 def _parse_count(text: str, label: str) -> int:

@@ -146,11 +146,8 @@ def _disable_assignment(node: ast.Assign | ast.AnnAssign, function: Function) ->
     if not new:
         return _wrap_in_if_false(node)
     if len(new) == len(parts):
-        returned = {
-            n.value.id
-            for n in _walk_scope(function.body)
-            if isinstance(n, ast.Return) and isinstance(n.value, ast.Name)
-        }
+        results = [n.value for n in _walk_scope(function.body) if isinstance(n, ast.Return)]
+        returned = {result.id for result in results if isinstance(result, ast.Name)}
         if (step := _disable_wait(node.value)) is not None and returned >= {p.id for p in new}:
             changed = deepcopy(node)
             changed.value = step
@@ -158,7 +155,7 @@ def _disable_assignment(node: ast.Assign | ast.AnnAssign, function: Function) ->
         raise _CannotRemove(f"{' and '.join(p.id for p in new)} has no value before it")
     changed = deepcopy(node)
     for target in changed.targets if isinstance(changed, ast.Assign) else []:
-        _dropped(target, {p.id for p in new})
+        _discard_targets(target, {p.id for p in new})
     return changed
 
 
@@ -168,12 +165,12 @@ def _flatten_targets(target: ast.expr) -> list[ast.expr]:
     return _flatten_targets(target.value) if isinstance(target, ast.Starred) else [target]
 
 
-def _dropped(target: ast.expr, new: set[str]) -> ast.expr:
+def _discard_targets(target: ast.expr, new: set[str]) -> ast.expr:
     """Return the target with every part but the names `new` replaced by a name that nobody reads."""
     if isinstance(target, ast.Tuple | ast.List):
-        target.elts = [_dropped(element, new) for element in target.elts]
+        target.elts = [_discard_targets(element, new) for element in target.elts]
     elif isinstance(target, ast.Starred):
-        target.value = _dropped(target.value, new)
+        target.value = _discard_targets(target.value, new)
     elif not (isinstance(target, ast.Name) and target.id in new):
         return ast.copy_location(ast.Name(DUMMY_NAME, ast.Store()), target)
     return target
@@ -189,13 +186,8 @@ def _names_bound_before(node: ast.stmt, function: Function) -> set[str]:
     arguments = function.args
     every = (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, arguments.vararg, arguments.kwarg)
     names = {a.arg for a in every if a is not None}
-    return names | {
-        n.id for n in _walk_scope(function.body) if isinstance(n, ast.Name) and _is_store(n) and n.lineno < node.lineno
-    }
-
-
-def _is_store(name: ast.Name) -> bool:
-    return isinstance(name.ctx, ast.Store)
+    stored = (n for n in _walk_scope(function.body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
+    return names | {name.id for name in stored if name.lineno < node.lineno}
 
 
 def _walk_scope(nodes: Sequence[ast.AST]) -> Iterator[ast.AST]:

@@ -78,7 +78,7 @@ class AuditOptions(SparkOptions):
         if self.follow and (len(self.logs) > 1 or (self.logs and Path(self.logs[0]).is_dir())):
             raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
 
-    def build_reading(self) -> ReadOptions:
+    def build_read_options(self) -> ReadOptions:
         """Return the settings of the log readers. Raises UsageError for a word or field with two meanings."""
         from precede.checker.audit.readers.fields import FIELD_NAMES
         from precede.checker.audit.readers.shiviz import GROUP_FIELDS, resolve_parser
@@ -95,16 +95,14 @@ class AuditOptions(SparkOptions):
         for pair in self.fields:
             meaning, equals, name = pair.partition("=")
             if meaning not in GROUP_FIELDS or not equals:
-                raise UsageError(
-                    f"--field {pair}: write MEANING=NAME, where MEANING is one of {', '.join(FIELD_NAMES)}"
-                )
+                meanings = ", ".join(FIELD_NAMES)
+                raise UsageError(f"--field {pair}: write MEANING=NAME, where MEANING is one of {meanings}")
             if name and name in fields.values():
                 raise UsageError(f"--field {pair}: the field {name} has a meaning already")
             fields[GROUP_FIELDS[meaning]] = name
         parser = resolve_parser(self.parser, self.delimiter) if self.parser else None
-        return ReadOptions(
-            parser, self.parse_limit, self.together, fields=fields, words=Vocabulary(words), format=self.format
-        )
+        vocabulary = Vocabulary(words)
+        return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=self.format)
 
 
 def run_audit(
@@ -127,13 +125,13 @@ def run_audit(
     if options.html:
         require_writable(Path(options.html), "--html")
     algorithm = ModelChoice(options.model, options.readings, options.settings) if options.model else None
-    reading = options.build_reading()
-    with local_copies(options.logs, reading) as paths:
+    read_options = options.build_read_options()
+    with local_copies(options.logs, read_options) as paths:
         outputs = {Path(target).resolve() for target in (options.html, options.json) if target}
         if any(path.resolve() in outputs for path in paths):
             raise UsageError("--html or --json would overwrite a log; name another file")
         request = AuditRequest(
-            paths, reading, out, options.master, options.memory, options.diagrams, options.order, algorithm,
+            paths, read_options, out, options.master, options.memory, options.diagrams, options.order, algorithm,
             MAX_TRACES if options.html else runs, options.spark,
         )  # fmt: skip
         audited = run_audit(request, text_callback(progress))
@@ -154,7 +152,7 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
 
     log = options.logs[0] if options.logs else "-"
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
-    return AuditResult(follow(chunks, name, options.build_reading(), options.window, add_line), None, lines)
+    return AuditResult(follow(chunks, name, options.build_read_options(), options.window, add_line), None, lines)
 
 
 def audit(

@@ -64,7 +64,7 @@ ACCEPTED = {
 ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
 
 RULES: dict[str, Rule] = {
-    # `Bounds`, `program_of` and `measure_silence` check the ranges of these
+    # `Bounds`, `build_program` and `measure_starvation` check the ranges of these
     **dict.fromkeys(("processes", "sends", "sends_per_process", "timers", "silence"), Integer()),
     **dict.fromkeys(("duplicates", "losses", "crashes", "restarts"), Integer()),
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
@@ -221,8 +221,8 @@ def _explore(options: CheckOptions, problem: Problem, progress: ProgressLine | N
     return replace(check_problem(problem, on_progress), verbose=options.verbose)
 
 
-def _measure_silence(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
-    from precede.checker.analyses.starvation.starvation import SilenceReport, measure_starvation
+def _measure_starvation(options: CheckOptions, problem: Problem, progress: ProgressLine | None) -> Report:
+    from precede.checker.analyses.starvation import SilenceReport, measure_starvation
 
     assert options.silence is not None
     show = text_callback(progress)
@@ -257,7 +257,7 @@ def _search_directed(options: CheckOptions, problem: Problem, progress: Progress
 
 _RUNNERS = {
     Mode.EXPLORE: _explore,
-    Mode.SILENCE: _measure_silence,
+    Mode.SILENCE: _measure_starvation,
     Mode.SIZES: _measure_sizes,
     Mode.Z3: _search_with_z3,
     Mode.DIRECTED: _search_directed,

@@ -36,7 +36,7 @@ class QueryOptions(SparkOptions):
         super().__post_init__()
         validate(self, {"rows": Integer(1, 1_000_000), "engine": get_args(QueryEngine)})
         if not self.sql or not isinstance(self.sql, str):
-            raise UsageError("which question? Give it in SQL, such as 'SELECT level, states FROM levels'")
+            raise UsageError("give a query in SQL, such as 'SELECT level, states FROM levels'")
 
 
 def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> QueryResult:
@@ -58,42 +58,29 @@ def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> Qu
 
 def _compute(options: QueryOptions, limit: int | None, progress: ProgressLine | None) -> pa.Table:
     """Return the first `limit` rows (None: all), computed without Spark if possible."""
+    from precede.checker.spark import session as sessions
     from precede.checker.spark.cluster_diagnostics import warn_if_no_workers
     from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
-    from precede.checker.spark.explore.queries import (
-        SPARK_SETTINGS,
-        collect_table,
-        read_verified_levels,
-        register_views,
-        run_query,
-    )
-    from precede.checker.spark.session import (
-        SINGLE_JVM_MASTER,
-        check_options,
-        resolve_master,
-        spark_session,
-        to_spark_uri,
-    )
+    from precede.checker.spark.explore import queries
     from precede.checker.spark.storage import parse_storage_path
 
     folder, show = parse_storage_path(str(options.folder), "DIR").absolute(), text_callback(progress)
-    check_options(options.master, options.memory)
-    read_verified_levels(folder)
-    to_spark_uri(folder)
-    may_skip_spark = options.engine == "auto" and options.spark is None
-    if may_skip_spark and isinstance(folder, Path) and SINGLE_JVM_MASTER.fullmatch(resolve_master(options.master)):
+    sessions.check_options(options.master, options.memory)
+    queries.read_verified_levels(folder)
+    sessions.to_spark_uri(folder)
+    may_skip_spark = options.engine == "auto" and options.spark is None and isinstance(folder, Path)
+    if may_skip_spark and sessions.SINGLE_JVM_MASTER.fullmatch(sessions.resolve_master(options.master)):
+        assert isinstance(folder, Path)
         show("reading the tables")
         if (table := query_with_duckdb(folder, options.sql, limit, options.memory)) is not None:
             return table
     show("starting Spark")
-    with (
-        spark_session("query", options.master, options.memory, SPARK_SETTINGS, options.spark) as session,
-        warn_if_no_workers(session.sparkContext),
-    ):
-        register_views(session, folder)
-        frame = run_query(session, options.sql)
-        show("Spark computes the answer")
-        return collect_table(frame if limit is None else frame.limit(limit))
+    session = sessions.spark_session("query", options.master, options.memory, queries.SPARK_SETTINGS, options.spark)
+    with session as spark, warn_if_no_workers(spark.sparkContext):
+        queries.register_views(spark, folder)
+        frame = queries.run_query(spark, options.sql)
+        show("Spark computes the result")
+        return queries.collect_table(frame if limit is None else frame.limit(limit))
 
 
 def query(

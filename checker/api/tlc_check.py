@@ -17,7 +17,7 @@ from .results import save_trace
 from .validation import Duration, Integer, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:
-    from precede.checker.analyses.cross_check.result import CrossCheck
+    from precede.checker.analyses.cross_check import CrossCheck
 
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
@@ -59,62 +59,47 @@ class TlcOptions(ProblemOptions):
                 raise UsageError(f"--{name} {getattr(self, name)}: it is about --simulate, the random walks")
         for name in ("temporal", "symmetry", "states"):
             if self.simulate is not None and getattr(self, name):
-                raise UsageError(
-                    f"--{name} and --simulate exclude each other: a walk sees neither all states nor for ever"
-                )
+                raise UsageError(f"--{name} and --simulate exclude each other: random walks are finite samples")
         if self.spec is not None and (self.generate or self.write_spec is not None):
-            raise UsageError(
-                "--spec names a module of your own, and --generate and --write-spec make one: choose one way"
-            )
+            raise UsageError("--spec names a module of your own, and --generate and --write-spec make one: choose one")
         if self.write_spec is not None and self.trace is not None:
             raise UsageError("--write-spec runs nothing, so there is no result for --trace")
 
 
 def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
     """Compare with TLC, let it take random walks, or write its input. Raises a PrecedeError for a mistake."""
-    from precede.checker.analyses.cross_check.result import CrossCheck
-    from precede.checker.analyses.cross_check.runs import TlcRun, cross_check_with_tlc, simulate_with_tlc
-    from precede.checker.analyses.cross_check.specification import (
-        Specification,
-        generate_modules,
-        is_bundled,
-        write_specification,
-    )
-    from precede.checker.tlc import (
-        Simulation,
-        list_temporal_formulas,
-        require_expressible,
-        require_specification,
-        require_symmetry,
-    )
+    from precede.checker.analyses import cross_check
+    from precede.checker.tlc import Simulation, list_temporal_formulas, require_expressible, require_symmetry
+    from precede.checker.tlc.configuration import require_specification
     from precede.checker.tlc.custom_specs import read_modules
 
-    is_supplied = bool(options.generate or options.spec or options.write_spec) or not is_bundled(options.model)
+    is_supplied = any((options.generate, options.spec, options.write_spec)) or not cross_check.is_bundled(options.model)
     needs_states = is_supplied and options.simulate is None and options.scenario is None
     problem = options.build_problem(sends=SUPPLIED_SENDS if needs_states and options.sends is None else options.sends)
-    modules = read_modules(Path(options.spec)) if options.spec else generate_modules(problem) if is_supplied else None
-    specification, loaded = Specification(problem, modules), problem.calls.loaded
+    modules = None
+    if is_supplied:
+        modules = read_modules(Path(options.spec)) if options.spec else cross_check.generate_modules(problem)
+    specification, loaded = cross_check.Specification(problem, modules), problem.calls.loaded
     with specification.active():
         require_specification(loaded.name, (), problem.scenario)
         require_expressible(loaded.name, loaded.readings, problem.bounds, loaded.settings)
         require_specification(loaded.name, problem.properties)
         if options.write_spec is not None:
-            return CrossCheck(specification, [*write_specification(problem, Path(options.write_spec))])
+            written = cross_check.write_specification(problem, Path(options.write_spec))
+            return cross_check.CrossCheck(specification, [*written])
         formulas = list_temporal_formulas(loaded.name) if options.temporal else ()
         if options.symmetry:
             require_symmetry(loaded.name, loaded.readings, problem.bounds, loaded.settings, formulas)
-        walks = (
-            Simulation(options.simulate, options.depth or DEFAULT_DEPTH, options.seed or 0)
-            if options.simulate
-            else None
-        )
-        run = TlcRun(
+        depth = options.depth or DEFAULT_DEPTH
+        walks = Simulation(options.simulate, depth, options.seed or 0) if options.simulate else None
+        run = cross_check.TlcRun(
             problem, specification, options.workers, formulas, options.symmetry, options.coverage, walks,
             options.time_limit, options.memory_limit, progress,
         )  # fmt: skip
         if walks is not None:
-            return simulate_with_tlc(run)
-        return cross_check_with_tlc(run, options.states or needs_states, reports_replay=options.trace is not None)
+            return cross_check.simulate_with_tlc(run)
+        compares_states = options.states or needs_states
+        return cross_check.cross_check_with_tlc(run, compares_states, reports_replay=options.trace is not None)
 
 
 def tlc(

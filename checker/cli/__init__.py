@@ -55,12 +55,11 @@ def _load_commands() -> dict[str, click.Command]:
     from .ablate import ablate
     from .assumptions import assumptions
     from .audit import audit
-    from .bench import bench
+    from .bench import bench, growth
     from .claims import claims, findings, readings
     from .compare import compare
     from .demo import demo
     from .explore import explore
-    from .growth import growth
     from .list_models import list_models
     from .minimal import minimal
     from .programs import node

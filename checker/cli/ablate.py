@@ -7,7 +7,7 @@ from typing import Any
 
 import click
 
-from .options import Seconds, build_problem, json_option, probe_folder, probe_targets, question_options
+from .options import Seconds, build_problem, json_option, probe_folder, probe_targets, problem_options
 from .result_output import report
 
 DEFAULT_SENDS = 3
@@ -16,7 +16,7 @@ MAX_SECONDS = 120.0
 
 
 @click.command()
-@question_options
+@problem_options
 @click.option(
     "--max-states",
     type=click.IntRange(min=1),
@@ -54,7 +54,7 @@ def ablate(
     problem = build_problem(sends=sends, **options)
     if sends is None and problem.bounds.sends > DEFAULT_SENDS:  # TotalOrder has a smaller default of its own
         problem = build_problem(sends=DEFAULT_SENDS, **options)
-    from precede.checker.analyses.ablation_report import AblationReport
+    from precede.checker.analyses.ablation import AblationReport
     from precede.checker.search.explicit import Limits
     from precede.checker.support.progress import STARTING, ProgressLine
 

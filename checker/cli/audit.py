@@ -24,7 +24,7 @@ Exit codes:
   0        every log was understood, and every execution is causally ordered
   12       causal order is violated, or the log does not follow --model
   3        no violation was found, but not everything was understood; the first line says what to do
-  2        wrong options, or an expression that does not come to its end
+  2        wrong options, or a regular expression that exceeds --parse-limit
   153      a log that cannot be read or is of no known format; --out that cannot be written
 
 \b
@@ -35,7 +35,7 @@ Problems, by code:
   delivered-twice  delivered again                  clock-decreases  a process knows less than before
   received-twice   arrived again                    ahead-of-owner   knows what has not happened
   not-addressed    delivered at no destination      clocks-disagree  knows an event, not its past
-  cycle            delivered before it is sent      too-large        more than is judged
+  cycle            delivered before it is sent      too-large        too large to check
   no-kind          neither send nor delivery said   unknown-process  in clocks, but without events
   time-order       lines and times disagree         nothing-new      a receipt that may be overtaken
   two-spellings    names that differ only in case
@@ -63,19 +63,19 @@ FORMATS = get_args(LogFormat)
 @click.option(
     "--order", type=click.Choice(get_args(EventOrder)), help="The order of a process's events.  [default: lines]"
 )
-@click.option("--out", metavar="DIR", help="Keep tables, diagrams and logs for ShiViz here; run again, it goes on.")
-@click.option("--parser", metavar="REGEX", help="An expression for an event, with the groups host and clock, or host, "
+@click.option("--out", metavar="DIR", help="Store tables, diagrams and ShiViz logs here; a second run resumes.")
+@click.option("--parser", metavar="REGEX", help="A pattern for one event, with the groups host and clock, or host, "
               "kind and message (also to, sender, channel, time, event); or the name of a "
               "known one: chord, broadcast, simpledb, facebook, ewd998.")  # fmt: skip
-@click.option("--delimiter", metavar="REGEX", help="What stands between the executions of a ShiViz log.")
+@click.option("--delimiter", metavar="REGEX", help="The separator between the executions of a ShiViz log.")
 @click.option("--parse-limit", type=Seconds(), default=AuditOptions.parse_limit, show_default=True, metavar="SECONDS",
-              help="For one expression on one log.")  # fmt: skip
-@click.option("--together", metavar="NAME", help="Events without an execution, of all logs, belong to this one.")
+              help="The time limit for one regular expression on one log.")  # fmt: skip
+@click.option("--together", metavar="NAME", help="The execution for all events, of any log, that name none.")
 @click.option("--diagrams", default=AuditOptions.diagrams, show_default=True, metavar="N",
               help="Diagrams of an execution in --out, at most (0 to 100).")  # fmt: skip
 @click.option("--master", metavar="URL", help="Let Spark read and distribute: local[*], spark://HOST:PORT, "
               "...  [default: local[*] from 1 GiB of logs on, else one process]")  # fmt: skip
-@click.option("--memory", type=Size(), default="2G", show_default=True, metavar="SIZE", help="Of Spark, each executor.")
+@click.option("--memory", type=Size(), default="2G", show_default=True, metavar="SIZE", help="Memory of each executor.")
 @json_option
 def audit(json_target: str | None, **values: Any) -> int:
     """Check recorded message logs: well-formed or not, and realisable with synchronous communication, causally

@@ -12,12 +12,12 @@ from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, r
 from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
 from precede.checker.support.progress import ProgressLine
 from .help_pages import GroupedOptions
-from .options import apply_options, json_option, limit_options, probe_targets, question_options, trace_option
+from .options import apply_options, json_option, limit_options, probe_targets, problem_options, trace_option
 from .programs import program_options
 from .result_output import report
 
 check_options = apply_options(
-    question_options,
+    problem_options,
     click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE",
                  help="Explore only the runs of a scenario file."),
     click.option("--engine", type=click.Choice(get_args(Engine)), default=CheckOptions.engine, show_default=True,
@@ -26,9 +26,9 @@ check_options = apply_options(
     click.option("--steps", type=int, metavar="K",
                  help=f"With --engine z3: the most steps of a run.  [default: {DEFAULT_STEPS}]"),
     click.option("--fingerprints", is_flag=True,
-                 help="Save memory: keep only a 64-bit hash of each global state, and the states on disk."),
+                 help="Save memory: hold only a 64-bit fingerprint of each global state, and the states on disk."),
     click.option("--symmetry", is_flag=True,
-                 help="Explore only one of the states that differ just by a renaming of processes."),
+                 help="Symmetry reduction: explore only one of the states that differ by a renaming of processes."),
     click.option("--assume-symmetry", is_flag=True,
                  help="As --symmetry, but faster: test only on a sample of the calls that the model treats all "
                       "processes alike. The verdict says so."),
@@ -46,9 +46,9 @@ check_options = apply_options(
                  help="Instead of checking properties, measure the control information of every distinct packet: in "
                       "the paper's own units, and in bytes (4 for a counter, 2 for a process)."),
     click.option("--silence", type=int, metavar="K",
-                 help="Instead of checking properties, measure how long a process can be kept from sending while the "
-                      "others send up to K more messages. --sends then bounds the run before that, by default to "
-                      f"{DEFAULT_STARVATION_SENDS}."),
+                 help="Instead of checking properties, measure sender starvation: how long a process can be kept from "
+                      "sending while the others send up to K more messages. --sends then bounds the run before that, "
+                      f"by default to {DEFAULT_STARVATION_SENDS}."),
     click.option("-v", "--verbose", is_flag=True,
                  help="Also show all counts, the memory used, and how often each labelled step ran."),
     trace_option,
@@ -73,9 +73,8 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
 
 
 def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
-    return GroupedOptions(
-        name, {"default_map": defaults}, check.callback, check.params, f"Run `precede check {flag}`.", hidden=True
-    )
+    summary = f"Run `precede check {flag}`."
+    return GroupedOptions(name, {"default_map": defaults}, check.callback, check.params, summary, hidden=True)
 
 
 ALIASES = {

@@ -28,9 +28,9 @@ verdict_options = apply_options(
     click.option("--quick", is_flag=True, help="Run only the quick searches and proofs."),
     click.option("--list", "only_list", is_flag=True, help="List the registered verdicts, and decide nothing."),
     click.option("--witnesses", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
-                 help="Write the run that refutes each refuted row into this folder: ID.json, ID.txt, ID.svg."),
+                 help="Write the counterexample to each refuted row into this folder: ID.json, ID.txt, ID.svg."),
     click.option("--keep", type=click.Path(path_type=Path), metavar="FILE",
-                 help="Store results in this file and reuse those in it, for example to resume after Ctrl-C."),
+                 help="Cache results in this file and reuse those in it, for example to resume after Ctrl-C."),
     json_option,
 )  # fmt: skip
 
@@ -122,24 +122,24 @@ def _decide(
     if only_list:
         _print_registry(rows, out)
         return HOLDS
-    kept = ResultCache(keep) if keep is not None else None
-    session = Session(rows, quick=quick, kept=kept, also=() if ids or kept is None else registry,
+    cache = ResultCache(keep) if keep is not None else None
+    session = Session(rows, quick=quick, kept=cache, also=() if ids or cache is None else registry,
                       side_by_side=folder is None, task_of=build_task)  # fmt: skip
     found, interrupted = _run_session(session)
     differences = [(f.row.id, *d) for f in found for d in f.differences()] if check else None
     code = VIOLATED if differences else INCOMPLETE if interrupted else HOLDS
-    witnesses: dict[str, str] = {}
+    paths: dict[str, str] = {}
     try:
         _print_verdicts(found, len(rows), differences, interrupted, in_full=bool(ids) and len(rows) <= 30, out=out)
         if session.taken_over:
             out.print(f"{session.taken_over:,} of {session.runs:,} runs were taken from {keep}", soft_wrap=True)
         if folder is not None:
-            witnesses = _write_counterexamples(found, folder, out)
+            paths = _write_counterexamples(found, folder, out)
     finally:
         from precede.checker.papers.report import verdicts_to_json
 
         document = verdicts_to_json(kind, found, differences, quick=quick, complete=not interrupted, code=code,
-                           trace_paths=witnesses)  # fmt: skip
+                                    trace_paths=paths)  # fmt: skip
         write_json(json_target, document)
     return code
 
@@ -199,10 +199,6 @@ def _write_counterexamples(found: Sequence[DecidedRow], folder: Path, out: Conso
     """Write the counterexample to each refuted row, and return the paths by the row's id."""
     from precede.checker.papers.counterexample_files import write_counterexample
 
-    written = {}
-    for one in found:
-        file = write_counterexample(one, folder)
-        if file is not None:
-            written[one.row.id] = str(file)
+    written = {one.row.id: str(file) for one in found if (file := write_counterexample(one, folder)) is not None}
     out.print(f"\n{len(written)} refuting runs written to {folder}")
     return written

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.core.problem import Problem, build_problem
+from precede.checker.support.progress import STARTING, ProgressLine
 from . import completion
-from .options import build_problem, console_for, json_option, limit_options, probe_targets, system_options, write_json
-from .trace_pages import probe_page, write_comparison
+from .options import console_for, json_option, limit_options, probe_targets, system_options, write_json
+from .trace import probe_page, write_comparison
+
+if TYPE_CHECKING:
+    from precede.checker.core.limits import Limits
+    from precede.checker.core.loading import LoadedModel
 
 
 @click.command()
@@ -31,21 +37,7 @@ from .trace_pages import probe_page, write_comparison
 )
 @click.option("--html", "page_target", metavar="x.html", help="Write that run as a page, with both side by side.")
 @json_option
-def compare(
-    a: str,
-    b: str,
-    readings_a: tuple[str, ...],
-    readings_b: tuple[str, ...],
-    settings_a: tuple[str, ...],
-    settings_b: tuple[str, ...],
-    max_states: int | None,
-    time_limit: float | None,
-    memory_limit: int | None,
-    trace_target: str | None,
-    page_target: str | None,
-    json_target: str | None,
-    **system: Any,
-) -> int:
+def compare(trace_target: str | None, page_target: str | None, json_target: str | None, **values: Any) -> int:
     """Run A and B side by side in every schedule that both allow within a bound, and compare them copy by copy.
 
     It compares the deliveries that each allows, the facts that copies and states assert, and the sizes of the control
@@ -56,22 +48,13 @@ def compare(
     probe_targets(json_target, trace_target)
     if page_target is not None:
         probe_page(page_target, "--html")
-    from precede.checker.analyses import comparison
-    from precede.checker.analyses.comparison_report import ComparisonReport
-    from precede.checker.core.loading import load_model
+    from precede.checker.analyses.comparison import ComparisonReport, compare_models
     from precede.checker.core.trace import write_trace
-    from precede.checker.search.explicit import Limits
-    from precede.checker.support.progress import STARTING, ProgressLine
 
-    models = load_model(a, readings_a, settings_a), load_model(b, readings_b, settings_b)
-    system["dests"] = system["dests"] or (None if system["groups"] else comparison.common_load(*models))
-    system["channel"] = system["channel"] or comparison.common_channel(*models)
-    problem = build_problem(a, readings=readings_a, settings=settings_a, **system)
-    models = problem.calls.loaded, build_problem(b, readings=readings_b, settings=settings_b, **system).calls.loaded
-    limits = Limits(max_states, time_limit, memory_limit)
+    problem, models, limits = build_comparison_problem(**values)
     with ProgressLine() as progress:
         progress.update(STARTING)
-        found = comparison.compare_models(*models, problem.bounds, limits=limits, on_progress=progress)
+        found = compare_models(*models, problem.bounds, limits=limits, on_progress=progress)
     report, first = ComparisonReport(problem, models, found), found.first_difference()
     out = console_for(json_target)
     try:
@@ -89,3 +72,19 @@ def compare(
     finally:
         write_json(json_target, report.as_json())
     return report.exit_code
+
+
+def build_comparison_problem(
+    max_states: int | None, time_limit: float | None, memory_limit: int | None, **values: Any
+) -> tuple[Problem, tuple[LoadedModel, LoadedModel], Limits]:
+    """Return the problem of model A, both models and the limits, given the options of `precede compare`."""
+    from precede.checker.analyses.comparison import common_channel, common_load
+    from precede.checker.core.limits import Limits
+    from precede.checker.core.loading import load_model
+
+    sides = [(values.pop(side), values.pop(f"readings_{side}"), values.pop(f"settings_{side}")) for side in "ab"]
+    models = [load_model(*side) for side in sides]
+    values["dests"] = values["dests"] or (None if values["groups"] else common_load(*models))
+    values["channel"] = values["channel"] or common_channel(*models)
+    a, b = (build_problem(name, readings=readings, settings=settings, **values) for name, readings, settings in sides)
+    return a, (a.calls.loaded, b.calls.loaded), Limits(max_states, time_limit, memory_limit)

@@ -44,39 +44,28 @@ Printer = Callable[[str | Text], None]
 
 
 def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple[int, dict[str, Any]]:
-    """Do all of it, writing a trace, a drawing and a page into `folder`; the exit code and everything found, as JSON.
+    """Run the demo, and write a trace, a drawing and a page into `folder`. Return the exit code and the JSON document.
 
     The exit code is 0 when everything is as the algorithms claim, and 1 otherwise. Without Java, TLC is skipped.
     """
     print_line("Causal order: if one message can have influenced another, whoever gets both gets them in that order.\n")
     print_line(
-        "1. Three published algorithms promise it: those of Raynal, Schiper and Toueg (rst), of Kshemkalyani and"
+        "1. Three published algorithms promise it: those of Raynal, Schiper and Toueg (rst), of Kshemkalyani and\n"
+        f"Singhal (ks), and of Jang et al. (jang). precede tries every run of\n{describe_bounds(CHECK_BOUNDS)}.\n"
     )
-    print_line("Singhal (ks), and of Jang et al. (jang). precede tries every run of")
-    print_line(f"{describe_bounds(CHECK_BOUNDS)}.\n")
     results = [check_model(model, CHECK_BOUNDS, progress).result for model in MODELS]
-    rows = [["", "verdict", "distinct states", "transitions", "seconds", "judged"]]
-    rows += [
-        [
-            r.model,
-            r.verdict,
-            f"{r.distinct_states:,}",
-            f"{r.transitions:,}",
-            f"{r.seconds:.1f}",
-            ", ".join(p.name for p in r.properties),
-        ]
-        for r in results
-    ]
+    rows = [["", "verdict", "distinct states", "transitions", "seconds", "checked"]]
+    for result in results:
+        figures = f"{result.distinct_states:,}", f"{result.transitions:,}", f"{result.seconds:.1f}"
+        rows.append([result.model, result.verdict, *figures, ", ".join(p.name for p in result.properties)])
     for line in format_table(rows, right=[2, 3, 4]):
         print_line(line)
 
     print_line(
-        f"\n2. Now one step of {BROKEN_MODEL} is read in another way ({BROKEN_READING}): the receiver of a multicast"
+        f"\n2. Now one step of {BROKEN_MODEL} is read in another way ({BROKEN_READING}): the receiver of a multicast\n"
+        "records only its own copy, and forgets those that went to others. This is the shortest run that goes wrong.\n"
+        "Messages are named by sender and number: 3.1 is the first message of process 3.\n"
     )
-    print_line(
-        "records only its own copy, and forgets those that went to others. This is the shortest run that goes wrong."
-    )
-    print_line("Messages are named by sender and number: 3.1 is the first message of process 3.\n")
     broken, text = check_broken_model(folder, progress)
     print_line(text)
     print_line(f"Drawn in {folder / DRAWING_FILE}, recorded in {folder / TRACE_FILE}.")
@@ -100,9 +89,8 @@ def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple
 
 def check_model(model: str, bounds: Bounds, progress: ProgressLine, readings: tuple[str, ...] = ()) -> CheckOutcome:
     """Search all global states of a built-in model and check the properties that its paper claims."""
-    found = check_problem(
-        replace(build_problem(model, bounds.processes, bounds.sends, readings=readings), search=STATE_SEARCH), progress
-    )
+    problem = build_problem(model, bounds.processes, bounds.sends, readings=readings)
+    found = check_problem(replace(problem, search=STATE_SEARCH), progress)
     raise_if_interrupted(found.result.stopped)
     return found
 
@@ -122,9 +110,7 @@ def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, st
 def cross_check_with_tlc(progress: ProgressLine) -> tuple[Result, Any]:
     """Return our result and TLC's for one model. Raises EnvironmentProblem without Java or TLC."""
     found = check_model(TLC_MODEL, TLC_BOUNDS, progress)
-    calls, properties, our_result = found.problem.calls, found.problem.properties, found.result
-    tlc_result = run_tlc(
-        TLC_MODEL, calls.loaded.readings, TLC_BOUNDS, properties, workers=TLC_WORKERS, on_progress=progress
-    )
+    readings, properties = found.problem.calls.loaded.readings, found.problem.properties
+    tlc_result = run_tlc(TLC_MODEL, readings, TLC_BOUNDS, properties, workers=TLC_WORKERS, on_progress=progress)
     raise_if_interrupted(tlc_result.stopped)
-    return our_result, tlc_result
+    return found.result, tlc_result

@@ -13,15 +13,14 @@ from typing import Any
 import click
 
 from precede.checker.api.model_check import CheckOptions
-from precede.checker.core.problem import build_problem
 from precede.checker.papers.backend_tasks import MinimalityTask, ProveTask, StudyTask, TlcTask, require_claims
 from precede.checker.papers.check_tasks import check_task
 from precede.checker.papers.comparison_tasks import BehaviourTask, CompareTask, require_comparable
 from precede.checker.papers.rows import Evidence, RegistryRow
 from precede.checker.papers.tasks import Task
-from precede.checker.search.explicit import Limits
 from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
+from .compare import build_comparison_problem, compare
 from .minimal import build_minimal_problem, minimal
 
 PACKAGE = Path(__file__).parents[2]
@@ -71,19 +70,8 @@ def _build_behaviour(evidence: Evidence) -> Task:
 
 
 def _build_compare(evidence: Evidence) -> Task:
-    from precede.checker.analyses.comparison import common_channel, common_load
-    from precede.checker.core.loading import load_model
-    from .compare import compare
-
-    values = _parse(compare, evidence.arguments)
-    a, b = (load_model(values[side], values[f"readings_{side}"], values[f"settings_{side}"]) for side in "ab")
-    problem = build_problem(
-        values["a"], values["processes"], values["sends"], values["sends_per_process"],
-        values["dests"] or (None if values["groups"] else common_load(a, b)), values["groups"],
-        values["channel"] or common_channel(a, b), values["self_addressed"], settings=values["settings_a"],
-        readings=values["readings_a"],
-    )  # fmt: skip
-    return CompareTask(problem, (a, b), Limits(values["max_states"], values["time_limit"], values["memory_limit"]))
+    values = {name: value for name, value in _parse(compare, evidence.arguments).items() if "_target" not in name}
+    return CompareTask(*build_comparison_problem(**values))
 
 
 def _build_prove(evidence: Evidence) -> Task:
@@ -93,9 +81,8 @@ def _build_prove(evidence: Evidence) -> Task:
 
 def _build_minimal(evidence: Evidence) -> Task:
     values = _parse(minimal, evidence.arguments)
-    problem = build_minimal_problem(
-        **{k: values[k] for k in ("model", "processes", "sends", "dests", "settings", "readings")}
-    )
+    names = ("model", "processes", "sends", "dests", "settings", "readings")
+    problem = build_minimal_problem(**{name: values[name] for name in names})
     return MinimalityTask(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
 
 

@@ -9,7 +9,7 @@ import click
 
 from precede.checker.api.exploration import ExploreOptions, run_exploration
 from precede.checker.support.progress import ProgressLine
-from .options import Size, apply_options, json_option, probe_targets, question_options, time_limit_option, trace_option
+from .options import Size, apply_options, json_option, probe_targets, problem_options, time_limit_option, trace_option
 from .result_output import report
 
 spark_options = apply_options(
@@ -22,10 +22,8 @@ spark_options = apply_options(
 
 
 @click.command()
-@question_options
-@click.option(
-    "--scenario", type=click.Path(path_type=Path), metavar="FILE", help="Explore only the runs of a scenario file."
-)
+@problem_options
+@click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE", help="Explore only this scenario's runs.")
 @click.option("--out", required=True, metavar="DIR", help="The folder for the tables: a path or an hdfs: URI. An "
               "unfinished exploration in it is resumed.")  # fmt: skip
 @spark_options

@@ -16,7 +16,7 @@ COMMAND_GROUPS = {
     },
     "Prove": {
         "prove": "Prove an algorithm or a theorem for any number of processes.",
-        "minimal": "Find out whether an algorithm keeps only the facts that it needs.",
+        "minimal": "Find out whether an algorithm stores only the dependencies that it needs.",
         "tlc": "Check the same problem with TLC, and compare the two results.",
     },
     "Compare and measure": {
@@ -28,8 +28,8 @@ COMMAND_GROUPS = {
     "Run at scale": {
         "audit": "Find violations of causal order in the logs of a real system.",
         "study": "Simulate what algorithms cost with many processes.",
-        "explore": "Explore a model on Spark, and keep its states as tables.",
-        "query": "Ask questions in SQL about those tables.",
+        "explore": "Explore a model on Spark, and store its states as tables.",
+        "query": "Run SQL queries on those tables.",
     },
     "The papers": {
         "claims": "Decide the papers' claims, and the readings of their ambiguous steps.",

@@ -73,12 +73,10 @@ def _format_entry(entry: dict[str, Any]) -> list[Any]:
 
     from precede.checker.core.report import format_table
 
-    lines = [
-        Text(entry["name"], style="bold").append(f"   {entry['title']}" if entry["title"] else "", style="not bold")
-    ]
-    lines += format_table(
-        [(key, entry[key]) for key in ("source", "status", "assumes", "load", "channel", "size") if entry[key]]
-    )
+    title = f"   {entry['title']}" if entry["title"] else ""
+    lines = [Text(entry["name"], style="bold").append(title, style="not bold")]
+    keys = ("source", "status", "assumes", "load", "channel", "size")
+    lines += format_table([(key, entry[key]) for key in keys if entry[key]])
     lines += format_table([("checked", ", ".join(entry["checked"])), ("claims", ", ".join(entry["claims"]) or "none")])
     for key, parameter in entry["parameters"].items():
         default = "none" if parameter["default"] == [] else parameter["default"]

@@ -46,13 +46,13 @@ def minimal(
     code is 0 if the model has exactly these sets, 12 if it has more or fewer facts, and 3 if the search was incomplete.
     """
     probe_targets(json_target)
-    from precede.checker.prover.minimality import check_minimality as find_minimal_sets
+    from precede.checker.prover.minimality import check_minimality
 
     problem = build_minimal_problem(**bounds)
     with ProgressLine() as progress:
         progress.update(STARTING)
-        result = find_minimal_sets(problem.calls, problem.bounds, more=more, sample=sample, seed=seed,
-                                   time_limit=time_limit, on_progress=progress, on_text=progress.update)  # fmt: skip
+        result = check_minimality(problem.calls, problem.bounds, more=more, sample=sample, seed=seed,
+                                  time_limit=time_limit, on_progress=progress, on_text=progress.update)  # fmt: skip
     return report(result, None, json_target)
 
 

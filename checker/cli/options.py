@@ -69,9 +69,7 @@ json_option = click.option(
 trace_option = click.option(
     "--trace", "trace_target", metavar="FILE", help="Write the shortest counterexample, if there is one."
 )
-time_limit_option = click.option(
-    "--time-limit", type=Seconds(), metavar="SECONDS", help="Stop after this many seconds."
-)
+time_limit_option = click.option("--time-limit", type=Seconds(), metavar="SECONDS", help="Stop after this time.")
 limit_options = apply_options(
     click.option("--max-states", type=click.IntRange(min=1), metavar="N", help="Stop after N distinct states."),
     time_limit_option,
@@ -89,8 +87,7 @@ system_options = apply_options(
     click.option("--sends-per-process", type=int, metavar="S", help="Sends of each process, at most."),
     click.option("--dests", type=click.Choice(DESTS),
                  help="Whom a message may address.  [default: the widest that the model supports]"),
-    click.option("--groups", metavar="SETS",
-                 help="The groups for --dests groups, such as '1,2;2,3'."),
+    click.option("--groups", metavar="SETS", help="The groups for --dests groups, such as '1,2;2,3'."),
     click.option("--channel", type=click.Choice(CHANNELS),
                  help="What the channels promise.  [default: the weakest that the model is made for]"),
     click.option("--self", "self_addressed", type=click.Choice(SELF_ADDRESSING_MODES), default="forbidden",
@@ -112,7 +109,7 @@ model_options = apply_options(
                  help="A reading of an ambiguous step, such as KS-2b (see `precede list MODEL`); repeatable."),
 )  # fmt: skip
 
-question_options = apply_options(
+problem_options = apply_options(
     model_options,
     click.option("--property", "properties", multiple=True, shell_complete=completion.properties, metavar="NAME",
                  help="A property, or path.py:name for your own; may be repeated.  [default: what the source claims, "
@@ -134,13 +131,16 @@ def probe_targets(json_target: str | None, trace_target: str | None = None) -> N
 
 def write_json(json_target: str | None, value: Any) -> None:
     """Write `value` to the target of --json, if that option was given."""
-    if json_target is None:
-        return
-    text = json.dumps(value, indent=2) + "\n"
-    if json_target == STDOUT:
+    if json_target is not None:
+        write_output(json_target, json.dumps(value, indent=2) + "\n")
+
+
+def write_output(target: str, text: str) -> None:
+    """Write `text` to the file `target`, or to standard output if that is "-"."""
+    if target == STDOUT:
         click.echo(text, nl=False)
     else:
-        write_text(Path(json_target), text)
+        write_text(Path(target), text)
 
 
 def probe_folder(folder: Path | None, flag: str, *names: str) -> None:

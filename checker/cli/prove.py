@@ -35,15 +35,15 @@ prove_options = apply_options(
     click.option("--sends", default=ProveOptions.sends, show_default=True, metavar="T",
                  help="Sends in these runs, at most."),
     click.option("--effort", default=ProveOptions.effort, show_default=True, metavar="N",
-                 help="Try N times as hard before the answer is open."),
+                 help="Multiply the resource limits by N before the result is open."),
     time_limit_option,
     click.option("--trace", "trace_target", metavar="FILE", help="Write the counterexample, if there is one."),
     click.option("--seeds", type=click.IntRange(1, MAX_SEEDS), default=ProveOptions.seeds, show_default=True,
-                 metavar="N", help="Ask Z3 with so many seeds. For a claim, each has to prove every condition."),
+                 metavar="N", help="Run Z3 with N seeds. For a claim, each must prove every verification condition."),
     click.option("--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",
-                 help="For claims: the most time for one condition and seed; what takes longer is open."),
+                 help="For claims: the time limit for each verification condition and seed; then it is open."),
     click.option("--traces", "folder", type=click.Path(path_type=Path), metavar="FOLDER",
-                 help="For claims: write each refuting run into this folder, as the trace ID.json."),
+                 help="For claims: write each counterexample into this folder, as the trace ID.json."),
     click.option("--formulas", is_flag=True,
                  help="For claims: also print the goals and the invariants as Z3 gets them."),
     click.option("--smt2", metavar="DIR",
@@ -60,8 +60,8 @@ def prove(
 ) -> int:  # fmt: skip
     """Prove an algorithm, or claims of the papers, for any number of processes and messages.
 
-    MODEL is a built-in name or path/to/file.py:Class; precede finds the invariant by itself. The answer is proved (exit
-    code 0), violated (11, 12 or 13), open (3), or outside the subset of Python that is understood (150).
+    MODEL is a built-in name or path/to/file.py:Class; precede finds the invariant by itself. The result is proved (exit
+    code 0), violated (11, 12 or 13), open (3), or outside the supported subset of Python (150).
 
     CLAIM is an id such as C-KS-T4, whose proof was written by hand. All claims are decided when nothing is named. The
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.

@@ -110,8 +110,7 @@ class Child:
         limit = _get_time_limit()
         timeout = PING_TIMEOUT_AFTER_LIMIT
         ping_at = None if limit is None else time.monotonic() + limit + timeout
-        received_at_ping: int | None = None
-        """How many bytes the child had sent before the last ping."""
+        received_at_ping: int | None = None  # how many bytes the child had sent before the last ping
         while True:
             left = 1e6 if ping_at is None else max(0.0, ping_at - time.monotonic())
             arrived = signal.sigtimedwait((*FORWARDED_SIGNALS, signal.SIGCHLD), left)

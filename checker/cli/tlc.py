@@ -17,7 +17,7 @@ from .options import (
     console_for,
     json_option,
     probe_targets,
-    question_options,
+    problem_options,
     time_limit_option,
     trace_option,
     write_json,
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from precede.checker.tlc.manifest_runs import EntryResult
 
 tlc_options = apply_options(
-    question_options,
+    problem_options,
     click.option("--generate", is_flag=True,
                  help="Generate the module from the Python model, as for every model that has none in tla/."),
     click.option("--spec", type=click.Path(path_type=Path), metavar="FILE", help="Use this TLA+ module of your own."),
@@ -40,8 +40,7 @@ tlc_options = apply_options(
     click.option("--workers", default=TlcOptions.workers, show_default=True, metavar="N",
                  help="TLC's worker threads; with one its counterexample is a shortest one. The bundled TLC checks "
                       "temporal properties with one."),
-    click.option("--states", is_flag=True,
-                 help="Compare the two sets of states, one by one (small bounds)."),
+    click.option("--states", is_flag=True, help="Compare the two sets of states, one by one (small bounds)."),
     click.option("--temporal", is_flag=True,
                  help="Let TLC check the refinement of CausalMulticast, and liveness under fairness, as well."),
     click.option("--symmetry", is_flag=True,
@@ -100,48 +99,39 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
     """Let TLC do the runs of tla/manifest.toml, and compare verdict, states, transitions, depth and the length of
     counterexamples with the manifest and with precede.
 
-    Some of them only: by the name of a run, by a model, or by a size: small, large, fails. The time limit is that of
-    one run. Each run is shown as soon as it is decided; Ctrl-C ends at once. The exit code is 0 when all is as
+    Arguments select runs by name, by model, or by size: small, large, fails. The time limit applies to each single
+    run. Each run is shown as soon as it is decided; Ctrl-C ends at once. The exit code is 0 when all is as
     expected, 1 when something is not, 3 when a run is incomplete or missing.
     """
     probe_targets(json_target)
     from precede.checker.core.report import format_table
     from precede.checker.support.java import find_jar, find_java
+    from precede.checker.tlc import manifest_runs
     from precede.checker.tlc.manifest import read_manifest
-    from precede.checker.tlc.manifest_runs import (
-        COLUMN_TITLES,
-        NUMERIC_COLUMNS,
-        compute_column_widths,
-        exit_code,
-        format_row,
-        run_entry,
-        runs_json,
-        select_runs,
-    )
 
-    runs = select_runs(read_manifest(), wanted)
+    runs = manifest_runs.select_runs(read_manifest(), wanted)
     find_java(), find_jar()
     outcomes: list[EntryResult] = []
     interrupted = ""
     out = console_for(json_target)
-    columns = compute_column_widths(runs)
+    columns = manifest_runs.compute_column_widths(runs)
 
     def print_row(cells: Sequence[str]) -> None:
-        out.print(format_table([cells], right=NUMERIC_COLUMNS, widths=columns)[0])
+        out.print(format_table([cells], right=manifest_runs.NUMERIC_COLUMNS, widths=columns)[0])
         out.file.flush()  # into a pipe or a file as well
 
-    print_row(COLUMN_TITLES)
+    print_row(manifest_runs.COLUMN_TITLES)
     try:
         for number, run in enumerate(runs, 1):
             with ProgressLine() as progress:
                 progress.update(f"{number} of {len(runs)}: {run.name}")
-                outcomes.append(run_entry(run, time_limit))
-            print_row(format_row(outcomes[-1]))
+                outcomes.append(manifest_runs.run_entry(run, time_limit))
+            print_row(manifest_runs.format_row(outcomes[-1]))
     except KeyboardInterrupt:
         interrupted = f"; interrupted in {run.name}"
     finally:  # report the finished runs in any case
         unexpected = sum(bool(outcome.differences) for outcome in outcomes)
         done = f"{len(outcomes)} of {len(runs)} runs done, {len(outcomes) - unexpected} as expected"
         out.print(f"\n{done}{interrupted}")
-        write_json(json_target, runs_json(outcomes))
-    return exit_code(outcomes, len(runs))
+        write_json(json_target, manifest_runs.runs_json(outcomes))
+    return manifest_runs.exit_code(outcomes, len(runs))

@@ -1,28 +1,37 @@
-"""`precede trace`: show, draw, replay, validate or shrink a recorded run, or write it as a scenario."""
+"""`precede trace`: show, draw, replay, validate, shrink, export or import recorded runs, or write them as pages."""
 
 from __future__ import annotations
 
 from pathlib import Path
+from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.core.problem import Problem, build_problem
 from precede.checker.core.programs import Program
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
+from precede.checker.support.progress import ProgressLine
+from . import completion
 from .options import (
     STDOUT,
     Seconds,
     json_option,
     model_option,
     probe_targets,
+    system_options,
     time_limit_option,
     trace_file,
     write_json,
+    write_output,
 )
 from .programs import inputs, takes_program
 from .result_output import report
-from .trace_files import export, import_
-from .trace_pages import gallery, html
+
+if TYPE_CHECKING:
+    from precede.checker.core.loading import LoadedModel
+    from precede.checker.core.trace import Trace
+    from precede.checker.output.viewer.replay import ModelSource
 
 EXPLORE_SECONDS = 20.0
 
@@ -57,10 +66,7 @@ def draw(file: Path, output: str) -> None:
     from precede.checker.core.trace import read_trace
 
     svg = draw_diagram(read_trace(file))
-    if output == STDOUT:
-        click.echo(svg)
-    else:
-        write_text(Path(output), svg)
+    write_output(output, f"{svg}\n" if output == STDOUT else svg)
 
 
 @takes_program()
@@ -98,7 +104,6 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     from precede.checker.core.model_calls import ModelCalls
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import load_trace_model, replay
-    from precede.checker.support.progress import ProgressLine
     from precede.checker.tlc import require_specification
     from precede.checker.tlc.trace_validation import validate_trace
 
@@ -107,11 +112,9 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
     outcome = replay(trace)
     if not outcome.same:
         raise UsageError(f"{file} is not a run of the current model: {outcome.explanation}")
+    calls = ModelCalls(load_trace_model(trace), trace.bounds)
     with ProgressLine() as progress:
-        found = validate_trace(
-            ModelCalls(load_trace_model(trace), trace.bounds), trace.bounds, trace.schedule,
-            time_limit=time_limit, on_progress=progress,
-        )  # fmt: skip
+        found = validate_trace(calls, trace.bounds, trace.schedule, time_limit=time_limit, on_progress=progress)
     write_json(json_target, found.as_json())
     if json_target != STDOUT:
         click.echo(found.explanation)
@@ -144,7 +147,7 @@ def shrink(
     """Make a violating run smaller, and keep it violating the same property.
 
     First, processes, sends, destinations and other events are removed or merged as long as the violation remains. Then
-    all smaller runs are explored. The answer is "proved smallest" if none of them violates the property, and "locally
+    all smaller runs are explored. The result is "proved smallest" if none of them violates the property, and "locally
     minimal" if that search did not finish. Fewer processes count first, then fewer sends, then fewer steps; so the
     result may have more steps than the original.
     """
@@ -152,7 +155,6 @@ def shrink(
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import load_trace_model
     from precede.checker.search.directed.minimization import select_violated_property, shrink_trace
-    from precede.checker.support.progress import ProgressLine
 
     trace = read_trace(file)
     loaded = load_trace_model(trace, model)
@@ -183,14 +185,187 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     trace = read_trace(file)
     text = format_scenario(trace, "FILE" if output == STDOUT else output)
     require_reproduced(trace, text, model)
+    write_output(output, text)
+
+
+FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "python", "tla")
+
+
+@trace.command()
+@trace_file
+@click.option("--to", "format", type=click.Choice(FORMATS), required=True, help="The format.")
+@click.option("-o", "--output", required=True, metavar="FILE", help="The file to write; - is standard output.")
+@click.option("--model", metavar="FILE:CLASS", help="With --to python: your own model, if the trace has one.")
+def export(file: Path, format: str, output: str, model: str | None) -> None:
+    """Write a trace in the format of another tool.
+
+    \b
+    itf      Informal Trace Format, for ITF viewers; `precede trace import` reads it back
+    shiviz   a log with vector clocks, for ShiViz with its default expression
+    mermaid  a sequence diagram
+    dot      a graph, for Graphviz
+    svg      the space-time diagram of `precede trace draw`
+    python   a program that replays the run
+    tla      a module that TLC follows, and beside it its configuration
+    """
+    if output != STDOUT:
+        require_writable(Path(output), "-o")
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.interchange import export
+
+    name = "Trace" if output == STDOUT else Path(output).stem
+    files = export(read_trace(file), format, name, model)
+    (main, text), *others = files.items()
     if output == STDOUT:
         click.echo(text, nl=False)
-    else:
-        write_text(Path(output), text)
+        return
+    if format == "tla" and Path(output).suffix != main:
+        raise UsageError(f"-o {output}: the name of a TLA+ file ends in .tla")
+    write_text(Path(output), text)
+    for suffix, more in others:
+        write_text(Path(output).with_suffix(suffix), more)
 
 
-for command in (html, gallery, export, import_, inputs):
-    trace.add_command(command)
+@trace.command("import")
+@trace_file
+@click.option("-o", "--output", required=True, metavar="x.json", help="The trace to write.")
+@click.option("--model", metavar="NAME", help="The model that the file's states belong to: built in, or your own.")
+@click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
+              help="A reading of that model; may be repeated.")  # fmt: skip
+@click.option("--set", "settings", multiple=True, metavar="NAME=VALUE",
+              help="A parameter of that model; may be repeated.")  # fmt: skip
+@system_options
+def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
+    """Make a trace out of an ITF file, or of what TLC printed (saved in a file) or wrote with -dumpTrace json.
 
+    An ITF file of `precede trace export` needs nothing more. States of one of our specifications (from TLC, Apalache or
+    Quint) need --model and the bounds of the run. In both cases the Python model replays the run, and must
+    reach the states in the file.
+    """
+    require_writable(Path(output), "-o")
+    from precede.checker.core.trace import write_trace
+    from precede.checker.output.interchange.trace_import import import_trace
+
+    def build_import_problem() -> Problem:
+        if model is None:
+            raise UsageError(f"{file}: give --model to say which model these states belong to, and the run's bounds")
+        return build_problem(model, **values)
+
+    trace = import_trace(file, model, build_import_problem)
+    write_trace(trace, Path(output))
+    click.echo(f"{len(trace.steps)} steps of {trace.model}, written to {output}")
+
+
+@takes_program()
+@trace.command()
+@click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path), metavar="FILE...")
+@click.option("-o", "--output", required=True, metavar="x.html", help="The page to write; - is standard output.")
+@model_option
+@click.option("--beside", metavar="MODEL", help="Show the same schedule under this model too, side by side.")
+@click.option("--reading", "readings", multiple=True, metavar="ID", help="A reading of the --beside model.")
+@click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of the --beside model.")
+@click.option(
+    "--max-states",
+    type=click.IntRange(min=0),
+    metavar="N",
+    help="States to branch into; fewer make the page quicker to write.  [default: as many as fit in 1 MB]",
+)
+def html(
+    files: tuple[Path, ...], output: str, model: ModelSource, beside: str | None, readings: tuple[str, ...],
+    settings: tuple[str, ...], max_states: int | None,
+) -> None:  # fmt: skip
+    """Make one page out of traces: play a run, see why a message waits, and try other steps.
+
+    The page is one file that opens from disk and loads nothing. precede runs each trace again to add the statements,
+    the properties and the other steps; a trace of your own model needs --model for that.
+    """
+    if (readings or settings) and beside is None:
+        raise UsageError("--reading and --set describe the second model: name it with --beside MODEL")
+    if output != STDOUT:
+        probe_page(output, "-o")
+    from precede.checker.core.loading import load_model
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.comparison import Side, build_view, display_name, rerun, side_by_side
+    from precede.checker.output.viewer.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
+
+    traces = [read_trace(file) for file in files]
+    second = None if beside is None else load_model(beside, readings, settings)
+    share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
+    documents = []
+    with ProgressLine() as progress:
+        for file, trace in zip(files, traces, strict=True):
+            progress.update(f"{file.name}: exploring the states around the run")
+            if second is None:
+                documents.append(build_view(trace, "", model, *share))
+            else:
+                documents.append(side_by_side(Side(display_name(trace), trace, model), rerun(trace, second), *share))
+            if len(files) > 1:
+                documents[-1]["called"] = f"{file.stem}: {documents[-1]['called']}"
+    for document in documents:
+        if model is not None and document["notExecuted"]:
+            click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
+    text = render_page(documents, documents[0]["called"])
+    write_output(output, text)
+
+
+@trace.command()
+@click.argument("files", nargs=-1, type=click.Path(path_type=Path), metavar="[FILE...]")
+@click.option("-o", "--output", required=True, type=click.Path(path_type=Path), metavar="FOLDER", help="The folder.")
+@click.option("--title", default="Counterexamples and witnesses", show_default=True, help="The title of the gallery.")
+def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
+    """Write a gallery: index.html with chapters, a search and a picture of each run, and a page to play each.
+
+    Without files it shows the runs that come with precede, which refute claims and readings of the papers.
+    """
+    from precede.checker.core.trace import read_trace
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.bundled_traces import bundled_exhibits
+    from precede.checker.output.viewer.comparison import build_view
+    from precede.checker.output.viewer.gallery import Exhibit, render_gallery
+    from precede.checker.output.viewer.notebook import MAX_BRANCH_STATES
+
+    exhibits = [Exhibit(file.stem, read_trace(file), "", "", f"{file.stem}.html") for file in files]
+    if len({file.stem for file in files}) < len(files):
+        raise UsageError("two of the files have the same name, and the pages are called after them")
+    if any(file.stem.lower() == "index" for file in files):
+        raise UsageError("a trace called index would get the page index.html, which is the gallery: rename it")
+    exhibits = exhibits or bundled_exhibits()
+    make_folder(output)
+    with ProgressLine() as progress:
+        for number, exhibit in enumerate(exhibits, 1):
+            progress.update(f"run {number} of {len(exhibits)}: {exhibit.name}")
+            document = build_view(exhibit.trace, ahead=MAX_BRANCH_STATES) | {"exhibit": exhibit.shows}
+            write_text(output / exhibit.page, render_page([document], document["called"]))
+    write_text(output / "index.html", render_gallery(exhibits, title))
+    click.echo(f"{len(exhibits)} runs, written to {output / 'index.html'}")
+
+
+trace.add_command(inputs)
 for command in trace.commands.values():  # click would cut each summary off at the end of the line
     command.short_help = command.get_short_help_str(limit=200)
+
+
+def write_comparison(file: Path, joint: Trace, models: tuple[LoadedModel, LoadedModel], explanation: str) -> None:
+    """Write the page of a run of `precede compare`, whose last step shows the difference in `explanation`."""
+    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer.comparison import build_comparison
+
+    document = build_comparison(joint, models, explanation)
+    write_text(file, render_page([document], document["called"]))
+
+
+def probe_page(file: str, option: str) -> None:
+    """Raise a PrecedeError before a long run if the file has no HTML suffix or cannot be written."""
+    if Path(file).suffix.lower() not in ("", ".html", ".htm") or file == STDOUT:
+        raise UsageError(f"{option} {file}: the page is HTML; name a file that ends in .html")
+    require_writable(Path(file), option)
+
+
+def make_folder(output: Path) -> None:
+    """Make the folder that -o names, and check that its index can be written. Raises EnvironmentProblem."""
+    try:
+        output.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise EnvironmentProblem(f"-o {output}: cannot be made: {error.strerror}") from None
+    require_writable(output / "index.html", "-o")

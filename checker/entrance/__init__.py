@@ -20,7 +20,7 @@ from precede.checker.support.hooks import html_renderers
 from precede.checker.support.version import VERSION as __version__
 
 if TYPE_CHECKING:
-    from precede.checker.analyses.cross_check.result import CrossCheck
+    from precede.checker.analyses.cross_check import CrossCheck
     from precede.checker.api.exploration import explore
     from precede.checker.api.log_audit import audit
     from precede.checker.api.model_check import check
@@ -60,7 +60,7 @@ _MODULES = {
     "AuditResult": "audit.result",
     "Bounds": "core.bounds",
     "Checked": "api.results",
-    "CrossCheck": "analyses.cross_check.result",
+    "CrossCheck": "analyses.cross_check",
     "QueryResult": "spark.explore.query_result",
     "SimulationResult": "simulation.local_runs",
     "StopReason": "support.stop_reason",

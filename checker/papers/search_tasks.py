@@ -150,7 +150,7 @@ class StarvationTask:
 
     def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
         """Measure. The outcomes are "silence ends", "others cannot prolong it" and "rounds with K sends" for each K."""
-        from precede.checker.analyses.starvation.starvation import measure_starvation
+        from precede.checker.analyses.starvation import measure_starvation
 
         found = measure_starvation(self.problem.calls, self.later, on_progress=context.show_progress)
         outcomes = {

@@ -1,9 +1,15 @@
-"""Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states."""
+"""Cross-checks precede against TLC: compares their verdicts and counts, and their sets of reachable states.
+
+Under TLC's symmetry reduction the processes are TLA+ model values, so its output distinguishes a process from a number.
+precede's states do not, so they stay unreduced: all permutations of TLC's states together must equal precede's states.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
+from itertools import permutations
 from pathlib import Path
 from typing import NamedTuple
 
@@ -13,7 +19,7 @@ from precede.checker.search.explicit.decoding import FullState
 from precede.checker.support.errors import EnvironmentProblem
 from .mapping import TlaState, map_state
 from .result import TlcResult
-from .values import TlaParseError, format_value, parse_state
+from .values import Function, Process, TlaParseError, Value, format_value, function, parse_state
 
 MAX_EXAMPLES = 3
 FrozenTlaState = frozenset[tuple[str, object]]
@@ -44,9 +50,9 @@ class StateSetComparison:
     examples_tlc: tuple[TlaState, ...]
     orbits: int | None = None
     kept: int | None = None
-    strays_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    exclusive_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
     """All states that only precede reaches."""
-    strays_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    exclusive_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
     run_ours: tuple[str, ...] | None = None
     """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
     run_tlc: tuple[str, ...] | None = None
@@ -84,7 +90,7 @@ def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
     empty = result.complete and result.verdict == "incomplete" and any(p.empty for p in result.properties)
     if tlc.verdict != "holds" or not empty:
         return tlc
-    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), judges_nothing=True)
+    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), is_vacuous=True)
 
 
 def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, comparable: bool) -> ComparisonRow:
@@ -108,17 +114,15 @@ def compare_state_sets(
 ) -> StateSetComparison:
     """Compare two sets of TLA+ states element by element."""
     mapped = set(map(freeze_state, ours))
-    missing = set(mapped)
-    only_tlc = set()
-    for tla_state in map(freeze_state, tlc_states):
-        if tla_state in mapped:
-            missing.discard(tla_state)
+    missing, extra = set(mapped), set()
+    for state in map(freeze_state, tlc_states):  # one at a time, to keep only one copy of the common states
+        if state in mapped:
+            missing.discard(state)
         else:
-            only_tlc.add(tla_state)
-    return StateSetComparison(
-        len(mapped) - len(missing), len(missing), len(only_tlc), _pick_examples(missing), _pick_examples(only_tlc),
-        *orbits, strays_ours=frozenset(missing), strays_tlc=frozenset(only_tlc),
-    )  # fmt: skip
+            extra.add(state)
+    counts = len(mapped) - len(missing), len(missing), len(extra)
+    examples = _pick_examples(missing), _pick_examples(extra)
+    return StateSetComparison(*counts, *examples, *orbits, frozenset(missing), frozenset(extra))
 
 
 def read_dump(path: Path) -> Iterator[TlaState]:
@@ -148,9 +152,46 @@ def freeze_state(tla_state: TlaState) -> FrozenTlaState:
 
 def _pick_examples(states: set[FrozenTlaState]) -> tuple[TlaState, ...]:
     """Return the few states with the shortest text, deterministically."""
-    texts = {
-        tla_state: " ".join(f"{name} = {format_value(value)}" for name, value in sorted(tla_state))
-        for tla_state in states
-    }
-    first = sorted(texts, key=lambda tla_state: (len(texts[tla_state]), texts[tla_state]))[:MAX_EXAMPLES]
-    return tuple(dict(tla_state) for tla_state in first)
+    texts = {state: " ".join(f"{name} = {format_value(value)}" for name, value in sorted(state)) for state in states}
+    return tuple(map(dict, sorted(texts, key=lambda state: (len(texts[state]), texts[state]))[:MAX_EXAMPLES]))
+
+
+def iter_permutations(tla_state: TlaState) -> Iterator[TlaState]:
+    """Yield the state under every numbering of its model values, p1 = 1, ... first; or itself if it has none."""
+    if not isinstance(tla_state["past"], Function):
+        yield tla_state
+        return
+    for permute in _all_numberings(len(tla_state["past"].pairs)):
+        yield {name: permute(value) for name, value in tla_state.items()}
+
+
+@lru_cache(maxsize=8)
+def _all_numberings(processes: int) -> tuple[Callable[[Value], Value], ...]:
+    return tuple(_build_numbering(numbers) for numbers in permutations(range(1, processes + 1)))
+
+
+def _build_numbering(numbers: Sequence[int]) -> Callable[[Value], Value]:
+    """Return a function that replaces p1 by `numbers[0]`, and so on, and functions on 1..n by tuples."""
+
+    @lru_cache(maxsize=100_000)
+    def substitute(value: Value) -> Value:
+        if isinstance(value, Process):
+            return numbers[value.number - 1]
+        if isinstance(value, (tuple, frozenset)):
+            return type(value)(map(substitute, value))
+        if isinstance(value, Function):
+            return function((substitute(argument), substitute(part)) for argument, part in value.pairs)
+        return value
+
+    return substitute
+
+
+def compare_orbits(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
+    """Compare precede's states with all permutations of the states in TLC's dump file, as sets."""
+    kept = 0
+    orbits: set[frozenset[FrozenTlaState]] = set()
+    for tla_state in read_dump(dump):
+        kept += 1
+        orbits.add(frozenset(freeze_state(named) for named in iter_permutations(tla_state)))
+    permuted: Iterator[TlaState] = (dict(tla_state) for orbit in orbits for tla_state in orbit)
+    return compare_state_sets((map_state(model, state, channel) for state in ours), permuted, (len(orbits), kept))

@@ -1,5 +1,4 @@
-"""Translates a verification problem into TLC's input: the TLA+ modules, and a .cfg file with constants and
-invariants."""
+"""Translates a verification problem into TLC's input: TLA+ modules, and a .cfg file with constants and invariants."""
 
 from __future__ import annotations
 
@@ -8,16 +7,11 @@ from importlib import resources
 from pathlib import Path
 from typing import Any
 
+from precede.checker.core import tla_specs
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.tla_specs import (
-    CUSTOM_SOURCES,
-    SPEC_MODULES,
-    collect_definitions,
-    readings_to_constants,
-    settings_to_constants,
-)
+from precede.checker.core.tla_specs import SPEC_MODULES, collect_definitions
 from precede.checker.support.errors import UsageError
 
 INVARIANTS = {
@@ -103,6 +97,7 @@ def format_configuration(
     With `symmetry` the processes are model values, and TLC identifies states that differ by a permutation of them.
     """
     names = [f"p{n}" if symmetry else str(n) for n in range(1, bounds.processes + 1)]
+    parameters = tla_specs.settings_to_constants(model, settings)
     constants = {
         **({name: name for name in names} if symmetry else {}),
         "Procs": f"{{{', '.join(names)}}}",
@@ -112,8 +107,8 @@ def format_configuration(
         "Groups": _format_constant(bounds.groups, names),
         "Channel": f'"{bounds.channel}"',
         "Self": f'"{bounds.self_addressed}"',
-        **{name: _format_constant(value, names) for name, value in settings_to_constants(model, settings).items()},
-        **{name: f'"{letter}"' for name, letter in readings_to_constants(model, readings).items()},
+        **{name: _format_constant(value, names) for name, value in parameters.items()},
+        **{name: f'"{letter}"' for name, letter in tla_specs.readings_to_constants(model, readings).items()},
     }
     lines = ["SPECIFICATION Spec", "CONSTANTS", *(f"    {name} = {value}" for name, value in constants.items())]
     if invariants:
@@ -139,6 +134,6 @@ def write_specification(folder: Path, model: str, cfg: str) -> None:
     for source in resources.files("precede.tla").iterdir():
         if source.name.endswith(".tla"):
             (folder / source.name).write_text(source.read_text(encoding="utf-8"), encoding="utf-8")
-    for name, text in CUSTOM_SOURCES.items():
+    for name, text in tla_specs.CUSTOM_SOURCES.items():
         (folder / f"{name}.tla").write_text(text, encoding="utf-8")
     (folder / f"{SPEC_MODULES[model]}.cfg").write_text(cfg, encoding="utf-8")

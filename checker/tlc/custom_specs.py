@@ -14,11 +14,9 @@ from precede.checker.core.tla_specs import GENERATED_MARKER as GENERATED_MARKER
 from precede.checker.support.errors import SpecificationError
 from precede.checker.support.files import read_bytes
 from . import mapping
-from .state_mappings import STATE_MAPPINGS
-from .value_mapping import StateMapping, TlaState, get_fields, map_value
+from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, get_fields, map_value
 
 MAX_MODULE_BYTES = 2**22
-"""Bytes of one module, at most."""
 MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
 IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)
 VARIABLES_CLAUSE = re.compile(r"\bVARIABLES?\s+(\w+(?:\s*,\s*\w+)*)")
@@ -33,9 +31,8 @@ RESERVED_NAMES = re.compile(
 def variable_name(field: str) -> str:
     """Return the TLA+ variable for a field of a model state: its name, plus an underscore if that is taken."""
     name = re.sub(r"\W", lambda letter: f"u{ord(letter[0]):x}", field, flags=re.ASCII)
-    return (
-        f"{name}_" if RESERVED_NAMES.fullmatch(name) or name in tla_specs.collect_definitions("CausalSystem") else name
-    )
+    is_taken = RESERVED_NAMES.fullmatch(name) or name in tla_specs.collect_definitions("CausalSystem")
+    return f"{name}_" if is_taken else name
 
 
 def read_modules(path: Path) -> dict[str, str]:
@@ -75,12 +72,7 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
         own = variables - {"past", "network", "held", "events"}
         return {n: map_value(x) for field, x in parts.items() for n in (field, variable_name(field)) if n in own}
 
-    tables: list[dict[str, Any]] = [
-        tla_specs.SPEC_MODULES,
-        tla_specs.CUSTOM_SOURCES,
-        tla_specs.CUSTOM_CLASSES,
-        STATE_MAPPINGS,
-    ]
+    tables: list[Any] = [tla_specs.SPEC_MODULES, tla_specs.CUSTOM_SOURCES, tla_specs.CUSTOM_CLASSES, STATE_MAPPINGS]
     before = [dict(table) for table in tables]
     try:
         if model not in tla_specs.SPEC_MODULES or GENERATED_MARKER in modules[name]:
@@ -88,10 +80,8 @@ def use_specification(loaded: LoadedModel, modules: Mapping[str, str]) -> Iterat
         tla_specs.SPEC_MODULES[model], tla_specs.CUSTOM_CLASSES[model] = name, type(loaded.model)
         tla_specs.CUSTOM_SOURCES.update(modules)
         _clear_caches()
-        if tla_specs.WORKLOAD_MODULE not in tla_specs.list_extended_modules(name) or not {
-            "Spec",
-            "TypeOK",
-        } <= tla_specs.collect_definitions(name):
+        extends_base = tla_specs.WORKLOAD_MODULE in tla_specs.list_extended_modules(name)
+        if not extends_base or not {"Spec", "TypeOK"} <= tla_specs.collect_definitions(name):
             raise SpecificationError(
                 f"the module {name} must extend CausalSystem or CausalTransport, and define Spec and TypeOK: "
                 "`precede tlc null --write-spec FOLDER` writes a small one to start from"

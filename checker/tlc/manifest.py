@@ -99,9 +99,6 @@ def _parse_entry(entry: Mapping[str, Any]) -> ManifestEntry:
         raise SpecificationError(f"manifest.toml, run {name}: {', '.join(unknown)} is not known")
     if entry.get("size") not in SIZES or entry.get("model") not in SPEC_MODULES:
         raise SpecificationError(f"manifest.toml, run {name}: size or model is missing or not known")
-    model = entry["model"]
-    readings = tuple(entry.get("readings", ()))
-    settings = tuple(entry.get("set", ()))
     bounds = Bounds(
         processes=entry["processes"],
         sends=entry["sends"],
@@ -114,18 +111,14 @@ def _parse_entry(entry: Mapping[str, Any]) -> ManifestEntry:
     return ManifestEntry(
         name=name,
         size=entry["size"],
-        model=model,
-        readings=readings,
-        settings=settings,
+        model=entry["model"],
+        readings=tuple(entry.get("readings", ())),
+        settings=tuple(entry.get("set", ())),
         bounds=bounds,
-        properties=tuple(entry.get("properties", load_model(model).model.claims)),
+        properties=tuple(entry.get("properties", load_model(entry["model"]).model.claims)),
         temporal=tuple(entry.get("temporal", ())),
         verdict=entry.get("verdict", "violated" if "violated" in entry else "holds"),
-        violated=entry.get("violated"),
-        length=entry.get("length"),
-        states=entry.get("states"),
-        transitions=entry.get("transitions"),
-        depth=entry.get("depth"),
+        **{key: entry.get(key) for key in ("violated", "length", "states", "transitions", "depth")},
     )
 
 

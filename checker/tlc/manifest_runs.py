@@ -81,9 +81,8 @@ def run_entry(
     raise_if_interrupted(tlc_result.stopped)
     calls = ModelCalls(loaded, run.bounds)
     properties = select_properties(run.properties, loaded.model, run.model)
-    own_result = model_check(
-        Problem(calls, run.bounds, properties, search=STATE_SEARCH, limits=Limits(seconds=time_limit)), on_progress
-    )
+    problem = Problem(calls, run.bounds, properties, search=STATE_SEARCH, limits=Limits(seconds=time_limit))
+    own_result = model_check(problem, on_progress)
     raise_if_interrupted(own_result.stopped)
     tlc_result = align_vacuity(own_result, tlc_result)
     incomplete = []
@@ -92,10 +91,9 @@ def run_entry(
     if own_result.verdict == "incomplete":
         incomplete.append(f"precede is incomplete: {explain_incomplete(own_result)}")
     rows = compare_results(own_result, tlc_result)
-    differences = [f"{row.what}: precede {row.ours}, TLC {row.tlc}" for row in rows if row.equal is False]
-    return EntryResult(
-        run, tlc_result, (*incomplete, *_diff_with_manifest(run, tlc_result), *differences), tuple(incomplete)
-    )
+    differences = [*incomplete, *_diff_with_manifest(run, tlc_result)]
+    differences += [f"{row.what}: precede {row.ours}, TLC {row.tlc}" for row in rows if row.equal is False]
+    return EntryResult(run, tlc_result, tuple(differences), tuple(incomplete))
 
 
 def _diff_with_manifest(run: ManifestEntry, found: TlcResult) -> Iterator[str]:

@@ -25,11 +25,8 @@ from precede.checker.core.tla_specs import get_model_class
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit
 from precede.checker.support.errors import SpecificationError
 from precede.models import Packet
-from .state_mappings import STATE_MAPPINGS
-from .value_mapping import StateMapping as StateMapping
-from .value_mapping import TlaState as TlaState
-from .value_mapping import map_message as map_message
-from .value_mapping import map_value as map_value
+from .state_mappings import STATE_MAPPINGS, StateMapping, map_message
+from .state_mappings import TlaState as TlaState
 from .values import Function, Value, record
 
 ORDERED_CHANNELS = ("fifo", "fifo-delivery", "fifo-arrival")
@@ -40,28 +37,21 @@ def map_state(model: str, state: FullState, channel: str = "unordered") -> TlaSt
     """Return the values of all variables of the specification of `model` in this global state."""
     mapping, count = get_state_mapping(model), len(state.locals)
     mapped = [mapping.variables(local) for local, *_ in state.locals]
-    variables = {
+    variables: TlaState = {
         **{name: tuple(local_variables[name] for local_variables in mapped) for name in mapped[0]},
         "past": tuple(map_past(past) for _, past, *_ in state.locals),
     }
     if get_model_class(model).semantic:
         variables["events"] = tuple(tuple(map(_map_event, past.events)) for _, past, *_ in state.locals)
     if get_model_class(model).direct:
-        return {
-            **variables,
-            "network": frozenset(_map_direct_packet(model, transit, count) for transit in state.transit),
-        }
+        return variables | {"network": frozenset(_map_direct_packet(model, packet, count) for packet in state.transit)}
     held = tuple(frozenset(map_sent(sent) for sent in held) for _, _, held, _ in state.locals)
-    return {
-        **variables,
-        "held": held,
-        "network": _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS),
-    }
+    network = _map_channels(model, state.transit, count, channel in ORDERED_CHANNELS)
+    return variables | {"held": held, "network": network}
 
 
 def get_state_mapping(model: str) -> StateMapping:
     """Return the state mapping of `model`, or the default one."""
-
     return STATE_MAPPINGS.get(model, StateMapping())
 
 
@@ -103,9 +93,8 @@ def _map_packet(model: str, transit: PacketInTransit, processes: int) -> Functio
 def _map_channels(model: str, transits: Sequence[PacketInTransit], processes: int, queues: bool) -> Value:
     between: dict[tuple[int, int], list[Value]] = {}
     for transit in transits:
-        between.setdefault((transit.packet.sender, transit.packet.to), []).append(
-            _map_packet(model, transit, processes)
-        )
+        ends = transit.packet.sender, transit.packet.to
+        between.setdefault(ends, []).append(_map_packet(model, transit, processes))
     if not queues and any(len(set(packets)) < len(packets) for packets in between.values()):
         raise SpecificationError(
             f"two equal packets of {model} are in transit, which its specification takes for one: compare the states "

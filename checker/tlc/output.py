@@ -2,15 +2,100 @@
 
 The message codes are those of TLC's class tlc2.output.EC; they are the same in versions 2.15 to 2.19. If a newer
 version also names the violated temporal formulas, the parser uses these names.
+The messages of -coverage say how often each action of the specification was taken.
 """
 
 from __future__ import annotations
 
 import re
+from collections import Counter
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from itertools import takewhile
+from typing import NamedTuple
 
-from .coverage import CoverageEntry, parse_coverage_entry
+from precede.checker.core.tla_specs import read_module
 from .values import TlaParseError, Value, parse_state
+
+COVERAGE_LINE = re.compile(
+    r"<(?P<name>\w+) line (?P<line>\d+), col \d+ to line \d+, col \d+ of module (?P<module>\w+)"
+    r"(?: \((?P<place>\d+ \d+ \d+ \d+)\))?>: (?P<distinct>\d+):(?P<taken>\d+)"
+)
+QUANTIFIER = re.compile(r"\\E [^:]*:(?![:>])")
+APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
+
+
+class ActionCount(NamedTuple):
+    """How often an action was taken, and how many states it was the first to reach; None: not counted."""
+
+    action: str
+    taken: int | None
+    states: int | None
+    never: bool
+
+
+class CoverageEntry(NamedTuple):
+    """One line of the coverage report: an action or a disjunct of it, the states it reached first, and its steps."""
+
+    action: str
+    distinct: int
+    taken: int
+
+
+def parse_coverage_entry(text: str) -> CoverageEntry | None:
+    """Parse TLC's coverage message for one action or the initial predicate; None for any other message."""
+    found = COVERAGE_LINE.search(text)
+    if found is None:
+        return None
+    lines = read_module(found["module"]).splitlines()
+    if found["place"]:
+        body = _source_span(lines, *map(int, found["place"].split()))
+    else:
+        body = _definition_body(lines[int(found["line"]) - 1 :])
+    return CoverageEntry(_applied_operator(body) or found["name"], int(found["distinct"]), int(found["taken"]))
+
+
+def sum_action_counts(
+    reports: Iterable[CoverageEntry], *, counts_states: bool, counts_steps: bool
+) -> tuple[ActionCount, ...]:
+    """Add up the entries of each action, in TLC's order.
+
+    A random simulation does not count states. When TLC checks fairness, it also evaluates an action to see whether it
+    is enabled, so its count is not the number of steps.
+    """
+    distinct, taken = Counter[str](), Counter[str]()
+    for report in reports:
+        distinct[report.action] += report.distinct
+        taken[report.action] += report.taken
+    return tuple(
+        ActionCount(name, taken[name] if counts_steps else None, distinct[name] if counts_states else None, not times)
+        for name, times in taken.items()
+    )
+
+
+def _source_span(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
+    """Return the text between two source locations of a module, the last one included."""
+    part = list(lines[line - 1 : last_line])
+    if part:
+        part[-1] = part[-1][:last_column]
+        part[0] = part[0][column - 1 :]
+    return " ".join(part)
+
+
+def _definition_body(lines: Sequence[str]) -> str:
+    """Return the body of the definition that starts on the first of these lines, up to an empty line."""
+    body = " ".join(takewhile(str.strip, lines))
+    return body.partition("==")[2]
+
+
+def _applied_operator(text: str) -> str | None:
+    """Return the operator if the text is one application under existential quantifiers; else None."""
+    text = " ".join(text.split()).removeprefix("\\/ ")
+    while quantifier := QUANTIFIER.match(text):
+        text = text[quantifier.end() :].strip()
+    applied = APPLICATION.fullmatch(text)
+    return applied[1] if applied else None
+
 
 MESSAGE_START = re.compile(r"@!@!@STARTMSG (\d+):(\d+) @!@!@")
 MESSAGE_END = re.compile(r"@!@!@ENDMSG (\d+) @!@!@")
@@ -118,7 +203,7 @@ class TlcOutput:
         elif number == COVERAGE_STARTS:
             self.coverage.clear()
         elif number in COVERAGE:
-            self.coverage.extend(report for report in (parse_coverage_entry(text),) if report)
+            self.coverage.extend(filter(None, [parse_coverage_entry(text)]))
         elif severity in ERROR_SEVERITIES and number not in BEHAVIOUR_FOLLOWS:
             self.out_of_memory |= number in OUT_OF_MEMORY or "OutOfMemoryError" in text
             self.errors.append(" ".join(text.split()))

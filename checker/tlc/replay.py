@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
@@ -10,8 +11,8 @@ from precede.checker.core.result import Event, Schedule
 from precede.checker.core.semantics import Run
 from precede.checker.search.explicit.decoding import FullState, PacketInTransit
 from precede.checker.support.errors import SpecificationError
+from .comparison import iter_permutations
 from .mapping import TlaState, map_state
-from .symmetry import iter_permutations
 
 
 def trace_to_schedule(
@@ -23,7 +24,7 @@ def trace_to_schedule(
     of processes. Raises SpecificationError if the Python model cannot take one of TLC's steps.
     """
     run = Run(calls, bounds)
-    if image_of_run(run) not in iter_permutations(trace[0]):
+    if map_run_state(run) not in iter_permutations(trace[0]):
         raise SpecificationError(f"TLC's initial state is not that {_mismatch_hint(calls)}")
     events: list[Event] = []
     for target in [*trace[1:], *([] if loop is None else [trace[loop]])]:
@@ -36,12 +37,10 @@ def replay_prefix(calls: ModelCalls, bounds: Bounds, trace: Sequence[TlaState]) 
     """Return the schedule for the longest prefix of `trace` that the Python model can follow."""
     run = Run(calls, bounds)
     events: list[Event] = []
-    try:
+    with suppress(SpecificationError):
         for target in trace[1:]:
             event, run = _find_step(run, target, len(events) + 1)
             events.append(event)
-    except SpecificationError:
-        pass
     return tuple(events)
 
 
@@ -51,7 +50,7 @@ def _find_step(run: Run, target: TlaState, number: int) -> tuple[Event, Run]:
     for event in run.enabled():
         after = run.branch()
         after.apply(event)
-        if image_of_run(after) in targets:
+        if map_run_state(after) in targets:
             return event, after
     raise SpecificationError(f"step {number} of TLC's counterexample is no step {_mismatch_hint(run.calls)}")
 
@@ -60,7 +59,7 @@ def _mismatch_hint(calls: ModelCalls) -> str:
     return f"of the Python model {calls.loaded.name}: compare them with --states"
 
 
-def image_of_run(run: Run) -> TlaState:
+def map_run_state(run: Run) -> TlaState:
     """Return the state that a run has reached, as the variables of the model's specification."""
     return map_state(run.calls.loaded.name, get_full_state(run), run.bounds.channel)
 

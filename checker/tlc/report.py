@@ -8,7 +8,7 @@ from precede.checker.core.report import STYLES, describe_bounds, format_readings
 from precede.checker.core.result import Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from .comparison import StateSetComparison, compare_results
-from .coverage import ActionCount
+from .output import ActionCount
 from .result import TlcResult
 from .values import format_value
 
@@ -17,7 +17,7 @@ def format_remarks(tlc: TlcResult) -> list[Text]:
     """Format the notes on temporal formulas and symmetry reduction, and the coverage table."""
     lines = []
     if tlc.temporal:
-        lines.append(Text(f"temporal formulas that TLC judged as well: {', '.join(tlc.temporal)}"))
+        lines.append(Text(f"temporal formulas that TLC checked as well: {', '.join(tlc.temporal)}"))
     if tlc.symmetry:
         lines.append(Text("of states that differ in the names of processes only, TLC keeps and counts one"))
     if tlc.coverage is not None:
@@ -50,9 +50,7 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
     readings = " ".join(f"{id}{letter}" for id, letter in tlc.readings.items())
     runs = describe_bounds(tlc.bounds)
     title = f"{tlc.model}, readings {readings}" if readings else tlc.model
-    lines = [
-        Text(f"{title}: {tlc.version or 'TLC'}, {walks:,} random walks of at most {depth:,} steps, seed {seed}"),
-    ]
+    lines = [Text(f"{title}: {tlc.version or 'TLC'}, {walks:,} random walks of at most {depth:,} steps, seed {seed}")]
     if tlc.verdict == "violated":
         sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
     else:
@@ -74,7 +72,7 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
 REPLAY_MESSAGES = {
     "there": "the Python model takes the same steps, and {property} is violated there too",
     "gone": "the Python model takes the same steps, and {property} is not violated there",
-    "not judged": "the Python model takes the same steps; {property} could not be judged there",
+    "not judged": "the Python model takes the same steps; {property} could not be evaluated there",
 }
 
 
@@ -84,7 +82,6 @@ def _format_action_count(count: ActionCount, name: str) -> str:
 
 def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | None = None) -> list[Text]:
     """Format precede's result and TLC's side by side, and mark their differences."""
-
     rows = [["", "precede", "TLC", ""]]
     for row in compare_results(ours, tlc):
         agreement = "not comparable" if row.equal is None else "equal" if row.equal else "different"
@@ -109,7 +106,6 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
 
 def format_state_sets(sets: StateSetComparison) -> list[Text]:
     """Format the comparison of the two state sets, with the first few states that are in only one."""
-
     verdict = "the same states, one by one" if sets.equal else "the sets of states differ"
     counts = f"{sets.common:,} in both, {sets.only_ours:,} only in precede, {sets.only_tlc:,} only in TLC"
     if sets.orbits is not None:

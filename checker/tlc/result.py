@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
 from .configuration import formula_to_property
-from .coverage import ActionCount
+from .output import ActionCount
 from .values import Value
 
 LIVENESS_FORMULA = "EveryMessageIsDelivered"
@@ -54,13 +54,13 @@ class TlcResult:
     symmetry: bool = False
     simulation: Simulation | None = None
     coverage: tuple[ActionCount, ...] | None = None
-    judges_nothing: bool = False
+    is_vacuous: bool = False
     """Whether the verdict is incomplete because the runs, although fully explored, exercised no property."""
 
     @property
     def complete(self) -> bool:
         """Whether the whole bound was explored."""
-        return self.verdict == "holds" or self.judges_nothing
+        return self.verdict == "holds" or self.is_vacuous
 
     @property
     def violated_property(self) -> str | None:

@@ -1,5 +1,4 @@
-"""Runs TLC on a verification problem: writes its input, builds the command line, and converts its output to a
-result."""
+"""Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result."""
 
 from __future__ import annotations
 
@@ -9,15 +8,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
+from precede.checker.core import tla_specs
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.properties import UserProperty
-from precede.checker.core.tla_specs import (
-    SPEC_MODULES,
-    collect_definitions,
-    get_model_class,
-    require_expressible,
-    require_symmetry,
-)
+from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible, require_symmetry
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.java import find_jar, find_java, supports_parallel_liveness
 from .configuration import (
@@ -28,8 +22,7 @@ from .configuration import (
     select_invariants,
     write_specification,
 )
-from .coverage import ActionCount, sum_action_counts
-from .output import TlcOutput
+from .output import TlcOutput, sum_action_counts
 from .process import OnProgress, TlcProcess, diagnose_incomplete
 from .result import LIVENESS_FORMULA, Simulation, TlcResult
 
@@ -80,18 +73,16 @@ def run_tlc(
     if temporal and not supports_parallel_liveness(jar):
         workers = 1
     invariants = select_invariants(model, properties) if judge else ()
+    cfg = format_configuration(
+        model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
+    )
+    options = [*(GRAPH_OPTIONS if graph else ()), *(COVERAGE_OPTIONS if coverage else ())]
+    options += [] if simulate is None else simulation_options(simulate)
     try:
         with tempfile.TemporaryDirectory(prefix="precede-tlc-") as name:
             folder = Path(name)
-            cfg = format_configuration(
-                model, readings, bounds, invariants, settings=settings, temporal=temporal, symmetry=symmetry
-            )
             write_specification(folder, model, cfg)
-            options = [*(GRAPH_OPTIONS if graph else ()), *(COVERAGE_OPTIONS if coverage else ())]
-            options += [] if simulate is None else simulation_options(simulate)
-            command = build_tlc_command(
-                java, jar, folder, SPEC_MODULES[model], workers, memory, dump is not None, options
-            )
+            command = build_tlc_command(java, jar, folder, SPEC_MODULES[model], workers, memory, bool(dump), options)
             child = TlcProcess(time_limit, on_progress)
             child.run(command, folder)
             if dump is not None and child.finished:
@@ -108,6 +99,8 @@ def run_tlc(
     is_vacuous = stopped is None and violated is None and (output.generated or 0) <= 1
     if is_vacuous:
         stopped = "nothing was judged: the specification allows no step"
+    counts_steps = LIVENESS_FORMULA not in temporal
+    actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
     return TlcResult(
         model=model,
         readings=dict(readings),
@@ -128,21 +121,18 @@ def run_tlc(
         temporal=tuple(temporal),
         symmetry=symmetry,
         simulation=simulate,
-        coverage=_count_actions(output, simulate, temporal) if coverage else None,
-        judges_nothing=is_vacuous,
+        coverage=actions if coverage else None,
+        is_vacuous=is_vacuous,
     )
 
 
 def list_temporal_formulas(model: str) -> tuple[str, ...]:
     """Return the temporal formulas that the model's specification defines: liveness, and the refinement of causal
     multicast (or of semantic multicast, if the model's order is semantic)."""
-    known = collect_definitions(SPEC_MODULES[model])
-    asked = (
-        (SEMANTIC_VARIANTS.get(name, name) for name in TEMPORAL_FORMULAS)
-        if get_model_class(model).semantic
-        else TEMPORAL_FORMULAS
-    )
-    return tuple(name for name in asked if name in known)
+    known = tla_specs.collect_definitions(SPEC_MODULES[model])
+    variants = SEMANTIC_VARIANTS if tla_specs.get_model_class(model).semantic else {}
+    formulas = (variants.get(name, name) for name in TEMPORAL_FORMULAS)
+    return tuple(name for name in formulas if name in known)
 
 
 def identify_violated_formula(output: TlcOutput, temporal: Sequence[str]) -> str | None:
@@ -158,18 +148,9 @@ def identify_violated_formula(output: TlcOutput, temporal: Sequence[str]) -> str
     return next(iter([*named, *others, *temporal]), output.violated or output.kind)
 
 
-def _count_actions(output: TlcOutput, simulate: Simulation | None, temporal: Sequence[str]) -> tuple[ActionCount, ...]:
-    """Return the action counts of TLC's last coverage report."""
-    return sum_action_counts(
-        output.coverage, counts_states=simulate is None, counts_steps=LIVENESS_FORMULA not in temporal
-    )
-
-
 def simulation_options(simulate: Simulation) -> list[str]:
     """Return TLC's command-line options for random walks."""
-    return [
-        "-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed),
-    ]  # fmt: skip
+    return ["-simulate", f"num={simulate.walks}", "-depth", str(simulate.depth), "-seed", str(simulate.seed)]
 
 
 def build_tlc_command(
@@ -185,18 +166,7 @@ def build_tlc_command(
     """Build TLC's command line: English, so that its numbers can be parsed; temporary files in `folder`, so that
     concurrent runs do not collide; no checkpoints; no deadlock check, since every bounded run ends."""
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
-    return [
-        java,
-        *heap,
-        "-XX:+UseParallelGC",
-        "-Duser.language=en",
-        "-Duser.country=US",
-        f"-Djava.io.tmpdir={folder}",
-        "-cp",
-        str(jar),
-        "tlc2.TLC",
-        *("-tool", "-deadlock", "-checkpoint", "0", "-workers", str(workers)),
-        *(("-dump", "states.dump") if dump else ()),
-        *options,
-        f"{module}.tla",
-    ]
+    properties = ["-Duser.language=en", "-Duser.country=US", f"-Djava.io.tmpdir={folder}"]
+    jvm = [java, *heap, "-XX:+UseParallelGC", *properties, "-cp", str(jar)]
+    tlc = ["tlc2.TLC", "-tool", "-deadlock", "-checkpoint", "0", "-workers", str(workers)]
+    return [*jvm, *tlc, *(("-dump", "states.dump") if dump else ()), *options, f"{module}.tla"]

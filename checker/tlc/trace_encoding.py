@@ -62,9 +62,8 @@ _PLACEHOLDER_PAST: Any = Past(frozenset({Sent(Message(*cast(Any, ("left out",) *
 def format_substitutions(model: str, prefix: str) -> str:
     """Return the .cfg lines that replace the operators of the model's specification by `FLAT_OPERATORS`."""
     known = collect_definitions(SPEC_MODULES[model])
-    return "\n".join(
-        ["CONSTANTS", *(f"    {name} <- {prefix}{name}" for name in REPLACED_OPERATORS if name in known), ""]
-    )
+    lines = [f"    {name} <- {prefix}{name}" for name in REPLACED_OPERATORS if name in known]
+    return "\n".join(["CONSTANTS", *lines, ""])
 
 
 class FlatRun:
@@ -94,10 +93,8 @@ class FlatRun:
 
     def _flatten_past(self, past: Past) -> Past:
         if id(past) not in self._flat:
-            self._flat[id(past)] = (
-                past,
-                past._replace(sent=frozenset(_without_past(sent.message) for sent in past.sent)),
-            )
+            messages = frozenset(_without_past(sent.message) for sent in past.sent)
+            self._flat[id(past)] = past, past._replace(sent=messages)
         return self._flat[id(past)][1]
 
 

@@ -6,7 +6,7 @@ A generated module lists the run's states, and lets TLC take only specification 
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
@@ -78,9 +78,8 @@ def validate_trace(
         folder = Path(name)
         write_specification(folder, model, format_trace_configuration(calls, bounds))
         (folder / f"{SPEC_MODULES[model]}.cfg").rename(folder / f"{MODULE}.cfg")
-        child = _run_module(
-            folder, generate_trace_module(SPEC_MODULES[model], tla_states, sends), time_limit, on_progress
-        )
+        module = generate_trace_module(SPEC_MODULES[model], tla_states, sends)
+        child = _run_module(folder, module, time_limit, on_progress)
         stopped = None if child.finished else diagnose_incomplete(child)
         reached = child.output.distinct or 0
         if stopped is None and reached > len(tla_states):
@@ -114,22 +113,13 @@ def generate_trace_module(
     """Generate a module whose only behaviour follows `tla_states`, as far as the specification allows. Its definitions
     start with `prefix`. `tla_states` and `sends` come from a `FlatRun`."""
     writer = ValueWriter(prefix)
-    states = [
-        ", ".join(f"{name} |-> {writer.format(value)}" for name, value in tla_state.items()) for tla_state in tla_states
-    ]
+    states = [", ".join(f"{name} |-> {writer.format(value)}" for name, value in state.items()) for state in tla_states]
     listed = ",\n".join(f"    [{state}]" for state in states)
     equal = " /\\ ".join(f"{name}' = {prefix}States[{prefix}Taken + 2].{name}" for name in tla_states[0])
     first = " /\\ ".join(f"{name} = {prefix}States[1].{name}" for name in tla_states[0])
-    return _format_module(
-        module,
-        writer,
-        sends,
-        f"{prefix}States == <<\n{listed}>>",
-        f"Init /\\ {first}",
-        f"{prefix}Taken + 1 \\in 1..{len(tla_states) - 1} /\\ Next /\\ {equal}",
-        module_name,
-        prefix,
-    )
+    definition = f"{prefix}States == <<\n{listed}>>"
+    step = f"{prefix}Taken + 1 \\in 1..{len(tla_states) - 1} /\\ Next /\\ {equal}"
+    return _format_module(module, writer, sends, definition, f"Init /\\ {first}", step, module_name, prefix)
 
 
 def _generate_step_module(module: str, before: TlaState, sends: Value) -> str:
@@ -194,18 +184,14 @@ def _explain_refusal(
 def _describe_differences(spec_state: TlaState, model_state: TlaState) -> list[str]:
     """List the differences between two states, by variable and process."""
     found = []
-    for name in model_state:
-        if spec_state[name] == model_state[name]:
-            continue
-        if isinstance(model_state[name], tuple) and isinstance(spec_state[name], tuple):
-            pairs: Iterable[tuple[str, Value, Value]] = (
-                (f"{name}[{place}]", a, b)
-                for place, (a, b) in enumerate(zip(spec_state[name], model_state[name], strict=True), 1)
-                if a != b
-            )
-        else:
-            pairs = [(name, spec_state[name], model_state[name])]
+    for name, actual in model_state.items():
+        specified = spec_state[name]
+        pairs = [(name, specified, actual)]
+        if isinstance(actual, tuple) and isinstance(specified, tuple):
+            pairs = [(f"{name}[{p}]", a, b) for p, (a, b) in enumerate(zip(specified, actual, strict=True), 1)]
         for where, a, b in pairs:
+            if a == b:
+                continue
             if isinstance(a, frozenset) and isinstance(b, frozenset):
                 a, b = a - b, b - a
             found.append(f"{where} has {format_value(a)} there and {format_value(b)} here")

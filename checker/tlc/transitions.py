@@ -1,8 +1,8 @@
-"""The transitions of TLC and precede in one form: each is (the state before, what happens, the state after).
+"""Reads the transitions of TLC and of precede in one form, and describes shortest paths to given states.
 
-TLC writes its own as a graph (`-dump dot,actionlabels`); what happens is the name of the action. Ours are those of the
-engine, by what happens: Send, SendAndDeliverOwn, Receive, ReceiveSignal, Internal, Joint, or the name that the
-specification of the model has for it (`mapping.StateMapping.actions`).
+A transition is (state before, action, state after). TLC writes its transitions as a graph (`-dump dot,actionlabels`).
+precede's actions are Send, SendAndDeliverOwn, Receive, ReceiveSignal, Internal and Joint, unless the model's
+specification has another name for one (`StateMapping.actions`).
 """
 
 from __future__ import annotations
@@ -20,14 +20,12 @@ from precede.checker.support.errors import EnvironmentProblem
 from .comparison import FrozenTlaState
 from .mapping import get_state_mapping, map_state
 from .replay import replay_prefix
-from .value_mapping import TlaState
+from .state_mappings import TlaState
 from .values import TlaParseError, format_value, parse_state
 
 NODE = re.compile(r'^(-?\d+) \[label="((?:[^"\\]|\\.)*)"')
 EDGE = re.compile(r'^(-?\d+) -> (-?\d+) \[label="(\w+)')
 ESCAPED = re.compile(r"\\(.)")
-
-State = frozenset[tuple[str, object]]
 
 
 class Transition(NamedTuple):
@@ -42,8 +40,8 @@ class StateNumbering:
     """Assigns consecutive numbers to states; both relations share one numbering."""
 
     def __init__(self) -> None:
-        self.numbers: dict[State, int] = {}
-        self.states: list[State] = []
+        self.numbers: dict[FrozenTlaState, int] = {}
+        self.states: list[FrozenTlaState] = []
 
     def __call__(self, tla_state: TlaState) -> int:
         """Return the number of a state, assigning the next one if the state is new."""
@@ -87,20 +85,15 @@ def _unescape(escape: re.Match[str]) -> str:
 
 def describe_changes(before: TlaState, after: TlaState) -> str:
     """List the variables that a step changes, with their new values."""
-    return "; ".join(
-        f"{name} becomes {format_value(after[name])}" for name in sorted(after) if after[name] != before[name]
-    )
+    changed = [name for name in sorted(after) if after[name] != before[name]]
+    return "; ".join(f"{name} becomes {format_value(after[name])}" for name in changed)
 
 
 def describe_precede_path(calls: ModelCalls, bounds: Bounds, targets: frozenset[FrozenTlaState]) -> tuple[str, ...]:
     """Describe each step of the Python model to the nearest of `targets`; empty if that is the initial state."""
     numbering = StateNumbering()
-    return _describe_path(
-        calls,
-        bounds,
-        _find_shortest_path(iter_precede_transitions(calls, bounds, numbering), numbering, targets),
-        numbering,
-    )
+    path = _find_shortest_path(iter_precede_transitions(calls, bounds, numbering), numbering, targets)
+    return _describe_path(calls, bounds, path, numbering)
 
 
 def describe_tlc_path(
@@ -111,17 +104,15 @@ def describe_tlc_path(
     Raises EnvironmentProblem if `graph` is unreadable.
     """
     numbering = StateNumbering()
-    return _describe_path(
-        calls, bounds, _find_shortest_path(iter_tlc_transitions(graph, numbering), numbering, targets), numbering
-    )
+    path = _find_shortest_path(iter_tlc_transitions(graph, numbering), numbering, targets)
+    return _describe_path(calls, bounds, path, numbering)
 
 
 def _find_shortest_path(
     steps: Iterable[Transition], numbering: StateNumbering, targets: frozenset[FrozenTlaState]
 ) -> list[Transition]:
     """Return the steps from the initial state (number 0) to the nearest target. `steps` must be breadth-first."""
-    first: dict[int, Transition] = {}
-    """The first step to each state."""
+    first: dict[int, Transition] = {}  # the first step to each state
     for step in steps:
         if step.after == 0 or step.after in first:
             continue

@@ -104,9 +104,7 @@ def format_value(value: Value) -> str:
     if isinstance(value, Function):
         if value.pairs and all(isinstance(argument, str) for argument, _ in value.pairs):
             return f"[{', '.join(sorted(f'{argument} |-> {format_value(v)}' for argument, v in value.pairs))}]"
-        return (
-            f"({' @@ '.join(sorted(f'{format_value(argument)} :> {format_value(v)}' for argument, v in value.pairs))})"
-        )
+        return f"({' @@ '.join(sorted(f'{format_value(key)} :> {format_value(v)}' for key, v in value.pairs))})"
     return str(value)
 
 

@@ -18,9 +18,9 @@ from precede.checker.analyses.ablation import (
     add_joint_purposes,
     as_json,
     default_properties,
+    describe_purpose,
     exit_code,
 )
-from precede.checker.analyses.ablation_report import describe_purpose
 from precede.checker.analyses.step_removal import find_labelled_steps, remove_step
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
@@ -175,7 +175,7 @@ def test_what_the_steps_of_rst_are_needed_for() -> None:
 
 
 def test_ks_without_its_guard_and_its_pruning() -> None:
-    """PURGE_NULL_ENTRIES takes out what asserts nothing, so no property needs it."""
+    """PURGE_NULL_ENTRIES removes only entries without information, so no property needs it."""
     found = run_ablation("ks", sends=2)
     assert counterexample_lengths(found["RCV(1)"]) == {"CausalOrder": 3}
     assert counterexample_lengths(found["SND(2) modify"]) == {"Minimality": 2}
@@ -341,7 +341,7 @@ def test_the_json_has_the_declared_fields() -> None:
 
 
 def test_steps_that_only_together_keep_a_property(tmp_path: Path) -> None:
-    """Who sends once cannot be overtaken: without the count, and without the test of it, CausalOrder is violated."""
+    """A process that sends once cannot overtake itself. Without its counter or its guard, CausalOrder is violated."""
     (tmp_path / "once.py").write_text(USER_MODEL.replace("x > 2", "x > 1"))
     bounds = Bounds(processes=3, sends=3, dests="unicast")
     calls = ModelCalls(load_model(f"{tmp_path / 'once.py'}:Mine"), bounds)

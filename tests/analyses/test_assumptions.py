@@ -37,7 +37,7 @@ CHANNELS = ("unordered", "fifo", "fifo-delivery")
 
 
 @pytest.fixture(scope="module")
-def kept():
+def stored():
     return read_table(STORED_TABLE)
 
 
@@ -47,37 +47,37 @@ def verdicts(table, model):
 
 @pytest.mark.sweep("rst", "ks", "gk", "null", "differential-clocks", "mattern-fuenfrocken", "psync-requests")
 @pytest.mark.parametrize("model", RECOMPUTED)
-def test_recomputing_a_row_gives_the_stored_cells(kept, model):
-    assert list(compute_cells(model)) == list(kept.get_row(model).values())
+def test_recomputing_a_row_gives_the_stored_cells(stored, model):
+    assert list(compute_cells(model)) == list(stored.get_row(model).values())
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("model", [name for name in CATALOG if name not in RECOMPUTED])
-def test_recomputing_the_remaining_rows_gives_the_stored_cells(kept, model):
-    assert list(compute_cells(model)) == list(kept.get_row(model).values())
+def test_recomputing_the_remaining_rows_gives_the_stored_cells(stored, model):
+    assert list(compute_cells(model)) == list(stored.get_row(model).values())
 
 
-def test_the_stored_table_covers_every_model_and_switch_at_the_default_bound(kept):
-    assert [(c.model, c.switch) for c in kept.list_cells()] == [(m, s) for m in CATALOG for s in SWITCHES]
-    assert [c for c in kept.list_cells() if c.bound != build_cell_bounds(CATALOG[c.model], c.switch)] == []
+def test_the_stored_table_covers_every_model_and_switch_at_the_default_bound(stored):
+    assert [(c.model, c.switch) for c in stored.list_cells()] == [(m, s) for m in CATALOG for s in SWITCHES]
+    assert [c for c in stored.list_cells() if c.bound != build_cell_bounds(CATALOG[c.model], c.switch)] == []
 
 
-def test_the_stored_table_is_formatted_as_the_command_writes_it(kept):
-    assert STORED_TABLE.read_text() == kept.as_text()
+def test_the_stored_table_is_formatted_as_the_command_writes_it(stored):
+    assert STORED_TABLE.read_text() == stored.as_text()
 
 
-def test_models_made_for_fifo_channels_need_them_and_no_more(kept):
+def test_models_made_for_fifo_channels_need_them_and_no_more(stored):
     made_for_fifo = [name for name, model in CATALOG.items() if model.channel == "fifo"]
     assert made_for_fifo
     for name in made_for_fifo:
-        row = verdicts(kept, name)
+        row = verdicts(stored, name)
         assert row["unordered"].split()[0] in ("CO", "stuck")
         assert row["fifo"] == row["fifo-delivery"] == "holds"
 
 
-def test_models_made_for_unordered_channels_hold_on_every_channel(kept):
+def test_models_made_for_unordered_channels_hold_on_every_channel(stored):
     channels = {
-        name: {kept.cells[name, channel].verdict for channel in CHANNELS}
+        name: {stored.cells[name, channel].verdict for channel in CHANNELS}
         for name, model in CATALOG.items()
         if model.channel == "unordered"
     }
@@ -86,29 +86,29 @@ def test_models_made_for_unordered_channels_hold_on_every_channel(kept):
     assert set(map(frozenset, channels.values())) == {frozenset({"holds"})}
 
 
-def test_null_violates_causal_order_in_three_steps_or_four_with_fifo(kept):
-    assert verdicts(kept, "null") == dict.fromkeys(SWITCHES, "CO 3") | {"fifo": "CO 4", "fifo-delivery": "CO 4"}
+def test_null_violates_causal_order_in_three_steps_or_four_with_fifo(stored):
+    assert verdicts(stored, "null") == dict.fromkeys(SWITCHES, "CO 3") | {"fifo": "CO 4", "fifo-delivery": "CO 4"}
 
 
-def test_only_hybrid_buffering_survives_a_loss(kept):
-    losses = {name: kept.cells[name, "loss"].verdict for name in CATALOG}
+def test_only_hybrid_buffering_survives_a_loss(stored):
+    losses = {name: stored.cells[name, "loss"].verdict for name in CATALOG}
     assert losses["synchronous"] == "not applicable"
     assert [name for name, verdict in losses.items() if verdict == "holds"] == ["hybrid-buffering"]
 
 
-def test_some_algorithms_survive_a_duplicate(kept):
-    surviving = {name for name in CATALOG if kept.cells[name, "duplicate"].verdict == "holds"}
+def test_some_algorithms_survive_a_duplicate(stored):
+    surviving = {name for name in CATALOG if stored.cells[name, "duplicate"].verdict == "holds"}
     assert {"bss", "kimkim", "psync-requests", "ks-sequence"} <= surviving
     assert not surviving & {"rst", "ks", "jang", "ses", "prs", "oracle"}
 
 
-def test_a_crash_leaves_the_others_waiting_only_where_someone_passes_messages_on(kept):
-    stuck = {name for name in CATALOG if kept.cells[name, "crash"].verdict == "stuck"}
+def test_a_crash_leaves_the_others_waiting_only_where_someone_passes_messages_on(stored):
+    stuck = {name for name in CATALOG if stored.cells[name, "crash"].verdict == "stuck"}
     assert stuck == {"centralised", "hierarchical", "separators", "mattern-fuenfrocken", "mostefaoui-raynal", "lamport"}
 
 
-def test_a_model_that_forbids_messages_to_oneself_says_which_reading_allows_them(kept):
-    cell = kept.cells["rst", "self-network"]
+def test_a_model_that_forbids_messages_to_oneself_says_which_reading_allows_them(stored):
+    cell = stored.cells["rst", "self-network"]
     assert (cell.verdict, cell.format()) == ("not applicable", "n/a")
     assert "RST-3b" in cell.note
 
@@ -217,8 +217,8 @@ def test_a_table_round_trips_and_a_malformed_file_is_refused(tmp_path):
             read_table(file)
 
 
-def test_the_json_has_the_declared_fields(kept):
-    document = kept.as_json()
+def test_the_json_has_the_declared_fields(stored):
+    document = stored.as_json()
     top = {name for name in ASSUMPTIONS.fields if "." not in name}
     in_cell = {name.removeprefix("cells[].") for name in ASSUMPTIONS.fields if name.startswith("cells[].")}
     assert set(document) == top | {"format", "version"}
@@ -226,8 +226,8 @@ def test_the_json_has_the_declared_fields(kept):
         assert set(cell) | {f"bound.{name}" for name in cell["bound"]} == in_cell
 
 
-def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(kept):
-    lines = [line.plain for line in format_assumptions(kept)]
+def test_the_printed_table_has_a_line_for_each_model_and_no_wrapped_head(stored):
+    lines = [line.plain for line in format_assumptions(stored)]
     assert lines[0].split()[:3] == ["made", "for", "sends"]
     assert [line.split()[0] for line in lines[1 : 1 + len(CATALOG)]] == list(CATALOG)
     row = next(line for line in lines if line.split()[:1] == ["ks-differences"])

@@ -114,11 +114,11 @@ def test_swapping_the_models_swaps_the_differences():
 
 
 def test_the_joint_runs_are_those_that_both_allow():
-    """Counted by runs step by step: every state but those in which a process has parted, and every packet."""
+    """A plain search of runs must find the same states, packets and diverged processes."""
     bounds = Bounds(3, 2)
     calls = build_product_calls(load_model("rst"), load_model("null"), bounds)
     assert isinstance(calls.model, ProductModel)
-    copies, parted, seen = set(), set(), set()
+    copies, diverged, seen = set(), set(), set()
     waiting = [()]
     while waiting:
         schedule = waiting.pop()
@@ -129,11 +129,11 @@ def test_the_joint_runs_are_those_that_both_allow():
             continue
         seen.add(run.global_state())
         copies |= {transit[:2] for transit in run.in_transit.values()}
-        parted |= {local[:2] for local in run.locals.values() if isinstance(local.state, Diverged)}
+        diverged |= {local[:2] for local in run.locals.values() if isinstance(local.state, Diverged)}
         waiting += [(*schedule, event) for event in run.enabled()]
     found = compare_named("rst", "null", sends=2)
     assert (found.copies, found.distinct_states) == (len(copies), len(seen))
-    assert found.exclusive_deliveries["b"].cases == len(parted) > 0
+    assert found.exclusive_deliveries["b"].cases == len(diverged) > 0
 
 
 def test_with_fifo_channels_deliveries_are_found_but_not_counted():

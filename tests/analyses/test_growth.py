@@ -17,20 +17,20 @@ DEFAULT_RESULT = {"verdict": "holds", "stopped": None, "complete": True, "local_
 
 
 @pytest.fixture
-def answers(monkeypatch):
+def fake_results(monkeypatch):
     """Fake measurements: a dict of results by engine to fill in, and the list of measured commands."""
-    given, asked = {}, []
+    results, measured_calls = {}, []
 
     def run_child(command, complete=True):
-        asked.append(command)
+        measured_calls.append(command)
         engine = command[command.index("--engine") + 1] + (" by symmetry" if "--symmetry" in command else "")
-        answer = given.get(engine, DEFAULT_RESULT)
-        if isinstance(answer, Exception):
-            raise answer
-        return benchmark.ChildResult(answer, 1.0, 2**20)
+        result = results.get(engine, DEFAULT_RESULT)
+        if isinstance(result, Exception):
+            raise result
+        return benchmark.ChildResult(result, 1.0, 2**20)
 
     monkeypatch.setattr(growth, "run_child", run_child)
-    return given, asked
+    return results, measured_calls
 
 
 def rows(capsys, *arguments, code=0):
@@ -38,31 +38,31 @@ def rows(capsys, *arguments, code=0):
     return [(r["sends"], r["engine"], r["verdict"]) for r in json.loads(capsys.readouterr().out)["rows"]]
 
 
-def test_an_engine_that_does_not_apply_says_so_in_its_row(capsys, answers):
-    answers[0]["histories"] = benchmark.ChildFailed("--engine histories does not apply: with fifo channels ...", 2)
+def test_an_engine_that_does_not_apply_says_so_in_its_row(capsys, fake_results):
+    fake_results[0]["histories"] = benchmark.ChildFailed("--engine histories does not apply: with fifo channels ...", 2)
     found = rows(capsys, "rst", "--sends", "2", "--engine", "histories", "--engine", "states")
     assert found == [(1, "histories", "not applicable"), (1, "states", "holds"), (2, "states", "holds")]
     assert run(["growth", "rst", "--sends", "1"]) == 0
     assert "histories, not applicable with 1 send: --engine histories does not apply" in capsys.readouterr().out
 
 
-def test_a_failing_engine_does_not_affect_the_others(capsys, answers):
-    answers[0]["histories"] = benchmark.ChildFailed(
+def test_a_failing_engine_does_not_affect_the_others(capsys, fake_results):
+    fake_results[0]["histories"] = benchmark.ChildFailed(
         "Mine.receive raised KeyError - this call may not occur in any real run", 75
     )
     found = rows(capsys, "rst", "--sends", "1", "--engine", "histories", "--engine", "states", code=75)
     assert found == [(1, "histories", "failed"), (1, "states", "holds")]
 
 
-def test_failure_of_all_engines_is_a_one_line_error(capsys, answers):
+def test_failure_of_all_engines_is_a_one_line_error(capsys, fake_results):
     for engine in ("histories", "histories by symmetry", "states"):
-        answers[0][engine] = benchmark.ChildFailed("Mine.start raised KeyError: 1", 75)
+        fake_results[0][engine] = benchmark.ChildFailed("Mine.start raised KeyError: 1", 75)
     assert run(["growth", "rst", "--sends", "3"]) == 75
     assert capsys.readouterr() == ("", "precede: Mine.start raised KeyError: 1\n")
 
 
-def test_a_property_left_undecided_does_not_end_the_series(capsys, answers):
-    answers[0]["histories"] = DEFAULT_RESULT | {"verdict": "incomplete", "complete": False}
+def test_a_property_left_undecided_does_not_end_the_series(capsys, fake_results):
+    fake_results[0]["histories"] = DEFAULT_RESULT | {"verdict": "incomplete", "complete": False}
     found = rows(capsys, "rst", "--sends", "2", "--engine", "histories")
     assert found == [(1, "histories", "incomplete"), (2, "histories", "incomplete")]
 
@@ -70,9 +70,9 @@ def test_a_property_left_undecided_does_not_end_the_series(capsys, answers):
 @pytest.mark.parametrize(("model", "dests", "channel"), [
     ("bss", "broadcast", "unordered"), ("gk", "multicast", "fifo"), ("synchronous", "unicast", "rendezvous"),
 ])  # fmt: skip
-def test_growth_uses_the_destinations_and_channel_of_the_model(answers, model, dests, channel):
+def test_growth_uses_the_destinations_and_channel_of_the_model(fake_results, model, dests, channel):
     assert run(["growth", model, "--sends", "1", "--engine", "states"]) == 0
-    (command,) = answers[1]
+    (command,) = fake_results[1]
     assert command[command.index("--dests") + 1] == dests
     assert command[command.index("--channel") + 1] == channel
 
@@ -102,15 +102,15 @@ def test_the_error_message_of_a_measured_process_is_passed_on():
 
 
 def test_the_benchmark_uses_bounds_that_suit_all_its_models(monkeypatch, capsys):
-    asked = []
+    measured_calls = []
 
     def measured(model, bounds, *_):
-        asked.append((model, bounds.dests, bounds.channel))
+        measured_calls.append((model, bounds.dests, bounds.channel))
         return benchmark.Measurement(model, "precede", 10, 20, 0.5)
 
     monkeypatch.setattr(benchmark, "measure_precede", measured)
     monkeypatch.setattr(benchmark, "measure_tlc", measured)
     assert run(["bench", "bss", "kimkim", "rst", "--against", "tlc"]) == 0
-    assert set(asked) == {(model, "broadcast", "unordered") for model in ("bss", "kimkim", "rst")}
+    assert set(measured_calls) == {(model, "broadcast", "unordered") for model in ("bss", "kimkim", "rst")}
     assert run(["bench", "bss", "synchronous"]) == 2
     assert "synchronous is made for unicast and bss is made for broadcast: choose --dests" in capsys.readouterr().err

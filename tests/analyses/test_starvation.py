@@ -8,7 +8,7 @@ import json
 import pytest
 
 from precede import check
-from precede.checker.analyses.starvation.transition_system import TransitionSystem
+from precede.checker.analyses.starvation import TransitionSystem
 from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
@@ -80,14 +80,14 @@ def test_the_system_without_pasts_allows_the_same_steps_as_a_run(model, channel)
     paths = {system.initial_state(): ()}
     waiting = list(paths)
     while waiting:
-        world, whole = waiting.pop(), Run(calls, bounds)
-        system.build_schedule(paths[world], whole)
-        moves = set(system.iter_transitions(world, system.processes if sum(world.sent) < bounds.sends else ()))
+        current, whole = waiting.pop(), Run(calls, bounds)
+        system.build_schedule(paths[current], whole)
+        moves = set(system.iter_transitions(current, system.processes if sum(current.sent) < bounds.sends else ()))
         assert len(moves) == len(whole.enabled())
-        assert [system.states[state] for state in world.states] == list(whole.states.values())
+        assert [system.states[state] for state in current.states] == list(whole.states.values())
         for move in moves:
             if move.after not in paths:
-                paths[move.after] = (*paths[world], move.event)
+                paths[move.after] = (*paths[current], move.event)
                 waiting.append(move.after)
 
 

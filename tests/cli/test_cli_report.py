@@ -132,11 +132,11 @@ def test_there_is_no_progress_in_a_pipe_or_on_a_dumb_terminal(stream, term, monk
 
 def render_comparison(ours, verdict="holds", **others):
     figures = {"distinct_states": 10, "transitions": 12, "depth": 3, "queue": 0, "stopped": None, "violated": None}
-    theirs = TlcResult(
+    tlc_result = TlcResult(
         model="ks", readings={}, bounds=ours.bounds, invariants=(), workers=1, verdict=verdict,
         seconds=1.0, **{"version": "TLC2"} | figures | others,
     )  # fmt: skip
-    return "\n".join(line.plain for line in format_comparison(ours, theirs))
+    return "\n".join(line.plain for line in format_comparison(ours, tlc_result))
 
 
 def test_equal_different_and_not_comparable_figures_are_told_apart():

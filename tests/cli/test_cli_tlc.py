@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.analyses.cross_check.result import CrossCheck
+from precede.checker.analyses.cross_check import CrossCheck
 from precede.checker.cli import run
 
 needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
@@ -22,10 +22,10 @@ def without_java(monkeypatch):
 def test_tlc_agrees_on_a_broken_reading_and_its_counterexample_replays(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
     assert run(["tlc", "rst", "--sends", "2", "--reading", "RST-1c", "--trace", trace, "--json", "-"]) == 12
-    answer = json.loads(capsys.readouterr().out)
+    document = json.loads(capsys.readouterr().out)
     assert (
-        answer["agree"]
-        and answer["tlc"]["trace_length"] == answer["precede"]["properties"]["CausalOrder"]["trace_length"]
+        document["agree"]
+        and document["tlc"]["trace_length"] == document["precede"]["properties"]["CausalOrder"]["trace_length"]
     )
     assert json.loads(Path(trace).read_text())["source"] == "TLC"
     assert run(["trace", "replay", trace]) == 0
@@ -35,21 +35,21 @@ def test_tlc_agrees_on_a_broken_reading_and_its_counterexample_replays(capsys, t
 @needs_java
 def test_random_walks_are_evidence_and_a_violation_is_executed_by_the_python_model(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
-    asked = ("tlc", "rst", "--sends", "2", "--simulate", "200", "--depth", "9", "--coverage")
-    assert run([*asked]) == 3
+    arguments = ("tlc", "rst", "--sends", "2", "--simulate", "200", "--depth", "9", "--coverage")
+    assert run([*arguments]) == 3
     out = capsys.readouterr().out
     assert "200 random walks of at most 9 steps, seed 0" in out
     assert (
         "incomplete: all 200 random walks are taken: evidence, not proof; no violation found so far in runs of" in out
     )
     assert "never taken so far: SendAndDeliverOwn" in out and "distinct states" not in out
-    assert run([*asked, "--reading", "RST-1c", "--trace", trace, "--json", str(tmp_path / "answer.json")]) == 12
+    assert run([*arguments, "--reading", "RST-1c", "--trace", trace, "--json", str(tmp_path / "result.json")]) == 12
     out = capsys.readouterr().out
     assert "the counterexample, to CausalOrder: TLC found that invariant CausalOrder does not hold here" in out
     assert "takes the same steps, and CausalOrder is violated there too" in out and "steps tried" not in out
-    answer = json.loads((tmp_path / "answer.json").read_text())
-    assert (answer["precede"], answer["comparison"], answer["executed"]) == (None, [], "there")
-    assert answer["tlc"]["simulation"] == {"walks": 200, "depth": 9, "seed": 0} and answer["agree"]
+    document = json.loads((tmp_path / "result.json").read_text())
+    assert (document["precede"], document["comparison"], document["executed"]) == (None, [], "there")
+    assert document["tlc"]["simulation"] == {"walks": 200, "depth": 9, "seed": 0} and document["agree"]
     assert run(["trace", "replay", trace]) == 0
 
 
@@ -67,10 +67,10 @@ def test_with_symmetry_state_sets_are_compared_up_to_renaming(capsys):
 @needs_java
 def test_temporal_formulas_are_checked_with_their_related_properties(capsys, tmp_path):
     trace = str(tmp_path / "tlc.json")
-    asked = ("--sends", "2", "--reading", "RST-1c", "--property", "Delivery", "--temporal")
-    assert run(["tlc", "rst", *asked, "--trace", trace]) == 12
+    arguments = ("--sends", "2", "--reading", "RST-1c", "--property", "Delivery", "--temporal")
+    assert run(["tlc", "rst", *arguments, "--trace", trace]) == 12
     out = capsys.readouterr().out
-    assert "temporal formulas that TLC judged as well: ImplementsCausalMulticast, EveryMessageIsDelivered" in out
+    assert "temporal formulas that TLC checked as well: ImplementsCausalMulticast, EveryMessageIsDelivered" in out
     assert [line.split() for line in out.splitlines() if "violated first" in line] == [
         ["violated", "first", "CausalOrder", "CausalOrder", "equal"]
     ]
@@ -116,8 +116,8 @@ def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, witho
 @needs_java
 def test_the_benchmark_prints_and_writes_what_it_measured(capsys):
     assert run(["bench", "rst", "--sends", "1", "--workers", "1", "--against", "tlc", "--json", "-"]) == 0
-    answer = json.loads(capsys.readouterr().out)
-    ours, theirs = answer["measurements"]
+    document = json.loads(capsys.readouterr().out)
+    ours, theirs = document["measurements"]
     assert (ours["tool"], theirs["tool"]) == ("precede", "TLC -workers 1")
     assert ours["distinct_states"] == theirs["distinct_states"] and ours["transitions"] == theirs["transitions"]
-    assert ours["peak_memory_bytes"] > 0 and answer["machine"]["cores"] >= 1
+    assert ours["peak_memory_bytes"] > 0 and document["machine"]["cores"] >= 1

@@ -37,9 +37,9 @@ def is_quick(broken):
 
 @pytest.mark.parametrize(("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick))
 def test_both_find_the_same_violation_after_as_many_steps(model, readings, bounds, property, length):
-    theirs, ours = tlc(model, bounds, readings), engine(model, bounds, readings)
-    assert (theirs.violated_property, theirs.trace_length) == (property, length)
-    rows = {row.what: row for row in compare_results(ours, theirs)}
+    tlc_result, ours = tlc(model, bounds, readings), engine(model, bounds, readings)
+    assert (tlc_result.violated_property, tlc_result.trace_length) == (property, length)
+    rows = {row.what: row for row in compare_results(ours, tlc_result)}
     assert rows["trace length"].equal and rows["violated first"].equal and rows["verdict"].equal
 
 

@@ -9,7 +9,7 @@ from tla_runs import counts, engine, needs_java, tlc
 
 pytestmark = needs_java
 
-UNAFFECTED_PROPERTIES = "Delivery NoNeedlessDelay"
+UNAFFECTED = "Delivery NoNeedlessDelay"
 """Properties that still hold under a reading that violates causal order, so that TLC explores all states."""
 
 
@@ -17,68 +17,24 @@ UNAFFECTED_PROPERTIES = "Delivery NoNeedlessDelay"
 @pytest.mark.parametrize(
     ("model", "bounds", "readings", "properties"),
     [
-        pytest.param("rst", Bounds(processes=3, sends=3, dests="unicast"), "", "", marks=pytest.mark.sweep),
-        pytest.param("ks", Bounds(processes=3, sends=2, dests="broadcast"), "", "", marks=pytest.mark.sweep),
+        ("rst", Bounds(processes=3, sends=3, dests="unicast"), "", ""),
+        ("ks", Bounds(processes=3, sends=2, dests="broadcast"), "", ""),
         ("jang", Bounds(processes=3, sends=3, dests="unicast", sends_per_process=1), "", ""),
-        pytest.param(
-            "jang",
-            Bounds(processes=3, sends=2, channel="unordered", self_addressed="network"),
-            "J-1b",
-            UNAFFECTED_PROPERTIES,
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param(
-            "jang",
-            Bounds(processes=3, sends=2, channel="fifo", self_addressed="network"),
-            "J-1b",
-            UNAFFECTED_PROPERTIES,
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param(
-            "jang",
-            Bounds(processes=3, sends=2, channel="fifo-delivery", self_addressed="network"),
-            "J-1b",
-            UNAFFECTED_PROPERTIES,
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param(
-            "rst",
-            Bounds(processes=3, sends=2, channel="fifo-arrival"),
-            "RST-1c",
-            UNAFFECTED_PROPERTIES,
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param("jang", Bounds(processes=3, sends=3), "J-7d", "CausalOrder Delivery", marks=pytest.mark.sweep),
-        pytest.param(
-            "rst", Bounds(processes=2, sends=3, self_addressed="network"), "RST-3b", "", marks=pytest.mark.sweep
-        ),
-        pytest.param(
-            "ks",
-            Bounds(processes=2, sends=3, self_addressed="network"),
-            "",
-            "CausalOrder Delivery",
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param(
-            "jang",
-            Bounds(processes=2, sends=3, self_addressed="at-send"),
-            "",
-            "CausalOrder Delivery",
-            marks=pytest.mark.sweep,
-        ),
-        pytest.param(
-            "ks",
-            Bounds(processes=2, sends=3, self_addressed="at-send"),
-            "KS-16b",
-            "CausalOrder Delivery",
-            marks=pytest.mark.sweep,
-        ),
+        ("jang", Bounds(processes=3, sends=2, channel="unordered", self_addressed="network"), "J-1b", UNAFFECTED),
+        ("jang", Bounds(processes=3, sends=2, channel="fifo", self_addressed="network"), "J-1b", UNAFFECTED),
+        ("jang", Bounds(processes=3, sends=2, channel="fifo-delivery", self_addressed="network"), "J-1b", UNAFFECTED),
+        ("rst", Bounds(processes=3, sends=2, channel="fifo-arrival"), "RST-1c", UNAFFECTED),
+        ("jang", Bounds(processes=3, sends=3), "J-7d", "CausalOrder Delivery"),
+        ("rst", Bounds(processes=2, sends=3, self_addressed="network"), "RST-3b", ""),
+        ("ks", Bounds(processes=2, sends=3, self_addressed="network"), "", "CausalOrder Delivery"),
+        ("jang", Bounds(processes=2, sends=3, self_addressed="at-send"), "", "CausalOrder Delivery"),
+        ("ks", Bounds(processes=2, sends=3, self_addressed="at-send"), "KS-16b", "CausalOrder Delivery"),
     ],
 )
 def test_counts_are_equal(model, bounds, readings, properties):
-    theirs = tlc(model, bounds, readings, properties)
-    assert theirs.verdict == "holds"
-    assert counts(theirs) == counts(engine(model, bounds, readings, properties))
+    tlc_result = tlc(model, bounds, readings, properties)
+    assert tlc_result.verdict == "holds"
+    assert counts(tlc_result) == counts(engine(model, bounds, readings, properties))
 
 
 @pytest.mark.sweep
@@ -92,8 +48,8 @@ def test_counts_are_equal(model, bounds, readings, properties):
     ],
 )
 def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, dests):
-    question = model, Bounds(processes=2, sends=2, dests=dests, self_addressed="at-send"), reading, "CausalOrder"
-    assert counts(tlc(*question)) == counts(engine(*question))
+    problem = model, Bounds(processes=2, sends=2, dests=dests, self_addressed="at-send"), reading, "CausalOrder"
+    assert counts(tlc(*problem)) == counts(engine(*problem))
 
 
 @pytest.mark.sweep
@@ -103,7 +59,7 @@ def test_fifo_channels_remove_states_if_the_algorithm_allows_overtaking():
             "jang",
             Bounds(processes=3, sends=2, channel=channel, self_addressed="network"),
             "J-1b",
-            UNAFFECTED_PROPERTIES,
+            UNAFFECTED,
         )
         for channel in ("unordered", "fifo")
     )

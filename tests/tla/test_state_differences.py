@@ -14,9 +14,9 @@ pytestmark = needs_java
 GUARD = "Ready(packet) == DeliveryCondition(SENT[packet.to], packet)"
 
 
-def compare_with_tlc(capsys, *asked):
+def compare_with_tlc(capsys, *arguments):
     """The exit code, and the JSON of `precede tlc rst --states`."""
-    code = run(["tlc", "rst", "--sends", "2", "--states", "--json", "-", *asked])
+    code = run(["tlc", "rst", "--sends", "2", "--states", "--json", "-", *arguments])
     return code, json.loads(capsys.readouterr().out)
 
 
@@ -24,9 +24,9 @@ def compare_with_tlc(capsys, *asked):
 def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, capsys):
     """TLC ends at its violation; the sets are compared all the same."""
     mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == TRUE")
-    code, answer = compare_with_tlc(capsys)
-    assert (code, answer["precede"]["verdict"], answer["tlc"]["verdict"]) == (1, "holds", "violated")
-    sets = answer["state_sets"]
+    code, document = compare_with_tlc(capsys)
+    assert (code, document["precede"]["verdict"], document["tlc"]["verdict"]) == (1, "holds", "violated")
+    sets = document["state_sets"]
     assert sets["common"] == 484 and sets["only_precede"] == 0 and sets["only_tlc"] > 0 and sets["run_precede"] is None
     *before, last = sets["run_tlc"]
     assert len(before) == 2 and all(step.startswith("send 1.") for step in before)
@@ -36,9 +36,9 @@ def test_a_specification_that_delivers_too_early_has_extra_states(monkeypatch, c
 @pytest.mark.sweep
 def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypatch, capsys):
     mutate_specification(monkeypatch, "RST", GUARD, "Ready(packet) == FALSE")
-    code, answer = compare_with_tlc(capsys)
-    assert (code, answer["tlc"]["violated_property"]) == (1, "Delivery")
-    sets = answer["state_sets"]
+    code, document = compare_with_tlc(capsys)
+    assert (code, document["tlc"]["violated_property"]) == (1, "Delivery")
+    sets = document["state_sets"]
     assert sets["only_tlc"] == 0 and sets["run_tlc"] is None
     send, receipt = sets["run_precede"]
     assert send.startswith("send 1.1 to ") and receipt.startswith("receive 1.1 at ") and "DELIV becomes <<" in receipt
@@ -46,11 +46,11 @@ def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypat
 
 @pytest.mark.sweep
 def test_two_violations_do_not_keep_the_states_from_being_compared(capsys):
-    code, answer = compare_with_tlc(capsys, "--reading", "RST-1c")
-    assert (code, answer["state_sets"]["common"], answer["states_left_out"]) == (12, 502, None)
+    code, document = compare_with_tlc(capsys, "--reading", "RST-1c")
+    assert (code, document["state_sets"]["common"], document["states_left_out"]) == (12, 502, None)
 
 
 def test_a_skipped_comparison_is_reported_with_its_reason(capsys):
-    code, answer = compare_with_tlc(capsys, "--time-limit", "0.01")
-    assert (code, answer["state_sets"]) == (3, None)
-    assert "the time limit of 0.01 s was reached" in answer["states_left_out"]
+    code, document = compare_with_tlc(capsys, "--time-limit", "0.01")
+    assert (code, document["state_sets"]) == (3, None)
+    assert "the time limit of 0.01 s was reached" in document["states_left_out"]

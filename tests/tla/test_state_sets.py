@@ -6,7 +6,7 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
-from precede.checker.core.tla_specs import SPEC_MODULES as ALL
+from precede.checker.core.tla_specs import SPEC_MODULES
 from tla_runs import MODELS, counts, needs_java, properties_of, state_sets
 
 pytestmark = needs_java
@@ -29,7 +29,7 @@ def test_the_state_sets_are_equal_and_have_the_known_size(model, bounds, expecte
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("model", ALL)
+@pytest.mark.parametrize("model", SPEC_MODULES)
 def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
     form = load_model(model).model
     bounds = Bounds(processes=3, sends=3, dests=form.load, channel=form.channel)
@@ -41,12 +41,12 @@ def test_the_state_sets_of_every_specification_are_equal_for_three_sends(model):
 @pytest.mark.parametrize(
     ("model", "readings"),
     [
-        pytest.param("ks", "KS-10b", marks=pytest.mark.sweep),
-        pytest.param("ks", "KS-10d", marks=pytest.mark.sweep),
-        pytest.param("jang", "J-1b", marks=pytest.mark.sweep),
+        ("ks", "KS-10b"),
+        ("ks", "KS-10d"),
+        ("jang", "J-1b"),
         ("jang", "J-2c"),
-        pytest.param("jang", "J-4b J-7c", marks=pytest.mark.sweep),
-        pytest.param("jang", "J-7d", marks=pytest.mark.sweep),
+        ("jang", "J-4b J-7c"),
+        ("jang", "J-7d"),
     ],
 )
 def test_readings_that_change_the_stored_information_change_it_alike(model, readings):

@@ -32,47 +32,52 @@ def tlc(model: str, bounds: Bounds, readings: str, properties: tuple[str, ...], 
     return run_tlc(model, load_model(model, readings.split()).readings, bounds, properties, **options)
 
 
-def replay_counterexample(model: str, bounds: Bounds, readings: str, theirs: TlcResult) -> str:
+def replay_counterexample(model: str, bounds: Bounds, readings: str, tlc_result: TlcResult) -> str:
     """Replay TLC's counterexample on the Python model; return "there" or "gone" for the violation."""
     calls = calls_of(model, readings, bounds)
-    schedule = trace_to_schedule(calls, bounds, theirs.trace, theirs.loop)
-    assert len(schedule) == theirs.trace_length
-    witness = Counterexample(schedule, "", loop=theirs.loop)
-    return replay(record_trace(calls, bounds, schedule, property=theirs.violated_property, witness=witness)).violation
+    schedule = trace_to_schedule(calls, bounds, tlc_result.trace, tlc_result.loop)
+    assert len(schedule) == tlc_result.trace_length
+    witness = Counterexample(schedule, "", loop=tlc_result.loop)
+    return replay(
+        record_trace(calls, bounds, schedule, property=tlc_result.violated_property, witness=witness)
+    ).violation
 
 
 def test_a_correct_algorithm_implements_causal_multicast_and_delivers_everything():
     bounds = Bounds(processes=3, sends=2, dests="unicast")
-    theirs = tlc("rst", bounds, "", ("CausalOrder",), temporal=list_temporal_formulas("rst"), coverage=True)
-    assert (theirs.verdict, theirs.temporal) == ("holds", ("ImplementsCausalMulticast", "EveryMessageIsDelivered"))
+    tlc_result = tlc("rst", bounds, "", ("CausalOrder",), temporal=list_temporal_formulas("rst"), coverage=True)
+    assert (tlc_result.verdict, tlc_result.temporal) == (
+        "holds",
+        ("ImplementsCausalMulticast", "EveryMessageIsDelivered"),
+    )
     ours = explore(calls_of("rst", "", bounds), bounds, ("CausalOrder", "Delivery"))
-    assert all(row.equal for row in compare_results(ours, theirs))
-    assert theirs.coverage is not None
-    assert [(count.action, count.never) for count in theirs.coverage] == [
+    assert all(row.equal for row in compare_results(ours, tlc_result))
+    assert tlc_result.coverage is not None
+    assert [(count.action, count.never) for count in tlc_result.coverage] == [
         ("Init", False), ("Send", False), ("SendAndDeliverOwn", True), ("Receive", False),
     ]  # fmt: skip
-    assert sum(count.states or 0 for count in theirs.coverage) == theirs.distinct_states
+    assert sum(count.states or 0 for count in tlc_result.coverage) == tlc_result.distinct_states
 
 
 @pytest.mark.sweep
 def test_an_algorithm_that_loses_causal_order_does_not_implement_causal_multicast():
-    theirs = tlc("rst", TWO_SENDS, "RST-1c", (), temporal=list_temporal_formulas("rst"))
-    assert (theirs.violated, theirs.violated_property) == ("ImplementsCausalMulticast", "CausalOrder")
-    assert (theirs.exit_code, theirs.trace_length, theirs.loop) == (12, 4, None)
+    tlc_result = tlc("rst", TWO_SENDS, "RST-1c", (), temporal=list_temporal_formulas("rst"))
+    assert (tlc_result.violated, tlc_result.violated_property) == ("ImplementsCausalMulticast", "CausalOrder")
+    assert (tlc_result.exit_code, tlc_result.trace_length, tlc_result.loop) == (12, 4, None)
     ours = explore(calls_of("rst", "RST-1c", TWO_SENDS), TWO_SENDS, ("CausalOrder", "Delivery"))
-    rows = {row.what: row.equal for row in compare_results(ours, theirs)}
+    rows = {row.what: row.equal for row in compare_results(ours, tlc_result)}
     assert rows["verdict"] and rows["violated first"] and rows["trace length"]
-    assert replay_counterexample("rst", TWO_SENDS, "RST-1c", theirs) == "there"
+    assert replay_counterexample("rst", TWO_SENDS, "RST-1c", tlc_result) == "there"
 
 
 @pytest.mark.sweep
 def test_a_deadlock_gives_a_finite_liveness_counterexample():
-    theirs = tlc("rst", SELF_ADDRESSED, "RST-3c", ("CausalOrder",), temporal=list_temporal_formulas("rst"))
-    assert (theirs.violated, theirs.exit_code, theirs.loop) == ("EveryMessageIsDelivered", 11, None)
+    tlc_result = tlc("rst", SELF_ADDRESSED, "RST-3c", ("CausalOrder",), temporal=list_temporal_formulas("rst"))
+    assert (tlc_result.violated, tlc_result.exit_code, tlc_result.loop) == ("EveryMessageIsDelivered", 11, None)
     ours = explore(calls_of("rst", "RST-3c", SELF_ADDRESSED), SELF_ADDRESSED, ("CausalOrder", "Delivery"))
-    rows = {row.what: row.equal for row in compare_results(ours, theirs)}
+    rows = {row.what: row.equal for row in compare_results(ours, tlc_result)}
     assert rows["verdict"] and rows["trace length"] is None
-    assert replay_counterexample("rst", SELF_ADDRESSED, "RST-3c", theirs) == "there"
+    assert replay_counterexample("rst", SELF_ADDRESSED, "RST-3c", tlc_result) == "there"
 
 
 def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
@@ -88,30 +93,31 @@ def test_without_fairness_of_each_step_a_token_goes_round_for_ever(monkeypatch):
 
     monkeypatch.setattr(runner, "write_specification", weakened)
     bounds = Bounds(processes=2, sends=1, dests="broadcast")
-    theirs = tlc("serialised-broadcast", bounds, "", (), temporal=("EveryMessageIsDelivered",))
-    assert (theirs.violated_property, theirs.exit_code) == ("Delivery", 13)
-    assert theirs.loop is not None and theirs.trace_length > theirs.loop + 1
-    assert replay_counterexample("serialised-broadcast", bounds, "", theirs) == "gone"
+    tlc_result = tlc("serialised-broadcast", bounds, "", (), temporal=("EveryMessageIsDelivered",))
+    assert (tlc_result.violated_property, tlc_result.exit_code) == ("Delivery", 13)
+    assert tlc_result.loop is not None and tlc_result.trace_length > tlc_result.loop + 1
+    assert replay_counterexample("serialised-broadcast", bounds, "", tlc_result) == "gone"
 
 
 @pytest.mark.sweep
 def test_the_symmetry_orbits_of_tlc_cover_all_states_of_the_engine(tmp_path):
     dump = tmp_path / "states.dump"
-    theirs = tlc("jang", TWO_SENDS, "", ("CausalOrder", "Delivery"), symmetry=True, dump=dump)
+    tlc_result = tlc("jang", TWO_SENDS, "", ("CausalOrder", "Delivery"), symmetry=True, dump=dump)
     calls = calls_of("jang", "", TWO_SENDS)
     sets = compare_orbits("jang", iter_full_states(calls, TWO_SENDS), dump)
-    assert sets.equal and (sets.common, sets.orbits) == (484, 88) and theirs.distinct_states == 88
+    assert sets.equal and (sets.common, sets.orbits) == (484, 88) and tlc_result.distinct_states == 88
     rows = {
-        row.what: row.equal for row in compare_results(explore(calls, TWO_SENDS, ("CausalOrder", "Delivery")), theirs)
+        row.what: row.equal
+        for row in compare_results(explore(calls, TWO_SENDS, ("CausalOrder", "Delivery")), tlc_result)
     }
     assert rows == {"verdict": True, "distinct states": None, "transitions": None, "depth": True}
 
 
 @pytest.mark.sweep
 def test_with_symmetry_a_counterexample_replays_and_is_shortest():
-    theirs = tlc("rst", TWO_SENDS, "RST-1c", ("CausalOrder",), symmetry=True)
-    assert (theirs.violated, theirs.trace_length) == ("CausalOrder", 4)
-    assert replay_counterexample("rst", TWO_SENDS, "RST-1c", theirs) == "there"
+    tlc_result = tlc("rst", TWO_SENDS, "RST-1c", ("CausalOrder",), symmetry=True)
+    assert (tlc_result.violated, tlc_result.trace_length) == ("CausalOrder", 4)
+    assert replay_counterexample("rst", TWO_SENDS, "RST-1c", tlc_result) == "there"
 
 
 @pytest.mark.parametrize(
@@ -120,8 +126,8 @@ def test_with_symmetry_a_counterexample_replays_and_is_shortest():
 )
 def test_random_walks_find_a_violation_or_prove_nothing(readings, verdict, code):
     bounds = Bounds(processes=3, sends=4)
-    theirs = tlc("rst", bounds, readings, ("CausalOrder",), simulate=Simulation(500, 30, 3), coverage=True)
-    assert (theirs.verdict, theirs.exit_code) == (verdict, code)
-    assert theirs.coverage is not None and any(count.taken for count in theirs.coverage)
-    if theirs.trace:
-        assert replay_counterexample("rst", bounds, readings, theirs) == "there"
+    tlc_result = tlc("rst", bounds, readings, ("CausalOrder",), simulate=Simulation(500, 30, 3), coverage=True)
+    assert (tlc_result.verdict, tlc_result.exit_code) == (verdict, code)
+    assert tlc_result.coverage is not None and any(count.taken for count in tlc_result.coverage)
+    if tlc_result.trace:
+        assert replay_counterexample("rst", bounds, readings, tlc_result) == "there"

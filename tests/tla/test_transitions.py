@@ -11,8 +11,8 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.tlc import run_tlc
+from precede.checker.tlc.comparison import FrozenTlaState
 from precede.checker.tlc.transitions import (
-    State,
     StateNumbering,
     Transition,
     describe_changes,
@@ -41,8 +41,7 @@ class TransitionSets(NamedTuple):
 
 
 def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> TransitionSets:
-    """Compare the engine's transitions with those of TLC in `graph`. Raises EnvironmentProblem where that is no such
-    file."""
+    """Compare the engine's transitions with those in TLC's `graph` file."""
     number = StateNumbering()
     ours = set(iter_precede_transitions(calls, bounds, number))
     theirs = set(iter_tlc_transitions(graph, number))
@@ -52,7 +51,7 @@ def compare_transitions(calls: ModelCalls, bounds: Bounds, graph: Path) -> Trans
     return TransitionSets(len(ours & theirs), len(ours - theirs), len(theirs - ours), tuple(examples))
 
 
-def _in_words(transition: Transition, states: list[State]) -> str:
+def _in_words(transition: Transition, states: list[FrozenTlaState]) -> str:
     return f"{transition.action}: {describe_changes(dict(states[transition.before]), dict(states[transition.after]))}"
 
 

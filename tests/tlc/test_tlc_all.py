@@ -36,8 +36,8 @@ def expected_tlc_output(listed_run):
 
 
 @pytest.fixture
-def all_of(java, tmp_path):
-    """`precede tlc --all` as a process. Java answers the first one, and works at the next for ever."""
+def running_command(java, tmp_path):
+    """`precede tlc --all` as a process. The fake Java finishes the first run, and hangs in the second."""
     again = f"test -e '{tmp_path}/again' && echo $$ > '{tmp_path}/pid' && exec sleep 60; touch '{tmp_path}/again'"
     java("", f"{again}; cat <<'END'\n{expected_tlc_output(SMALL)}END")
     command = [sys.executable, "-m", "precede.checker.cli", "tlc", "--all", SMALL.name]
@@ -49,15 +49,15 @@ def all_of(java, tmp_path):
 
 
 @pytest.mark.parametrize("asked", [signal.SIGINT, pytest.param(signal.SIGTERM, marks=pytest.mark.sweep)])
-def test_results_are_printed_at_once_and_a_signal_stops_all_processes(all_of, tmp_path, asked):
-    assert all_of.stdout.readline().split()[:2] == ["run", "readings"]
-    assert all_of.stdout.readline().split()[:2] == [SMALL.name, "holds"]
+def test_results_are_printed_at_once_and_a_signal_stops_all_processes(running_command, tmp_path, asked):
+    assert running_command.stdout.readline().split()[:2] == ["run", "readings"]
+    assert running_command.stdout.readline().split()[:2] == [SMALL.name, "holds"]
     pid = tmp_path / "pid"
     while not (pid.exists() and pid.read_text().strip()):
         time.sleep(0.02)
-    all_of.send_signal(asked)
-    assert f"runs done, 1 as expected; interrupted in {LARGE.name}" in all_of.communicate(timeout=20)[0]
-    assert all_of.returncode == 3
+    running_command.send_signal(asked)
+    assert f"runs done, 1 as expected; interrupted in {LARGE.name}" in running_command.communicate(timeout=20)[0]
+    assert running_command.returncode == 3
     assert [run["name"] for run in json.loads((tmp_path / "runs.json").read_text())["runs"]] == [SMALL.name]
     assert not Path(f"/proc/{pid.read_text().strip()}").exists()
 

@@ -92,10 +92,10 @@ def test_a_vacuous_check_makes_the_tlc_verdict_incomplete_too():
     nothing = PropertyResult(
         "CausalOrder", "incomplete", note="nothing was judged: no message was ever sent", empty=True
     )
-    judged = align_vacuity(precede_result(properties=(nothing,)), tlc_result())
-    assert (judged.verdict, judged.exit_code, judged.stopped) == ("incomplete", 3, nothing.note)
-    assert judged.as_json()["complete"] and align_vacuity(precede_result(), tlc_result()) == tlc_result()
-    rows = {row.what: row.equal for row in compare_results(precede_result(properties=(nothing,)), judged)}
+    aligned = align_vacuity(precede_result(properties=(nothing,)), tlc_result())
+    assert (aligned.verdict, aligned.exit_code, aligned.stopped) == ("incomplete", 3, nothing.note)
+    assert aligned.as_json()["complete"] and align_vacuity(precede_result(), tlc_result()) == tlc_result()
+    rows = {row.what: row.equal for row in compare_results(precede_result(properties=(nothing,)), aligned)}
     assert rows == {"verdict": None, "distinct states": True, "transitions": True, "depth": True}
 
 
@@ -139,8 +139,8 @@ def test_a_delivery_is_in_the_past_of_its_process():
 
 
 def test_jang_keeps_its_tuples_by_sender():
-    image = map_state("jang", state_after(SEND_AND_RECEIVE, "jang"))
-    assert image["CI"] == (
+    tla_state = map_state("jang", state_after(SEND_AND_RECEIVE, "jang"))
+    assert tla_state["CI"] == (
         (frozenset({record(t=1, D=frozenset({2}))}), frozenset()),
         (frozenset({record(t=1, D=frozenset())}), frozenset()),
     )

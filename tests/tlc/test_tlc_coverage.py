@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from precede.checker.tlc import coverage
-from precede.checker.tlc.coverage import CoverageEntry, parse_coverage_entry, sum_action_counts
+from precede.checker.tlc import output
+from precede.checker.tlc.output import CoverageEntry, parse_coverage_entry, sum_action_counts
 
 SOURCE = r"""---- MODULE Relay ----
 Move == \E packet \in AllInTransit : Receive(packet)
@@ -21,7 +21,7 @@ Next ==
 
 @pytest.fixture(autouse=True)
 def relay(monkeypatch):
-    monkeypatch.setattr(coverage, "read_module", lambda module: SOURCE if module == "Relay" else "")
+    monkeypatch.setattr(output, "read_module", lambda module: SOURCE if module == "Relay" else "")
 
 
 @pytest.mark.parametrize(

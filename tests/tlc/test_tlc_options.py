@@ -11,7 +11,7 @@ from fake_tlc import DEPTH, PROGRESS, STARTED, SUCCESS, TOTALS, format_messages
 from precede.checker.core.bounds import Bounds
 from precede.checker.support.errors import EnvironmentProblem, ModelError, UsageError
 from precede.checker.tlc import Simulation, list_temporal_formulas, run_tlc
-from precede.checker.tlc.coverage import ActionCount
+from precede.checker.tlc.output import ActionCount
 
 BOUNDS = Bounds(processes=2, sends=1)
 REFINEMENT, LIVENESS = TEMPORAL = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")

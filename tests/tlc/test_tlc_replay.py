@@ -30,50 +30,50 @@ def bounds_of(model: str, **changes) -> Bounds:
 
 def random_walk(model: str, bounds: Bounds, seed: int) -> tuple[ModelCalls, list[TlaState]]:
     """The states of a random run."""
-    calls, chance = ModelCalls(load_model(model), bounds), random.Random(seed)
+    calls, rng = ModelCalls(load_model(model), bounds), random.Random(seed)
     run = Run(calls, bounds)
-    images = [map_state(model, get_full_state(run), bounds.channel)]
-    while len(images) <= STEPS and (enabled := run.enabled()):
-        run.apply(chance.choice(enabled))
-        images.append(map_state(model, get_full_state(run), bounds.channel))
-    return calls, images
+    tla_states = [map_state(model, get_full_state(run), bounds.channel)]
+    while len(tla_states) <= STEPS and (enabled := run.enabled()):
+        run.apply(rng.choice(enabled))
+        tla_states.append(map_state(model, get_full_state(run), bounds.channel))
+    return calls, tla_states
 
 
 @pytest.mark.parametrize("model", MODELS_WITH_SPEC)
 def test_a_trace_of_states_becomes_a_run_with_these_states(model):
     bounds = bounds_of(model)
     for seed in range(3):
-        calls, images = random_walk(model, bounds, seed)
-        schedule = trace_to_schedule(calls, bounds, images)
-        assert len(schedule) == len(images) - 1 > 0
+        calls, tla_states = random_walk(model, bounds, seed)
+        schedule = trace_to_schedule(calls, bounds, tla_states)
+        assert len(schedule) == len(tla_states) - 1 > 0
         run = Run(calls, bounds)
-        for event, image in zip(schedule, images[1:], strict=True):
+        for event, tla_state in zip(schedule, tla_states[1:], strict=True):
             run.apply(event)
-            assert map_state(model, get_full_state(run), bounds.channel) == image
+            assert map_state(model, get_full_state(run), bounds.channel) == tla_state
 
 
 def test_a_lasso_includes_the_step_that_closes_the_loop():
     model, bounds = "serialised-broadcast", bounds_of("serialised-broadcast", sends_per_process=1)
     calls = ModelCalls(load_model(model), bounds)
-    run, images = Run(calls, bounds), []
-    while (image := map_state(model, get_full_state(run), bounds.channel)) not in images:
-        images.append(image)
+    run, tla_states = Run(calls, bounds), []
+    while (tla_state := map_state(model, get_full_state(run), bounds.channel)) not in tla_states:
+        tla_states.append(tla_state)
         run.apply(
             next(e for e in run.enabled()[::-1] if getattr(e, "message", None) is None and not hasattr(e, "dests"))
         )
-    loop = images.index(image)
-    schedule = trace_to_schedule(calls, bounds, images, loop)
-    assert len(schedule) == len(images) > 1 and trace_to_schedule(calls, bounds, images) == schedule[:-1]
+    loop = tla_states.index(tla_state)
+    schedule = trace_to_schedule(calls, bounds, tla_states, loop)
+    assert len(schedule) == len(tla_states) > 1 and trace_to_schedule(calls, bounds, tla_states) == schedule[:-1]
     again = Run(calls, bounds)
     for event in schedule:
         again.apply(event)
-    assert map_state(model, get_full_state(again), bounds.channel) == images[loop]
+    assert map_state(model, get_full_state(again), bounds.channel) == tla_states[loop]
 
 
 def test_a_step_that_the_model_does_not_take_is_named():
     bounds = bounds_of("rst")
-    calls, images = random_walk("rst", bounds, 1)
+    calls, tla_states = random_walk("rst", bounds, 1)
     with pytest.raises(SpecificationError, match="step 2 of TLC's counterexample is no step of the Python model rst"):
-        trace_to_schedule(calls, bounds, [*images[:2], images[0]])
+        trace_to_schedule(calls, bounds, [*tla_states[:2], tla_states[0]])
     with pytest.raises(SpecificationError, match="TLC's initial state is not that of the Python model rst"):
-        trace_to_schedule(calls, bounds, images[1:])
+        trace_to_schedule(calls, bounds, tla_states[1:])

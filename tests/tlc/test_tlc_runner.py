@@ -227,7 +227,7 @@ def test_a_violation_with_a_truncated_trace_has_no_trace(java, tmp_path, run_out
 
 
 def test_a_parser_failure_does_not_block_java_on_its_pipe(java, monkeypatch):
-    """More is said after it than a pipe holds."""
+    """The output after the failure is larger than the buffer of a pipe."""
 
     def broken(text: str) -> None:
         raise IndexError(text[:9])

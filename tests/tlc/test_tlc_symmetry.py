@@ -14,9 +14,9 @@ from precede.checker.core.semantics import Run
 from precede.checker.search.explicit import iter_full_states
 from precede.checker.support.errors import UsageError
 from precede.checker.tlc import compare_orbits, require_symmetry, trace_to_schedule
+from precede.checker.tlc.comparison import iter_permutations
 from precede.checker.tlc.mapping import map_state
 from precede.checker.tlc.replay import get_full_state
-from precede.checker.tlc.symmetry import iter_permutations
 from precede.checker.tlc.values import parse_state, parse_value
 
 BOUNDS = Bounds(processes=3, sends=1, dests="unicast")
@@ -66,21 +66,21 @@ def compare_with_dump(tmp_path, *states: str):
     return compare_orbits("rst", iter_full_states(rst_calls(), BOUNDS), dump)
 
 
-def test_namings_yields_every_permutation_with_the_identity_first():
-    image = {
+def test_every_permutation_is_yielded_with_the_identity_first():
+    tla_state = {
         "past": parse_value("(p1 :> 0 @@ p2 :> 7)"),
         "dests": parse_value("{p2}"),
         "pair": parse_value("<<p1, 1>>"),
     }
-    assert list(iter_permutations(image)) == [
+    assert list(iter_permutations(tla_state)) == [
         {"past": (0, 7), "dests": frozenset({2}), "pair": (1, 1)},
         {"past": (7, 0), "dests": frozenset({1}), "pair": (2, 1)},
     ]
 
 
-def test_where_processes_are_numbers_there_is_one_naming():
-    image = {"past": (0, 7), "dests": frozenset({2})}
-    assert list(iter_permutations(image)) == [image]
+def test_where_processes_are_numbers_there_is_one_permutation():
+    tla_state = {"past": (0, 7), "dests": frozenset({2})}
+    assert list(iter_permutations(tla_state)) == [tla_state]
 
 
 def test_one_state_per_orbit_covers_all_states_of_precede(tmp_path):

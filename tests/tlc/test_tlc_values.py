@@ -58,7 +58,7 @@ def test_a_record_is_the_function_on_its_field_names():
 
 
 @given(VALUES)
-def test_parse_inverts_show(value):
+def test_parsing_inverts_formatting(value):
     assert parse_value(format_value(value)) == value
 
 

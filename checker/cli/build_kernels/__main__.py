@@ -1,6 +1,6 @@
 """`python -m precede.checker.cli.build_kernels` recompiles the packaged kernels whose sources have changed.
 
-It runs the sample jobs of `workloads` with the target settings of `packaged.GENERIC_CPU`, and writes the kernels that
+It runs the sample jobs of `workloads` with the target settings of `prebuilt.GENERIC_CPU`, and writes the kernels that
 they use beside their sources. `--check` writes nothing, and exits with 1 if a kernel is out of date.
 """
 
@@ -41,11 +41,12 @@ def collect_used_kernels(workload: int) -> dict[str, tuple[Path, PrebuiltKernel]
 def collect_needed_kernels() -> dict[Path, dict[str, PrebuiltKernel]]:
     """Run the build workloads, compiling any outdated kernel, and return the kernels used, by folder and name."""
     found: dict[str, tuple[Path, PrebuiltKernel]] = {}
-    run_workloads(
-        lambda occasion: found.update(
-            {name: new for name, new in collect_used_kernels(occasion).items() if name not in found}
-        )
-    )
+
+    def record_new_kernels(workload: int) -> None:
+        for name, kernel in collect_used_kernels(workload).items():
+            found.setdefault(name, kernel)
+
+    run_workloads(record_new_kernels)
     folders: dict[Path, dict[str, PrebuiltKernel]] = {file.parent: {} for file in ROOT.rglob(KERNELS_FILE)}
     for name, (folder, kernel) in found.items():
         folders.setdefault(folder, {})[name] = kernel
@@ -55,9 +56,8 @@ def collect_needed_kernels() -> dict[Path, dict[str, PrebuiltKernel]]:
 def main(arguments: list[str]) -> int:
     """Build or check the kernels. Restart in a subprocess first, unless the `GENERIC_CPU` variables are already set."""
     if os.environ | GENERIC_CPU != dict(os.environ):
-        return subprocess.call(
-            [sys.executable, "-m", "precede.checker.cli.build_kernels", *arguments], env=os.environ | GENERIC_CPU
-        )
+        command = [sys.executable, "-m", "precede.checker.cli.build_kernels", *arguments]
+        return subprocess.call(command, env=os.environ | GENERIC_CPU)
     if arguments not in ([], ["--check"]):
         print("usage: python -m precede.checker.cli.build_kernels [--check]", file=sys.stderr)
         return 2

@@ -48,21 +48,13 @@ m3: 2 -> 3 after m2
 arrive at 3: m3, m1
 """
 
-SAMPLE_LOG = (
-    (
-        "overtaken by a chain",
-        "a send m1 c",
-        "a send m2 b",
-        "b deliver m2",
-        "b send m3 c",
-        "c deliver m3",
-        "c deliver m1",
-    ),
-    ("overtaken on a channel", "a send m1 b", "a send m2 b", "b deliver m2", "b deliver m1"),
-    ("a crown of three", "a send m1 b", "b send m2 c", "c send m3 a", "b deliver m1", "c deliver m2", "a deliver m3"),
-    ("deliveries before sends", "b deliver m1", "a send m1 b"),
-)
-"""The executions of the log to audit: each has a name, then events as "process kind message destination"."""
+SAMPLE_LOG = {
+    "overtaken by a chain": "a send m1 c, a send m2 b, b deliver m2, b send m3 c, c deliver m3, c deliver m1",
+    "overtaken on a channel": "a send m1 b, a send m2 b, b deliver m2, b deliver m1",
+    "a crown of three": "a send m1 b, b send m2 c, c send m3 a, b deliver m1, c deliver m2, a deliver m3",
+    "deliveries before sends": "b deliver m1, a send m1 b",
+}
+"""The executions of the log to audit, by name. Each event is "process kind message destination"."""
 
 NORMAL_EXIT_CODES = (0, 3, 11, 12, 13)
 """The exit codes of a command that ran to a result (see `errors`)."""
@@ -89,8 +81,8 @@ def run_workloads(after: Callable[[int], None]) -> None:
 
 def format_sample_log() -> Iterator[str]:
     """Yield `SAMPLE_LOG` as JSON lines."""
-    for name, *events in SAMPLE_LOG:
-        for process, kind, message, *to in map(str.split, events):
+    for name, events in SAMPLE_LOG.items():
+        for process, kind, message, *to in map(str.split, events.split(",")):
             event = {"execution": name, "process": process, "kind": kind, "message": message}
             yield json.dumps(event | ({"destinations": to} if to else {})) + "\n"
 

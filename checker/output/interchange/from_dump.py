@@ -17,7 +17,7 @@ from precede.checker.core.trace.data import MAX_STEPS
 from precede.checker.support.errors import EnvironmentProblem, SpecificationError
 from precede.checker.tlc.configuration import require_specification
 from precede.checker.tlc.mapping import TlaState
-from precede.checker.tlc.replay import image_of_run
+from precede.checker.tlc.replay import map_run_state
 from precede.checker.tlc.values import Function, Value
 
 
@@ -44,7 +44,7 @@ def trace_from_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, An
     """
     require_specification(calls.loaded.name, ())
     run, schedule = Run(calls, bounds), list[Event]()
-    if not _matches(states[0], image_of_run(run)):
+    if not _matches(states[0], map_run_state(run)):
         raise SpecificationError(f"TLC's initial state is not that of {calls.loaded.name}")
     for wanted in states[1:]:
         event, run = _find_step(run, wanted, len(schedule) + 1)
@@ -56,7 +56,7 @@ def _find_step(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Ru
     for event in run.enabled():
         after = run.branch()
         after.take(event)
-        if _matches(wanted, image_of_run(after)):
+        if _matches(wanted, map_run_state(after)):
             return event, after
     raise SpecificationError(f"step {number} of TLC's counterexample is no step of {run.calls.loaded.name}")
 

@@ -6,32 +6,203 @@ the model refuses the send, the process tries again after every step.
 Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
 transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
 A run with infinitely many rounds is fair. The search goes round by round, through all schedules.
+It uses a small `TransitionSystem` of the processes and channels alone, without causal pasts or faults.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
+from functools import cache
 from itertools import count
 from math import inf
 from typing import Any, NamedTuple
 
 from rich.text import Text
 
+from precede.checker.core.identity import freeze, is_identical
 from precede.checker.core.limits import LimitMonitor, Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.report import describe_bounds, format_table
-from precede.checker.core.result import InternalEvent, JointEvent, SendEvent
+from precede.checker.core.result import Event, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.system import combine_receipts
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, Stop, UsageError
 from precede.checker.support.formats.starvation import SILENCE
 from precede.checker.support.progress import Progress
-from precede.models import Message
-from .transition_system import InTransit, SystemEvent, SystemState, Transition, TransitionSystem
+from precede.models import Message, Packet, Signal, State, Step
+
+
+class InTransit(NamedTuple):
+    """A packet, by its index in `TransitionSystem.packets`. The caller may set `is_old`; new packets lack it."""
+
+    sender: int
+    to: int
+    packet: int
+    is_old: bool = False
+
+
+class SystemState(NamedTuple):
+    """A global state: for each process the index of its state and its number of sends, and the packets in transit."""
+
+    states: tuple[int, ...]
+    sent: tuple[int, ...]
+    network: tuple[InTransit, ...] = ()
+
+
+class Receipt(NamedTuple):
+    """The event in which a packet is received."""
+
+    transit: InTransit
+    alternative: int
+
+
+SystemEvent = SendEvent | InternalEvent | JointEvent | Receipt
+
+
+class Effect(NamedTuple):
+    """A step of one process: its new state, its packets, and the messages that it transmits or delivers."""
+
+    state: int
+    packets: tuple[InTransit, ...]
+    messages: frozenset[Message]
+
+
+class Transition(NamedTuple):
+    """An event, the state after it, and the messages that it transmits or delivers."""
+
+    event: SystemEvent
+    after: SystemState
+    messages: frozenset[Message] = frozenset()
+
+
+class TransitionSystem:
+    """Enumerates the transitions of a model. States and packets are interned, and model calls are cached."""
+
+    def __init__(self, calls: ModelCalls) -> None:
+        self.calls = calls
+        self.processes = range(1, calls.bounds.processes + 1)
+        self.states: list[State] = []
+        self.packets: list[Packet | Signal] = []
+        self._rule = calls.channel_rule
+        self._state_indices: dict[object, int] = {}
+        self._packet_indices: dict[object, int] = {}
+        self._on_send = cache(lambda state, message: self._intern_steps(calls.send(self.states[state], message)))
+        self._on_packet = cache(self._receive_effects)
+        self._internal_effects = cache(lambda p, state: self._intern_steps(calls.internal(p, self.states[state])))
+        self._joint_steps = cache(lambda states: calls.joint(tuple(self.states[state] for state in states)))
+
+    def initial_state(self) -> SystemState:
+        """Return the initial state."""
+        states = tuple(self._intern_state(self.calls.start(p)) for p in self.processes)
+        return SystemState(states, (0,) * len(states))
+
+    def iter_sends(self, current: SystemState, p: int, dests: frozenset[int]) -> Iterator[Transition]:
+        """Yield the transitions in which p sends to `dests`, ignoring the bound on sends."""
+        number = current.sent[p - 1] + 1
+        current = current._replace(sent=(*current.sent[: p - 1], number, *current.sent[p:]))
+        sends = []
+        for effect in self._on_send(current.states[p - 1], Message(p, number, dests)):
+            send = Transition(SendEvent(p, dests), self._apply(current, p, effect), effect.messages)
+            sends.append((send, self._rendezvous_packets(effect)))
+        for alternative, move in combine_receipts(sends, self._receive_in_rendezvous).items():
+            yield Transition(SendEvent(p, dests, alternative), move.after, move.messages)
+
+    def _rendezvous_packets(self, send: Effect) -> list[InTransit]:
+        """Return the packets that are received within the send; only a rendezvous has any."""
+        met = send.packets if self._rule == "rendezvous" else ()
+        return sorted((t for t in met if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
+
+    def _receive_in_rendezvous(self, move: Transition, transit: InTransit) -> list[Transition]:
+        effects = self._on_packet(move.after.states[transit.to - 1], transit.packet)
+        return [move._replace(after=self._apply(move.after, transit.to, effect, transit)) for effect in effects]
+
+    def iter_receivable(self, current: SystemState) -> Iterator[InTransit]:
+        """Yield the packets that both the model and the channel allow to be received now."""
+        closed = None
+        for transit in current.network:
+            if transit[:2] != closed:
+                is_ready = bool(self._on_packet(current.states[transit.to - 1], transit.packet))
+                if is_ready:
+                    yield transit
+                if self._rule == "fifo-delivery" or (self._rule == "fifo" and is_ready):
+                    closed = transit[:2]
+
+    def active_processes(self, current: SystemState) -> frozenset[int]:
+        """Return the processes that can take an internal step, and 0 if a joint step is enabled."""
+        alone = frozenset(p for p, state in enumerate(current.states, 1) if self._internal_effects(p, state))
+        return alone | {0} if self._joint_steps(current.states) else alone
+
+    def iter_transitions(self, current: SystemState, senders: Iterable[int]) -> Iterator[Transition]:
+        """Yield all receipts, internal and joint steps, and all sends of the `senders`."""
+        for transit in self.iter_receivable(current):
+            for alternative, effect in enumerate(self._on_packet(current.states[transit.to - 1], transit.packet)):
+                after = self._apply(current, transit.to, effect, transit)
+                yield Transition(Receipt(transit, alternative), after, effect.messages)
+        for p, state in enumerate(current.states, 1):
+            for alternative, effect in enumerate(self._internal_effects(p, state)):
+                yield Transition(InternalEvent(p, alternative), self._apply(current, p, effect), effect.messages)
+        for alternative, joint in enumerate(self._joint_steps(current.states)):
+            states = tuple(map(self._intern_state, joint.states))
+            yield Transition(JointEvent(alternative), current._replace(states=states))
+        for p in senders:
+            for dests in self.calls.bounds.destination_sets(p):
+                yield from self.iter_sends(current, p, dests)
+
+    def build_schedule(self, events: Iterable[SystemEvent], run: Run) -> Schedule:
+        """Execute the events in a fresh `run`, and return them as a schedule for a trace."""
+        schedule: list[Event] = []
+        for event in events:
+            if isinstance(event, Receipt):
+                packet = self.packets[event.transit.packet]
+                found = next(transit for transit in run.in_transit.values() if is_identical(transit.packet, packet))
+                place = run.place_of(found)
+                schedule.append(ReceiveEvent(packet.to, found.message, event.alternative, packet.sender, place))
+            else:
+                schedule.append(event)
+            run.take(schedule[-1])
+        return tuple(schedule)
+
+    def _apply(self, current: SystemState, p: int, effect: Effect, taken: InTransit | None = None) -> SystemState:
+        """Return the state after process p has taken a step with this effect, which may receive the packet `taken`."""
+        network = [*current.network, *effect.packets]
+        if taken is not None:
+            network.remove(taken)
+        network.sort(key=(lambda transit: transit[:2]) if self._rule.startswith("fifo") else None)
+        return SystemState((*current.states[: p - 1], effect.state, *current.states[p:]), current.sent, tuple(network))
+
+    def _receive_effects(self, state: int, index: int) -> tuple[Effect, ...]:
+        packet = self.packets[index]
+        if isinstance(packet, Packet):
+            return self._intern_steps(self.calls.receive(self.states[state], packet))
+        return self._intern_steps(self.calls.signal(self.states[state], packet))
+
+    def _intern_steps(self, steps: Iterable[Step]) -> tuple[Effect, ...]:
+        return tuple(
+            Effect(
+                self._intern_state(step.state),
+                tuple(map(self._intern_packet, step.packets)),
+                frozenset((*step.delivered, *(p.message for p in step.packets if isinstance(p, Packet)))),
+            )
+            for step in steps
+        )
+
+    def _intern_state(self, state: State) -> int:
+        index = self._state_indices.setdefault(freeze(state), len(self.states))
+        if index == len(self.states):
+            self.states.append(state)
+        return index
+
+    def _intern_packet(self, packet: Packet | Signal) -> InTransit:
+        index = self._packet_indices.setdefault(freeze(packet), len(self.packets))
+        if index == len(self.packets):
+            self.packets.append(packet)
+        return InTransit(packet.sender, packet.to, index)
+
 
 STATES_PER_REPORT = 512
 MAX_LATER_SENDS = 100
@@ -67,10 +238,10 @@ class StarvationResult:
 
 
 class WaitingState(NamedTuple):
-    """A system state (`world`) in which `message` has not left. `later` counts the others' sends in the silence.
+    """A system state in which `message` has not left. `later` counts the others' sends in the silence.
     `owing` has the processes that must still take an internal step in this round (0 for a joint step)."""
 
-    world: SystemState
+    system: SystemState
     message: Message
     later: int = 0
     owing: frozenset[int] = frozenset()
@@ -93,20 +264,20 @@ def measure_starvation(
     """
     if later not in range(MAX_LATER_SENDS + 1):
         raise UsageError(f"--silence {later!r}: give a number of further sends from 0 to {MAX_LATER_SENDS}")
-    with LimitMonitor(limits or Limits(), on_progress) as watch:
-        search = _StarvationSearch(TransitionSystem(calls), int(later), watch)
+    with LimitMonitor(limits or Limits(), on_progress) as monitor:
+        search = _StarvationSearch(TransitionSystem(calls), int(later), monitor)
         try:
             search.run()
         except Stop as stop:
-            search.result.stopped = watch.reason or str(stop)
-    search.result.seconds = watch.seconds
+            search.result.stopped = monitor.reason or str(stop)
+    search.result.seconds = monitor.seconds
     search.record_longest()
     return search.result
 
 
 class _StarvationSearch:
-    def __init__(self, system: TransitionSystem, later: int, watch: LimitMonitor) -> None:
-        self.system, self.later, self.watch = system, later, watch
+    def __init__(self, system: TransitionSystem, later: int, monitor: LimitMonitor) -> None:
+        self.system, self.later, self.monitor = system, later, monitor
         self.bounds = system.calls.bounds
         self.result = StarvationResult([0] * (later + 1))
         self.longest: tuple[Message, EventList] | None = None
@@ -144,9 +315,8 @@ class _StarvationSearch:
                     wanting = WaitingState(current, Message(p, current.sent[p - 1] + 1, dests))
                     for state, path in self.attempt_send(wanting, EventList(None, paths[current])):
                         yield self.start_round(state), path
-            for move in self.system.iter_transitions(
-                current, self.system.processes if sum(current.sent) < self.bounds.sends else ()
-            ):
+            senders = self.system.processes if sum(current.sent) < self.bounds.sends else ()
+            for move in self.system.iter_transitions(current, senders):
                 if move.after not in paths:
                     paths[move.after] = EventList(move.event, paths[current])
                     queue.append(move.after)
@@ -159,12 +329,11 @@ class _StarvationSearch:
             state = queue.popleft()
             self.count_state(len(queue))
             others = [p for p in self.system.processes if p != state.message.sender and state.later < self.later]
-            for move in self.system.iter_transitions(state.world, others):
+            for move in self.system.iter_transitions(state.system, others):
                 if state.message in move.messages:
                     continue
-                for after, path in self.attempt_send(
-                    self.apply_transition(state, move), EventList(move.event, paths[state])
-                ):
+                moved = self.apply_transition(state, move)
+                for after, path in self.attempt_send(moved, EventList(move.event, paths[state])):
                     if after in paths:
                         continue
                     if self.is_round_over(after):
@@ -185,28 +354,24 @@ class _StarvationSearch:
     def attempt_send(self, state: WaitingState, path: EventList) -> list[tuple[WaitingState, EventList]]:
         """Send the message if that is still due and possible; return the outcomes in which no packet of it leaves."""
         p, number, dests = state.message
-        sends = list(self.system.iter_sends(state.world, p, dests)) if state.world.sent[p - 1] < number else []
+        sends = list(self.system.iter_sends(state.system, p, dests)) if state.system.sent[p - 1] < number else []
         if not sends:
             return [(state, path)]
-        queued = [move for move in sends if state.message not in move.messages]
-        return [
-            (self.apply_transition(state, move)._replace(later=state.later), EventList(move.event, path))
-            for move in queued
-        ]
+        queued = [(self.apply_transition(state, m), m.event) for m in sends if state.message not in m.messages]
+        return [(after._replace(later=state.later), EventList(event, path)) for after, event in queued]
 
     def is_round_over(self, state: WaitingState) -> bool:
-        return not state.owing and not any(transit.is_old for transit in self.system.iter_receivable(state.world))
+        return not state.owing and not any(transit.is_old for transit in self.system.iter_receivable(state.system))
 
     def start_round(self, state: WaitingState) -> WaitingState:
-        network = tuple(InTransit(sender, to, packet, True) for sender, to, packet, _ in state.world.network)
-        return state._replace(
-            world=state.world._replace(network=network), owing=self.system.active_processes(state.world)
-        )
+        network = tuple(InTransit(sender, to, packet, True) for sender, to, packet, _ in state.system.network)
+        owing = self.system.active_processes(state.system)
+        return state._replace(system=state.system._replace(network=network), owing=owing)
 
     def count_state(self, waiting: int) -> None:
         states = self.result.states
-        is_due = states % STATES_PER_REPORT == 0 or states == self.watch.limits.states
-        if self.watch.is_interrupted() or (is_due and self.watch.must_stop(states, 0, waiting, 0)):
+        is_due = states % STATES_PER_REPORT == 0 or states == self.monitor.limits.states
+        if self.monitor.is_interrupted() or (is_due and self.monitor.must_stop(states, 0, waiting, 0)):
             raise Stop
         self.result.states += 1
 
@@ -266,9 +431,7 @@ class SilenceReport:
         yield Text(f"{loaded.name}: {title}" if title else loaded.name)
         yield Text(f"a process wants to send after any run of {describe_bounds(problem.bounds)}\n")
         at_least = "at least " if found.stopped else ""
-        rows = [
-            [str(k), "for ever" if rounds == inf else f"{at_least}{rounds}"] for k, rounds in enumerate(found.rounds)
-        ]
+        rows = [[str(k), "for ever" if n == inf else f"{at_least}{n}"] for k, n in enumerate(found.rounds)]
         yield from format_table([["further sends of the others", "longest silence in rounds"], *rows], right=[0, 1])
         yield Text(f"\n{format_conclusion(found)}")
         if found.stopped:
@@ -280,9 +443,9 @@ class SilenceReport:
             p, dests = found.message.sender, ",".join(map(str, sorted(found.message.dests)))
             lines = [f"{number:4}  {step.label}" for number, step in enumerate(found.trace.steps, 1)]
             lines.insert(found.begins, f"      from here on, process {p} wants to send to {dests}")
-            ending = (
-                "the run can go on like this for ever" if found.is_endless else "the last round of the silence begins"
-            )
+            ending = "the last round of the silence begins"
+            if found.is_endless:
+                ending = "the run can go on like this for ever"
             lines.append(f"      {'nothing more happens unless another process sends' if found.is_stuck else ending}")
             yield Text("\n".join(["\na run with the longest silence found\n", *lines]))
 

@@ -1,0 +1,320 @@
+"""Cross-checks with TLC: precede explores a model, TLC checks its TLA+ specification, and the results are compared.
+
+The specification is that of tla/, one generated from the model, or the user's own. The comparison covers verdicts,
+counts and, on request, the sets of states. TLC's counterexample is replayed as a trace of the Python model.
+"""
+
+from __future__ import annotations
+
+import re
+import tempfile
+import threading
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext, suppress
+from dataclasses import dataclass, replace
+from functools import cached_property
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from rich.text import Text
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.result import Counterexample, JobResult, Result
+from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.replay import replay
+from precede.checker.core.trace.text import format_run
+from precede.checker.search.dispatch import model_check
+from precede.checker.search.explicit import Limits, iter_full_states
+from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem, PrecedeError, UsageError
+from precede.checker.support.files import write_text
+from precede.checker.support.formats import TLC
+from precede.checker.support.stop_reason import INTERRUPTED, is_interrupt
+from precede.checker.tlc import (
+    ComparisonRow,
+    Simulation,
+    StateSetComparison,
+    TlcResult,
+    align_vacuity,
+    compare_orbits,
+    compare_results,
+    compare_states,
+    run_tlc,
+    trace_to_schedule,
+)
+from precede.checker.tlc.configuration import PROPERTY_OF, format_configuration, select_invariants
+from precede.checker.tlc.custom_specs import use_specification
+from precede.checker.tlc.process import OnProgress
+from precede.checker.tlc.report import format_comparison, format_simulation
+from precede.checker.tlc.transitions import describe_precede_path, describe_tlc_path
+
+_lock = threading.RLock()
+
+
+class Specification(NamedTuple):
+    """The modules for a problem, as source text by name; None stands for those of tla/."""
+
+    problem: Problem
+    modules: Mapping[str, str] | None
+
+    @contextmanager
+    def active(self) -> Iterator[None]:
+        """Make these modules the model's specification. The table is global, so other threads wait meanwhile."""
+        with _lock, use_specification(self.problem.calls.loaded, self.modules) if self.modules else nullcontext():
+            yield
+
+
+def is_bundled(model: object) -> bool:
+    """Return whether `model` is the name of a built-in model that has a specification in tla/."""
+    with _lock:
+        return isinstance(model, str) and model in SPEC_MODULES
+
+
+def generate_modules(problem: Problem) -> dict[str, str]:
+    """Translate a model to TLA+. Raises SpecificationError for unsupported Python, or UsageError."""
+    from precede.checker.prover.solver_lock import exclusive_solver
+    from precede.checker.prover.symexec.values import Unsupported
+    from precede.checker.prover.tla_codegen.modules import generate_module
+
+    loaded = problem.calls.loaded
+    if problem.bounds.self_addressed == "at-send":
+        raise UsageError("--self at-send: a generated module has forbidden and network only; use `precede check`")
+    name = re.sub(r"\W", "", type(loaded.model).__name__, flags=re.ASCII) + "Model"
+    try:
+        with exclusive_solver():
+            if not loaded.model.direct:
+                _compare_with_python(problem)
+            return {name: generate_module(loaded, name, problem.bounds)}
+    except Unsupported as error:
+        if loaded.built_in:
+            raise UsageError(
+                f"{loaded.name} has no TLA+ specification that precede can generate: {error.what}; use `precede check "
+                f"{loaded.name}`, or --spec FILE"
+            ) from None
+        error.instead += "; or give a module of your own with --spec FILE"
+        raise
+
+
+def _compare_with_python(problem: Problem) -> None:
+    """Raise Unsupported if random runs of a model with buffers or signals differ from its translation to formulas."""
+    from precede.checker.prover.invariants.network.sampling import COMPARED_RUNS, sample_protocol
+    from precede.checker.prover.symexec.protocol import translate_protocol
+
+    loaded, load = problem.calls.loaded, problem.bounds.dests.replace("groups", "multicast")
+    bounds = Bounds(3, 3, dests=load, channel=problem.bounds.channel)
+    sample_protocol(loaded, translate_protocol(loaded.model, load), bounds, lambda text: None, COMPARED_RUNS)
+
+
+def write_specification(problem: Problem, folder: Path) -> list[str]:
+    """Write the active modules and a configuration, and return a report. Never overwrites a module that differs."""
+    model = problem.calls.loaded.name
+    name = SPEC_MODULES[model]
+    refined = ("CausalMulticast", *["SemanticMulticast"] * problem.calls.model.semantic)
+    files = {folder / f"{module}.tla": read_module(module) for module in (*list_extended_modules(name), *refined)}
+    try:
+        for file, text in files.items():
+            if file.exists() and (not file.is_file() or file.read_text("utf-8", "replace") != text):
+                raise EnvironmentProblem(f"{file} exists with another text: remove it, or name another folder")
+        folder.mkdir(parents=True, exist_ok=True)
+    except OSError as error:
+        raise EnvironmentProblem(f"--write-spec {folder}: {error.strerror}") from None
+    invariants = select_invariants(model, problem.properties)
+    files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants)
+    for file, text in files.items():
+        write_text(file, text)
+    return [
+        f"wrote {folder / name}.tla, its configuration, and the modules that it extends",
+        f"in that folder, TLC checks it with: java -cp tla2tools.jar tlc2.TLC -deadlock {name}.tla",
+    ]
+
+
+@dataclass(repr=False, eq=False)
+class CrossCheck(JobResult):
+    """The results of TLC and of precede, and how they compare. It is true if it `holds`."""
+
+    specification: Specification
+    text: list[Text | str]
+    tlc: TlcResult | None = None
+    """TLC's result; None if the specification was only written."""
+    precede: Result | None = None
+    """precede's result; also None after random walks, and if TLC was interrupted."""
+    comparison: Sequence[ComparisonRow] = ()
+    state_sets: StateSetComparison | None = None
+    states_left_out: str | None = None
+    """Why the sets of states were not compared, although that was requested."""
+    reports_replay: bool = False
+    """Whether the JSON says if the Python model has TLC's violation too."""
+
+    @cached_property
+    def replay(self) -> tuple[Trace | None, str | None]:
+        """TLC's counterexample, and whether the Python model has its violation: `there`, `gone` or `not judged`."""
+        if self.tlc is None or not self.tlc.trace:
+            return None, None
+        tlc, calls, bounds = self.tlc, self.specification.problem.calls, self.specification.problem.bounds
+        with self.specification.active():
+            schedule = trace_to_schedule(calls, bounds, tlc.trace, tlc.loop)
+        counterexample = Counterexample(schedule, explain_violation(tlc), loop=tlc.loop)
+        violated = tlc.violated_property
+        trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
+        return trace, replay(trace, calls.loaded).violation
+
+    @property
+    def trace(self) -> Trace | None:
+        """TLC's counterexample, executed by the Python model; None without one."""
+        return self.replay[0]
+
+    @property
+    def agree(self) -> bool:
+        """Whether no difference between TLC and precede was found."""
+        if self.precede is None:
+            return self.replay[1] != "gone"
+        same_states = self.state_sets is None or self.state_sets.equal
+        return same_states and all(row.equal is not False for row in self.comparison)
+
+    @property
+    def holds(self) -> bool:
+        """Whether both explored the whole bound, found no violation, and agree."""
+        return self.precede is not None and self.exit_code == HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of `precede check`; 1 if the two disagree."""
+        codes = (result.exit_code for result in (self.precede, self.tlc) if result is not None)
+        return next(filter(None, codes), HOLDS) if self.agree else DISAGREE
+
+    def lines(self) -> list[Text | str]:
+        """Return both results side by side, or the outcome of the random walks."""
+        return list(self.text)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede tlc`. Raises UsageError if the specification was only written."""
+        if self.tlc is None:
+            raise UsageError("--write-spec runs nothing, so there is no result for --json")
+        sets, outcome = self.state_sets, None
+        with suppress(PrecedeError):  # `trace` raises it: the Python model cannot take TLC's steps
+            outcome = self.replay[1] if self.reports_replay else None
+        return TLC.document(
+            agree=self.agree,
+            comparison=[row._asdict() for row in self.comparison],
+            state_sets=sets
+            and {
+                "common": sets.common,
+                "only_precede": sets.only_ours,
+                "only_tlc": sets.only_tlc,
+                "orbits": sets.orbits,
+                "kept": sets.kept,
+                "run_precede": None if sets.run_ours is None else list(sets.run_ours),
+                "run_tlc": None if sets.run_tlc is None else list(sets.run_tlc),
+            },
+            states_left_out=self.states_left_out,
+            executed=outcome,
+            precede=None if self.precede is None else self.precede.as_json(),
+            tlc=self.tlc.as_json(),
+        )
+
+
+def explain_violation(tlc: TlcResult) -> str:
+    """Describe the violation that TLC found, in one sentence."""
+    if tlc.violated in tlc.invariants:
+        return f"TLC found that invariant {tlc.violated} does not hold here"
+    found = f"TLC found that {tlc.violated} does not hold"
+    if tlc.loop is not None:
+        return f"{found} of a run that goes on so for ever"
+    return f"{found} of a run that ends here" if tlc.violated_property == "Delivery" else f"{found} of the last step"
+
+
+@dataclass(frozen=True)
+class TlcRun:
+    """A problem, its specification and TLC's settings, as in `run_tlc`. Use it while the specification is `active`."""
+
+    problem: Problem
+    specification: Specification
+    workers: int
+    temporal: tuple[str, ...]
+    symmetry: bool
+    coverage: bool
+    simulation: Simulation | None
+    time_limit: float | None
+    memory_limit: int | None
+    on_progress: OnProgress | None
+
+    def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
+        """Run TLC, and return its result."""
+        loaded = self.problem.calls.loaded
+        return run_tlc(
+            loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
+            workers=self.workers, time_limit=self.time_limit, memory=self.memory_limit, on_progress=self.on_progress,
+            temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
+            dump=dump, graph=graph, judge=judge,
+        )  # fmt: skip
+
+    def explore_all(self, dump: Path | None = None, graph: Path | None = None) -> TlcResult:
+        """Run TLC without invariants, so that it does not stop at a violation."""
+        return replace(self, workers=1, temporal=(), symmetry=False, coverage=False).execute(dump, graph, judge=False)
+
+
+def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: bool) -> CrossCheck:
+    """Let TLC explore the problem, then explore it with precede, and compare. After Ctrl-C precede does not begin."""
+    problem = run.problem
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        dump = Path(folder, "states.dump")
+        tlc = run.execute(dump if compares_states else None)
+        if is_interrupt(tlc.stopped):
+            found = f"TLC had found {tlc.distinct_states or 0:,} states"
+            line = f"{tlc.verdict}: interrupted; {found}, and precede has not explored any"
+            return CrossCheck(run.specification, [line], tlc)
+        properties = tuple(dict.fromkeys([*problem.properties, *(PROPERTY_OF[name] for name in run.temporal)]))
+        limits = Limits(seconds=run.time_limit)
+        ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
+        ours = replace(ours, notes=(*ours.notes, *problem.notes))
+        sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
+    tlc = align_vacuity(ours, tlc)
+    lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
+    lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
+    return CrossCheck(run.specification, lines, tlc, ours, compare_results(ours, tlc), sets, left_out, reports_replay)
+
+
+def simulate_with_tlc(run: TlcRun) -> CrossCheck:
+    """Let TLC take random walks, and replay its counterexample, if there is one, in the Python model."""
+    result = CrossCheck(run.specification, [], tlc := run.execute(), reports_replay=True)
+    trace, outcome = result.replay
+    result.text += format_simulation(tlc, outcome)
+    if trace is not None:
+        heading = f"\nthe counterexample, to {tlc.violated_property}: {explain_violation(tlc)}\n"
+        result.text += [heading, format_run(trace, differences=True)]
+    return result
+
+
+def _compare_state_sets(
+    run: TlcRun, ours: Result, tlc: TlcResult, dump: Path
+) -> tuple[StateSetComparison | None, str | None]:
+    """Return how all states of the bound compare, whatever the verdicts; or else why they were not compared.
+
+    If the sets differ, add a shortest run to a state that only one side has. `dump` has the states that TLC wrote.
+    Raises EnvironmentProblem if TLC wrote fewer states than it counted.
+    """
+    if ours.stopped is not None and ours.verdict == "incomplete":
+        return None, f"precede did not explore all: {ours.stopped}"
+    calls, bounds = run.problem.calls, run.problem.bounds
+    try:
+        if tlc.verdict == "violated":  # TLC stopped there, so its dump is partial
+            tlc = run.explore_all(dump)
+        if not tlc.complete:
+            return None, f"TLC did not explore all: {tlc.stopped}"
+        compare_sets = compare_orbits if tlc.symmetry else compare_states
+        sets = compare_sets(tlc.model, iter_full_states(calls, bounds), dump, bounds.channel)
+        written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
+        if written != tlc.distinct_states:
+            raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
+        if not sets.equal and sets.exclusive_ours:
+            sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.exclusive_ours))
+        graph = dump.with_name("graph.dot")
+        if not sets.equal and sets.exclusive_tlc and run.explore_all(graph=graph).complete:
+            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.exclusive_tlc, graph))
+        return sets, None
+    except KeyboardInterrupt:
+        return None, INTERRUPTED

@@ -1,1 +1,0 @@
-"""Sender starvation: how long an algorithm can keep a process from sending."""
