@@ -6,23 +6,15 @@ The theorems are ordered by paper, followed by those that justify the histories 
 from __future__ import annotations
 
 from .framework.theorem import Theorem
-from .papers.baselines import (
-    bss_groups_theorems,
-    bss_theorems,
-    kimkim_theorems,
-    prs_theorems,
-    psync,
-    rst_theorems,
-    ses_theorems,
-)
-from .papers.gk import gk_definitions, gk_ks_theorems, gk_liveness, gk_theorems
+from .papers.baselines import bss, bss_groups, kimkim, prs, psync, rst, ses
+from .papers.gk import gk_definitions, gk_ks, gk_liveness, gk_theorems
 from .papers.jang import jang_sizes, jang_theorems
 from .papers.ks import (
     acknowledged,
     centralised,
-    hierarchical_theorems,
+    hierarchical,
     ks_broadcast,
-    ks_chains_theorems,
+    ks_chains,
     ks_constraints,
     ks_differences,
     ks_fixed_points,
@@ -33,13 +25,13 @@ from .papers.ks import (
     ks_sequence,
     ks_serialised_broadcast,
     ks_serialised_multicast,
-    ks_short_chains_theorems,
+    ks_short_chains,
     ks_sizes,
     synchronous,
 )
 from .papers.sa import sa_size, sa_theorems
 from .papers.sender_side import isolated_buffers, permission, permits
-from .reduction import histories_exact_theorems, histories_theorems
+from .reduction import histories, histories_exact
 
 MODULES = (
     ks_constraints,
@@ -48,23 +40,23 @@ MODULES = (
     ks_fixed_points,
     ks_sizes,
     ks_hardware,
-    ks_chains_theorems,
-    ks_short_chains_theorems,
+    ks_chains,
+    ks_short_chains,
     ks_readings,
     jang_theorems,
     jang_sizes,
     gk_definitions,
     gk_theorems,
     gk_liveness,
-    gk_ks_theorems,
+    gk_ks,
     sa_theorems,
     sa_size,
-    rst_theorems,
-    ses_theorems,
-    bss_theorems,
-    bss_groups_theorems,
-    prs_theorems,
-    kimkim_theorems,
+    rst,
+    ses,
+    bss,
+    bss_groups,
+    prs,
+    kimkim,
     psync,
     ks_broadcast,
     ks_serialised_broadcast,
@@ -72,14 +64,14 @@ MODULES = (
     synchronous,
     acknowledged,
     centralised,
-    hierarchical_theorems,
+    hierarchical,
     ks_sequence,
     ks_differences,
     permission,
     permits,
     isolated_buffers,
-    histories_theorems,
-    histories_exact_theorems,
+    histories,
+    histories_exact,
 )
 
 THEOREMS: tuple[Theorem, ...] = tuple(claim for file in MODULES for claim in file.THEOREMS)

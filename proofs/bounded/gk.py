@@ -65,14 +65,9 @@ class GK(Algorithm):
         copy: dict[Hashable, Bit] = {**store_matrix(sent[0], "PREV"), **store_matrix(sent[1], "CONC")}
         copy |= store_vector(MCV, "MCV") if self.readings["GK-5"] != "a" else {}
         copy |= store_vector(ECV, "ECV") if self.readings["GK-5"] == "c" else {}
-        after: dict[Hashable, Bit] = {
-            **select_variable(before, "DELIV"),
-            **store_matrix(after_PREV, "PREV"),
-            **store_matrix(after_CONC, "CONC"),
-        }
-        return StepResult(
-            {**after, **store_vector(MCV, "MCV"), **store_vector(ECV, "ECV")}, dict.fromkeys(messages.processes, copy)
-        )
+        after = select_variable(before, "DELIV") | store_matrix(after_PREV, "PREV") | store_matrix(after_CONC, "CONC")
+        after |= store_vector(MCV, "MCV") | store_vector(ECV, "ECV")
+        return StepResult(after, dict.fromkeys(messages.processes, copy))
 
     def should_semantically_precede(self, event: Event, before: Bits) -> Bit:
         """Return whether the event depends on an event of its process after MCV[i] (Definition 5.2)."""
@@ -117,8 +112,7 @@ class GK(Algorithm):
         DELIV = {k: plus_one(load_count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
         after_PREV = maximum(PREV, SP)
         newest = maximum(
-            {cell: add(n, PREV[cell]) for cell, n in CONC.items()},
-            {cell: add(n, SC[cell]) for cell, n in SP.items()},
+            {cell: add(n, PREV[cell]) for cell, n in CONC.items()}, {cell: add(n, SC[cell]) for cell, n in SP.items()}
         )
         after_CONC = {cell: subtract(n, after_PREV[cell]) for cell, n in newest.items()}
         MCV, ECV = load_vector(messages, before, "MCV"), load_vector(messages, before, "ECV")

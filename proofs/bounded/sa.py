@@ -107,10 +107,8 @@ class SA(Algorithm):
             victims = self.choose_column(messages, event, M, goes_on)
             for j, chosen in victims.items():
                 once, old = extras[j]
-                column = {
-                    name: either(old.get(name, False), both(chosen, bit))
-                    for name, bit in self.extra_contents(M, j).items()
-                }
+                contents = self.extra_contents(M, j)
+                column = {name: either(old.get(name, False), both(chosen, bit)) for name, bit in contents.items()}
                 extras[j] = (either(once, chosen), {**old, **column})
             before, M = M, self.replace_column(event, M, victims)
             old_entries, new_entries = count_entries(before), count_entries(M)

@@ -14,7 +14,7 @@ from .algorithm import Algorithm
 from .booleans import disj, neg
 from .history import History
 from .properties import PROPERTIES
-from .unrolling import Bounds, SymbolicStep, Unrolling
+from .unrolling import Bounds, Unrolling
 
 
 class FoundStep(NamedTuple):
@@ -157,21 +157,11 @@ def decode_run(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
     for taken in runs.steps:
         process, event = which(taken.at), which(taken.depends_on)
         number = sum(step.process == process for step in found[:event])
-        found.append(_decode_step(taken, process, number, holds, which))
+        if holds(taken.sends):
+            dests = frozenset(d for d, bit in taken.dests.items() if holds(bit))
+            found.append(FoundStep(process, "send", dests, depends_on=number))
+        elif slot := which(taken.receives):
+            found.append(FoundStep(process, "receive", taken_from=slot, depends_on=number))
+        else:
+            found.append(FoundStep(process, "signal", taken_from=which(taken.takes_signal)))
     return tuple(found)
-
-
-def _decode_step(
-    taken: SymbolicStep,
-    process: int,
-    number: int,
-    holds: Callable[[Any], bool],
-    which: Callable[[Mapping[int, Any]], int],
-) -> FoundStep:
-    if holds(taken.sends):
-        dests = frozenset(d for d, bit in taken.dests.items() if holds(bit))
-        return FoundStep(process, "send", dests, depends_on=number)
-    slot = which(taken.receives)
-    if slot:
-        return FoundStep(process, "receive", taken_from=slot, depends_on=number)
-    return FoundStep(process, "signal", taken_from=which(taken.takes_signal))

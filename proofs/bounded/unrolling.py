@@ -148,7 +148,7 @@ class Unrolling:
         return self._abbreviations[key]
 
     def abbreviate_all(self, prefix: str, bits: Bits) -> dict[Any, Bit]:
-        """Apply `abbreviate` to each value, dropping those known to be false."""
+        """Apply `name` to each value, dropping those known to be false."""
         return {key: self.name(prefix, bit) for key, bit in bits.items() if bit is not False}
 
     def is_ready(self, copy: Copy) -> Bit:
@@ -303,13 +303,9 @@ class Unrolling:
         number = len(self.steps) + 1
         sender = {p: disj(both(bit, self.step(q).at[p]) for q, bit in slots.items()) for p in self.processes}
         dests = {d: disj(both(bit, self.to(q, d)) for q, bit in slots.items()) for d in self.processes}
-        return Event(
-            number,
-            taken.at,
-            {p: self.name("sender", bit) for p, bit in sender.items()},
-            {d: self.name("dests", bit) for d, bit in dests.items()},
-            slots,
-        )
+        sender = {p: self.name("sender", bit) for p, bit in sender.items()}
+        dests = {d: self.name("dests", bit) for d, bit in dests.items()}
+        return Event(number, taken.at, sender, dests, slots)
 
     def _received_contents(self, taken: SymbolicStep, is_signal: bool) -> Bits:
         """Return the contents of the packet that the step receives."""

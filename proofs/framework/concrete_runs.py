@@ -8,28 +8,28 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Any, Generic, TypeVar
+from typing import Any, Generic
 
 import z3
 from z3 import Const, Consts
 
 from .conditions import Condition
 from .grounding import distinct, ground, name_state, range_axioms, state_symbols
-from .pasts import MESSAGE_AXIOMS, Message, Process, before, dest, latest_before, newest_before, sender
+from .pasts import MESSAGE_AXIOMS, before, dest, latest_before, newest_before, sender
 from .steps import Action
-from .theorem import Induction, NamedFormulas
+from .symbols import Message, Process
+from .theorem import Induction, NamedFormulas, State
 
-State = TypeVar("State")
 Step = Callable[[State], Action]
 """A step of a script: a function from any state to an action, whose guard need not hold."""
 P1, P2, P3 = Consts("P1 P2 P3", Process)
 A, B, C = Consts("A B C", Message)
-"""The processes of a `Interpretation`, and its messages if it gives them these names."""
+"""The processes of an `Interpretation`, and the usual names of its messages."""
 
 
 @dataclass(frozen=True)
 class Interpretation:
-    """A finite interpretation (`world`): the number of processes, and each message's (sender, destinations) by name, in
+    """A finite domain: the number of processes, and each message's (sender, destinations) by name, in
     timestamp order. `others` holds the elements of further sorts."""
 
     processes: int
@@ -77,7 +77,7 @@ class Interpretation:
 class Run(Generic[State]):
     """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
 
-    world: Interpretation
+    domain: Interpretation
     template: State
     state: State
     formulas: tuple[z3.BoolRef, ...]
@@ -86,8 +86,8 @@ class Run(Generic[State]):
     def step(self, action: Step[State]) -> Run[State]:
         """Return the run extended by one step."""
         taken = action(self.state)
-        after, definitions = name_state(self.world.universe, self.template, taken.after, self.steps + 1)
-        formulas = (*self.formulas, self.world.ground(taken.guard), *definitions)
+        after, definitions = name_state(self.domain.universe, self.template, taken.after, self.steps + 1)
+        formulas = (*self.formulas, self.domain.ground(taken.guard), *definitions)
         return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
 
     def extend(self, steps: Iterable[Step[State]]) -> Run[State]:
@@ -99,7 +99,7 @@ class Run(Generic[State]):
 
     def condition(self, name: str, goal: z3.BoolRef) -> Condition:
         """Return the verification condition that `goal` holds at the end of the run, if it is possible."""
-        return Condition(name, self.formulas, self.world.ground(goal))
+        return Condition(name, self.formulas, self.domain.ground(goal))
 
 
 def interpretation_of(**sends: tuple[int, set[int]]) -> Interpretation:
@@ -108,23 +108,23 @@ def interpretation_of(**sends: tuple[int, set[int]]) -> Interpretation:
 
 
 def start_run(
-    world: Interpretation,
+    domain: Interpretation,
     template: State,
     initial: Callable[[State], z3.BoolRef],
     given: NamedFormulas = MESSAGE_AXIOMS,
 ) -> Run[State]:
     """Return the run of no steps. `given` are the axioms about messages."""
-    values = [formula for function in state_symbols(template) for formula in range_axioms(function, world.universe)]
-    return Run(world, template, template, (*world.axioms(given), *values, world.ground(initial(template))))
+    values = [formula for function in state_symbols(template) for formula in range_axioms(function, domain.universe)]
+    return Run(domain, template, template, (*domain.axioms(given), *values, domain.ground(initial(template))))
 
 
 def order_refutation(
-    induction: Induction[Any], world: Interpretation, steps: Sequence[Step[Any]], name: str, given: NamedFormulas = ()
+    induction: Induction[Any], domain: Interpretation, steps: Sequence[Step[Any]], name: str, given: NamedFormulas = ()
 ) -> Callable[[], list[Condition]]:
     """Return a function that builds the condition to refute: these steps preserve causal order."""
 
     def conditions() -> list[Condition]:
-        run = start_run(world, induction.state, induction.initial, (*induction.given, *given)).extend(steps)
+        run = start_run(domain, induction.state, induction.initial, (*induction.given, *given)).extend(steps)
         return [run.condition(name, run.state.pasts.causal_order())]
 
     return conditions

@@ -12,7 +12,8 @@ from dataclasses import dataclass
 import z3
 from z3 import And, Consts, ForAll, Function, If, Implies, IntSort
 
-from .pasts import Message, Process, Relation, before, d, dest, m, n, sender
+from .pasts import before, dest, sender
+from .symbols import Message, Process, Relation, d, m, n
 
 Int = IntSort()
 a = Consts("a", Process)[0]

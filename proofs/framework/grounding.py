@@ -51,9 +51,7 @@ def ground(formula: z3.ExprRef, universe: Universe) -> z3.ExprRef:
 
 
 def expand_quantifiers(
-    formula: z3.ExprRef,
-    universe: Universe,
-    seen: dict[int, tuple[z3.ExprRef, z3.ExprRef]],
+    formula: z3.ExprRef, universe: Universe, seen: dict[int, tuple[z3.ExprRef, z3.ExprRef]]
 ) -> z3.ExprRef:
     """Expand quantifiers recursively. `seen` caches results by formula id and keeps the formulas alive."""
     if formula.get_id() in seen:

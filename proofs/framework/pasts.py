@@ -1,9 +1,8 @@
 """The first-order theory of causal pasts, shared by the proofs of all algorithms, and delivery conditions stated in it.
 
-Processes and messages are uninterpreted sorts. A message has a fixed sender, destinations and position among its
-sender's messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a
-message's send. They never change and are unconstrained for unsent messages, so a send picks a message for which they
-fit.
+`symbols` defines the sorts and variables. A message has a fixed sender, destinations and position among its sender's
+messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a message's send.
+They never change and are unconstrained for unsent messages, so a send picks a message for which they fit.
 
 A send to d covers the messages in its past, for d. Two ghost functions avoid reasoning about finite sets, since the
 steps compute them: `newest` gives a sender's newest message in a past, and `latest` an uncovered message to d that
@@ -16,14 +15,9 @@ from collections.abc import Callable
 from dataclasses import dataclass
 
 import z3
-from z3 import And, Consts, ForAll, Function, If, Implies, Not, Or
+from z3 import And, ForAll, Function, If, Implies, Not, Or
 
-Process = z3.DeclareSort("Process")
-Message = z3.DeclareSort("Message")
-Bool = z3.BoolSort()
-
-p, q, d, e = Consts("p q d e", Process)
-m, n, k, x = Consts("m n k x", Message)
+from .symbols import Bool, Message, Process, Relation, d, k, m, n, p, q, x
 
 sender = Function("sender", Message, Process)
 dest = Function("dest", Message, Process, Bool)
@@ -39,8 +33,6 @@ covered_before = Function("covered_before", Message, Message, Process, Bool)
 """covered_before(x, m, d): a send to d that follows Send(m) happened before Send(x)."""
 newest_before = Function("newest_before", Message, Process, Message)
 latest_before = Function("latest_before", Message, Message, Process, Message)
-
-Relation = Callable[..., z3.BoolRef]
 
 MESSAGE_AXIOMS = (
     ("timestamps are those of one sender", ForAll([m, n], Implies(before(m, n), sender(m) == sender(n)))),
@@ -70,7 +62,7 @@ class Pasts:
         return And(self.past(p, m), dest(m, d), Not(self.delivered(p, m, d)), Not(self.covered(p, m, d)))
 
     def initially(self) -> z3.BoolRef:
-        """Nothing has happened."""
+        """Return the initial condition: no event has happened."""
         return And(
             ForAll([m], Not(self.sent(m))),
             ForAll([p, m], Not(self.past(p, m))),
@@ -78,7 +70,7 @@ class Pasts:
         )
 
     def may_send(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
-        """M is the next message of i, and its own past is that of i now."""
+        """Return the guard of a send: M is the next message of i, and its past is the current past of i."""
         return And(
             Not(self.sent(M)),
             sender(M) == i,
@@ -91,7 +83,7 @@ class Pasts:
         )
 
     def after_send(self, i: z3.ExprRef, M: z3.ExprRef) -> Pasts:
-        """The pasts just after i has sent M."""
+        """Return the pasts just after i has sent M."""
         return Pasts(
             sent=lambda m: Or(m == M, self.sent(m)),
             past=lambda p, m: Or(self.past(p, m), And(p == i, m == M)),
@@ -102,7 +94,7 @@ class Pasts:
         )
 
     def after_delivery(self, j: z3.ExprRef, M: z3.ExprRef) -> Pasts:
-        """The pasts just after j has delivered M."""
+        """Return the pasts just after j has delivered M."""
 
         def newest(q: z3.ExprRef) -> z3.ExprRef:
             ours, theirs = self.newest(j, q), If(q == sender(M), M, newest_before(M, q))
@@ -132,7 +124,7 @@ class Pasts:
         )
 
     def facts(self) -> list[tuple[str, z3.BoolRef]]:
-        """What is true of all pasts, by name. Every send and every delivery keeps it."""
+        """Return the named conjuncts that hold of all pasts. Every send and every delivery preserves them."""
         sent, past, delivered, covered = self.sent, self.past, self.delivered, self.covered
         newest, latest = self.newest(p, sender(m)), self.latest(p, m, d)
         newest_x, latest_x = newest_before(x, sender(m)), latest_before(x, m, d)
@@ -175,16 +167,13 @@ class Pasts:
         ]  # fmt: skip
 
     def basic_facts(self) -> list[tuple[str, z3.BoolRef]]:
-        """Return the facts about sends and deliveries: those that do not mention `covered`, `newest` or `latest`."""
+        """Return the conjuncts about sends and deliveries: those without `covered`, `newest` or `latest`."""
         unused = ("cover", "newest", "latest")
         return [(name, fact) for name, fact in self.facts() if not any(word in name for word in unused)]
 
     def causal_order(self) -> z3.BoolRef:
-        """What is delivered at d has no undelivered message to d in its past: causal order."""
-        return ForAll(
-            [m, n, d],
-            Implies(And(self.delivered(d, n, d), hb(m, n), dest(m, d)), self.delivered(d, m, d)),
-        )
+        """Return causal order: a message delivered at d has no undelivered message to d in its past."""
+        return ForAll([m, n, d], Implies(And(self.delivered(d, n, d), hb(m, n), dest(m, d)), self.delivered(d, m, d)))
 
 
 def required_before(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
@@ -201,6 +190,18 @@ def some_pasts() -> Pasts:
         Function("covered", Process, Message, Process, Bool),
         Function("newest", Process, Process, Message),
         Function("latest", Process, Message, Process, Message),
+    )
+
+
+def ite_pasts(condition: z3.BoolRef, one: Pasts, other: Pasts) -> Pasts:
+    """Return `one` if the condition holds, else `other`: the pasts after a relay that may also be a destination."""
+    return Pasts(
+        sent=lambda m: If(condition, one.sent(m), other.sent(m)),
+        past=lambda p, m: If(condition, one.past(p, m), other.past(p, m)),
+        delivered=lambda p, m, d: If(condition, one.delivered(p, m, d), other.delivered(p, m, d)),
+        covered=lambda p, m, d: If(condition, one.covered(p, m, d), other.covered(p, m, d)),
+        newest=lambda p, q: If(condition, one.newest(p, q), other.newest(p, q)),
+        latest=lambda p, m, d: If(condition, one.latest(p, m, d), other.latest(p, m, d)),
     )
 
 

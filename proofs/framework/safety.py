@@ -1,7 +1,4 @@
-"""Symbols, conditions and lemmas that the proofs of causal order and of delivery share.
-
-In an action, i sends the message M, and j receives it. M1 and M2 are any two messages.
-"""
+"""Verification conditions and lemmas that the proofs of causal order and of delivery share."""
 
 from __future__ import annotations
 
@@ -10,24 +7,25 @@ from functools import wraps
 from typing import Any
 
 import z3
-from z3 import And, Consts, ForAll, Implies, Or
+from z3 import And, ForAll, Implies, Or
 
 from .conditions import Condition
-from .pasts import Message, Pasts, Process, before, dest, hb, latest_before, m, p, sender, waiting_formulas
+from .pasts import Pasts, before, dest, hb, latest_before, sender, waiting_formulas
 from .steps import ALL_STEPS, Action, Steps
+from .symbols import M1, M2, M, i, j, m, p
 from .theorem import Induction, NamedFormulas, Refutation, State, Theorem
 
-i, j = Consts("i j", Process)
-M, M1, M2 = Consts("M M1 M2", Message)
-
 RELIABLE = "no copy is lost or duplicated; channels need not be FIFO"
+
+SMALL_BOUND = ("--processes", "3", "--sends", "3")
+"""The options of `precede check` within which most refutations have a counterexample."""
 
 Transition = Callable[[State, z3.ExprRef, z3.ExprRef, Steps], Action]
 """The action of a process with a message."""
 
 
 def with_pasts(facts: Callable[[Any], NamedFormulas]) -> Callable[[Any], NamedFormulas]:
-    """Return the invariant that consists of the theory of pasts and the `facts` of an algorithm."""
+    """Return the invariant that consists of the theory of pasts and an algorithm's own conjuncts, `facts`."""
     return wraps(facts)(lambda s: [*s.pasts.facts(), *facts(s)])
 
 
@@ -66,14 +64,14 @@ SENDER_ORDER = (
 def waiting_copy(
     name: str, induction: Induction[Any], deliver: Transition[Any]
 ) -> Callable[[], list[tuple[str, tuple[z3.BoolRef, ...]]]]:
-    """Return the witness that the guard of `deliver` holds back some copy in some state of the invariant."""
+    """Return the non-vacuity check that the guard of `deliver` holds back a copy in some state of the invariant."""
     s = induction.state
-    return lambda: [
-        (
-            f"{name}: a copy waits",
-            (*induction.hypotheses, *waiting_formulas(s.pasts, j, M, deliver(s, j, M, ALL_STEPS).guard)),
-        )
-    ]
+
+    def witness() -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
+        waits = waiting_formulas(s.pasts, j, M, deliver(s, j, M, ALL_STEPS).guard)
+        return [(f"{name}: a copy waits", (*induction.hypotheses, *waits))]
+
+    return witness
 
 
 def unsafe_reading(
@@ -88,7 +86,7 @@ def unsafe_reading(
 
     `precede check` with 3 processes, 3 sends and `options` finds a counterexample of `steps` steps.
     """
-    check = (algorithm.lower(), "--reading", reading, "--processes", "3", "--sends", "3", *options)
+    check = (algorithm.lower(), "--reading", reading, *SMALL_BOUND, *options)
     statement = f"{algorithm} with the reading {reading} preserves causal order"
     refutation = Refutation(conditions, check, steps)
     return Theorem(f"C-B-1-{reading}", "models/README.md", statement, assumptions=assumptions, refutation=refutation)

@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TypeVar
 
 import z3
 from z3 import Const, ForAll, Or
 
-from .pasts import Message, Process, m, p
-from .safety import i, j, one_message_among
+from .safety import one_message_among
+from .symbols import Message, Process, i, j, m, p
 from .theorem import Induction, NamedFormulas, State
 
 
@@ -41,19 +40,17 @@ def select_facts(facts: NamedFormulas, *names: str) -> tuple[z3.BoolRef, ...]:
     return tuple(formula for name, formula in facts if name in names)
 
 
-StateT = TypeVar("StateT")
-
-
 @dataclass(frozen=True)
-class WitnessedInduction(SmallInduction[StateT]):
-    """`small` restricts the witnesses only: a model with it is one without it. `written` says of formulas that they
-    have a model with a few named elements, without quantifiers: such a model is one of the formulas. By default a
-    witness has one message and two processes."""
+class WitnessedInduction(SmallInduction[State]):
+    """An induction with its own size limit for witnesses: `small`, by default one message and two processes.
 
-    small: Callable[[StateT], z3.BoolRef] = lambda state: one_message_among(i, j)
-    written: Callable[[tuple[z3.BoolRef, ...]], tuple[z3.BoolRef, ...]] = lambda formulas: formulas
+    `grounding` may expand the quantifiers of a witness over named elements. Its models must satisfy the original.
+    """
+
+    small: Callable[[State], z3.BoolRef] = lambda state: one_message_among(i, j)
+    grounding: Callable[[tuple[z3.BoolRef, ...]], tuple[z3.BoolRef, ...]] = lambda formulas: formulas
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
-        """Return a non-vacuity check per action, limited by `small` and grounded by `written`."""
+        """Return a non-vacuity check per action, limited by `small` and passed through `grounding`."""
         found = Induction.witnesses(self)
-        return [(name, self.written((*formulas, self.small(self.state)))) for name, formulas in found]
+        return [(name, self.grounding((*formulas, self.small(self.state)))) for name, formulas in found]

@@ -262,10 +262,8 @@ class Continuations:
         """Return the formula: process p has the same facts in the twin, unless it is the holder."""
         if self.cut.copy is None and p == self.cut.at:
             return True
-        row, required = (
-            self._required_in_twin(self.cut.known_at(p), self.cut.delivered_known_at(p)),
-            self.cut.required_at(p),
-        )
+        row = self._required_in_twin(self.cut.known_at(p), self.cut.delivered_known_at(p))
+        required = self.cut.required_at(p)
         return implies(self.twin, conj([iff(bit, f in required) for f, bit in row.items()]))
 
     def _same_copy(self, copy: Copy) -> Bit:

@@ -164,14 +164,10 @@ class Observer:
         (name, at), carried, here = copy, self.copies.pop(copy), self.states[copy[1]]
         known, own = carried.known | {name}, {(name, d) for d in self.dests[name]}
         there = {f for f in carried.facts | own if f[1] != at}
-        kept = {f for f in there | here.facts if self._survives_merge(f, here.known, here.facts, known, there)}
+        kept = {f for f in there | here.facts if f in here.facts or f[0] not in here.known}
+        kept = {f for f in kept if f in there or f[0] not in known}
         self.states[at] = Knowledge(here.known | known, frozenset(kept))
         self.delivered.add(copy)
-
-    @staticmethod
-    def _survives_merge(f: Fact, known: Iterable[MessageId], facts: Iterable[Fact], other: Iterable[MessageId],
-               there: Iterable[Fact]) -> bool:  # fmt: skip
-        return (f in facts or f[0] not in known) and (f in there or f[0] not in other)
 
     def violates(self, moves: Iterable[Move]) -> bool | None:
         """Execute a continuation and return whether its last step violates causal order, or None if a copy is not

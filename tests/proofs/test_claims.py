@@ -143,7 +143,7 @@ def test_lookahead_is_refuted_in_each_of_its_four_forms():
 
 def test_the_theory_of_pasts_is_inductive_for_sends():
     pasts = some_pasts()
-    from precede.proofs.framework.pasts import Message, Process
+    from precede.proofs.framework.symbols import Message, Process
 
     i, M = z3.Const("i", Process), z3.Const("M", Message)
     given = tuple(formula for _, formula in MESSAGE_AXIOMS)

@@ -17,7 +17,7 @@ from test_conformance_ses import MAPPING as SES
 from precede.checker.core.bounds import Bounds
 from step_conformance import first_difference, ghost_updates, initial_run, random_moves, without_ghost_update
 
-MAPPINGS = {tie.model: tie for tie in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
+MAPPINGS = {mapping.model: mapping for mapping in (KS, KS_HARDWARE, JANG, RST, PRS, SES, BSS, BSS_GROUPS, KIMKIM, GK)}
 BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
     ("bss", "kimkim"), Bounds(processes=3, sends=5, dests="broadcast")
 )
@@ -25,7 +25,8 @@ BOUNDS = {"gk": Bounds(processes=3, sends=5, channel="fifo")} | dict.fromkeys(
 
 
 @pytest.mark.parametrize(
-    ("model", "action", "ghost"), [(model, *update) for model, tie in MAPPINGS.items() for update in ghost_updates(tie)]
+    ("model", "action", "ghost"),
+    [(model, *update) for model, mapping in MAPPINGS.items() for update in ghost_updates(mapping)],
 )
 def test_omitting_a_ghost_update_is_detected(model, action, ghost):
     moves = random_moves(initial_run(model, BOUNDS.get(model, Bounds(processes=3, sends=5))), 25)

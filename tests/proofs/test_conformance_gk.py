@@ -12,8 +12,8 @@ import z3
 
 from past_relations import equals_if_defined, history_of, known
 from precede.checker.core.bounds import Bounds
-from precede.proofs.framework.pasts import Process
 from precede.proofs.framework.steps import ALL_STEPS, Steps
+from precede.proofs.framework.symbols import Process
 from precede.proofs.papers.gk import gk
 from precede.proofs.papers.gk.semantic_pasts import Event
 from semantic_relations import Events, send_events, send_of

@@ -11,8 +11,8 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.models import Packet, Signal
-from precede.proofs.framework.pasts import Message, Process
 from precede.proofs.framework.steps import ALL_STEPS, Steps
+from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.sender_side import isolated_buffers, permits
 from run_conformance import RunMapping, first_difference
 

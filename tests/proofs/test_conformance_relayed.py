@@ -10,8 +10,8 @@ import pytest
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.result import SendEvent
-from precede.proofs.framework.pasts import Message, Process
 from precede.proofs.framework.steps import Steps
+from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.ks import centralised, hierarchical
 from run_conformance import RunMapping, first_difference, receivable
 
@@ -110,8 +110,8 @@ MAPPINGS = {
 @pytest.mark.sweep("hierarchical")
 @pytest.mark.parametrize("name", MAPPINGS)
 def test_the_system_conforms_to_the_model_on_random_runs(name):
-    tie, bounds, _ = MAPPINGS[name]
-    difference, compared = first_difference(tie, bounds, 15)
+    mapping, bounds, _ = MAPPINGS[name]
+    difference, compared = first_difference(mapping, bounds, 15)
     assert difference is None and compared >= 100
 
 
@@ -119,6 +119,6 @@ def test_the_system_conforms_to_the_model_on_random_runs(name):
     ("name", "label"), [(name, label) for name, (*_, labels) in MAPPINGS.items() for label in labels]
 )
 def test_omitting_a_pseudo_code_step_is_detected(name, label):
-    tie, bounds, _ = MAPPINGS[name]
-    difference, _ = first_difference(tie, bounds, 25, Steps(frozenset({label})))
+    mapping, bounds, _ = MAPPINGS[name]
+    difference, _ = first_difference(mapping, bounds, 25, Steps(frozenset({label})))
     assert difference is not None

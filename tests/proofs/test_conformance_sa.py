@@ -20,8 +20,8 @@ from past_relations import NONE, Id, elements, known, nth
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.semantics import Run
 from precede.models import Signal
-from precede.proofs.framework.pasts import Message, Process
 from precede.proofs.framework.steps import ALL_STEPS, Steps
+from precede.proofs.framework.symbols import Message, Process
 from precede.proofs.papers.sa import sa
 from step_conformance import all_moves, initial_run, random_moves
 

@@ -24,9 +24,9 @@ from precede.models import Message
 from precede.models.ks import KS
 from precede.proofs.framework.conditions import Condition, decide
 from precede.proofs.framework.steps import Steps
-from precede.proofs.papers.ks import ks_chains, ks_chains_theorems
+from precede.proofs.papers.ks import ks_chains
 from precede.proofs.papers.ks import ks_short_chains as short
-from precede.proofs.papers.ks.ks_chains_theorems import AFTER_LINK, is_truthful
+from precede.proofs.papers.ks.ks_chains import AFTER_LINK, is_truthful
 from schedules import calls_of
 from step_conformance import (
     SMALL_BOUNDS,
@@ -40,7 +40,7 @@ from step_conformance import (
 )
 
 X, Y = 1, 2
-"""The process that collects, and the one that it tells."""
+"""The process that collects the first messages, and the destination of its link."""
 
 
 # The runs of Theorem 8, carried out by the Python model.
@@ -185,27 +185,27 @@ def drop_hypotheses(condition, *left_out):
 
 @cache
 def condition_of(name):
-    return next(c for c in ks_chains_theorems.corollary_2(Steps()) if c.name == name)
+    return next(c for c in ks_chains.corollary_2(Steps()) if c.name == name)
 
 
 @pytest.mark.parametrize(
     ("name", "left_out"),
     [
         ("T8: what y must know", AFTER_LINK[-1]),
-        pytest.param("T8: what the copy to d names", is_truthful(ks_chains_theorems.M), marks=pytest.mark.sweep),
+        pytest.param("T8: what the copy to d names", is_truthful(ks_chains.M), marks=pytest.mark.sweep),
         pytest.param(
             "T8: what the copy to d names",
-            ks_chains_theorems.carries_required(ks_chains_theorems.M),
+            ks_chains.carries_required(ks_chains.M),
             marks=pytest.mark.sweep,
         ),
         pytest.param(
             "T8: what the copy to d names",
-            ks_chains.S.pasts.may_send(ks_chains.Y, ks_chains_theorems.M),
+            ks_chains.S.pasts.may_send(ks_chains.Y, ks_chains.M),
             marks=pytest.mark.sweep,
         ),
-        ("T8: different facts, different links", ks_chains_theorems.DETERMINED[0]),
-        ("T8: different facts, different links", ks_chains_theorems.DETERMINED[1]),
-        ("C2: different facts, different logs of x", ks_chains_theorems.DETERMINED[1]),
+        ("T8: different facts, different links", ks_chains.DETERMINED[0]),
+        ("T8: different facts, different links", ks_chains.DETERMINED[1]),
+        ("C2: different facts, different logs of x", ks_chains.DETERMINED[1]),
         ("T8: the delivery of link is possible", is_truthful(ks_chains.link)),
     ],
 )
@@ -224,11 +224,11 @@ def test_the_proof_needs_the_delivery_guard_of_the_link():
     [("KS-22: about the process, only facts of its own messages", -2), ("KS-22: about a sender, none", -1)],
 )
 def test_the_size_bound_needs_its_hypothesis(name, place):
-    condition = next(c for c in ks_chains_theorems.max_required_facts(Steps()) if c.name == name)
+    condition = next(c for c in ks_chains.max_required_facts(Steps()) if c.name == name)
     assert proved([condition]) and not proved([drop_hypotheses(condition, condition.hypotheses[place])])
 
 
-# Lemma 8: the symbolic system is the Python model.
+# Lemma 8: the transition system conforms to the Python model.
 
 
 @dataclass(frozen=True, eq=False)

@@ -1,15 +1,17 @@
 """Mutation tests of the manual proofs: omitting or miswriting a step of the algorithm must break some condition.
 
-By default only the omissions in `QUICK_OMISSIONS` run. The other omissions, the listed mutations and all generated
-mutants run with `pytest -m sweep tests/proofs/test_mutations.py`.
+For `QUICK_OMISSIONS` and the listed mutations Z3 must find a counterexample to a condition; a timeout does not count.
+The other omissions and the generated mutants must only stay unproved. They run with `pytest -m sweep
+tests/proofs/test_mutations.py`.
 """
 
 from __future__ import annotations
 
 import pytest
 
-from broken_conditions import check_mutant
-from mutated_modules import mutant_from_edit, mutants
+from broken_conditions import check_mutant, is_mutant_refuted, is_omission_refuted
+from finite_counterexamples import ATTEMPTS, has_counterexample
+from mutated_modules import FILES, mutant_from_edit, mutants
 from precede.proofs.catalog import MODULES, THEOREMS
 from precede.proofs.framework.conditions import decide
 from precede.proofs.framework.steps import Steps
@@ -42,27 +44,34 @@ QUICK_OMISSIONS = {
     "H-COVER": "copies",
     "H-EXACT": "1, 2, 4, front",
 }
-"""The steps that are omitted by default, by claim: without them a condition fails quickly."""
-MUTATIONS = [(system, number) for system, slips in BROKEN.items() for number in range(len(slips))]
-
-
-def is_quick_omission(step):
-    id, label = step
-    return label in QUICK_OMISSIONS.get(id, "").split(", ")
-
-
-def is_quick_mutation(slip):
-    system, number = slip
-    return number == 0 and system not in ("prs", "sa", "jang", "ks", "ks_hardware", "gk")
+"""The steps whose omission must give a counterexample, by claim."""
+MUTATIONS = [(system, number) for system, edits in BROKEN.items() for number in range(len(edits))]
+REFUTED_OMISSIONS = [(id, label) for id, labels in QUICK_OMISSIONS.items() for label in labels.split(", ")]
 
 
 def test_the_quick_omissions_name_existing_steps():
-    assert {(id, label) for id in QUICK_OMISSIONS for label in QUICK_OMISSIONS[id].split(", ")} <= set(OMISSIONS)
+    assert set(REFUTED_OMISSIONS) <= set(OMISSIONS)
+
+
+def test_every_listed_mutation_matches_its_source():
+    for system, edits in (*BROKEN.items(), *EQUIVALENT.items()):
+        source = FILES[system].read_text()
+        assert [old for old, *_ in edits if source.count(old) != 1] == [], system
+
+
+def test_the_conditions_of_a_correct_proof_have_no_counterexample():
+    assert not has_counterexample(claim_of("C-B-1-BSS").all_conditions(), ATTEMPTS[:1])
 
 
 @pytest.mark.sweep("H-COVER-copies", "C-B-1-RST-s2", "C-KS-SC-ACKS-s2")
-@pytest.mark.parametrize(("id", "label"), sweep_except(OMISSIONS, is_quick_omission))
-def test_omitting_a_step_of_the_algorithm_breaks_a_condition(id, label):
+@pytest.mark.parametrize(("id", "label"), REFUTED_OMISSIONS)
+def test_omitting_a_step_of_the_algorithm_gives_a_counterexample(id, label):
+    assert is_omission_refuted(claim_of(id), label)
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize(("id", "label"), [one for one in OMISSIONS if one not in REFUTED_OMISSIONS])
+def test_omitting_any_other_step_leaves_a_condition_unproved(id, label):
     conditions = claim_of(id).all_conditions(Steps(frozenset({label})))
     assert any(decide(condition, seconds=2).verdict != "proved" for condition in conditions)
 
@@ -74,11 +83,10 @@ def test_every_claim_needs_every_step_that_it_names(id, label):
     assert any(decide(condition, seconds=5).verdict != "proved" for condition in conditions)
 
 
-@pytest.mark.sweep("kimkim-0", "rst-0", "histories-0", "bss-0", "histories_exact-0", "bss_groups-0", "ses-0")
-@pytest.mark.parametrize(("system", "number"), sweep_except(MUTATIONS, is_quick_mutation))
-def test_a_mutated_transition_breaks_a_condition(system, number):
+@pytest.mark.parametrize(("system", "number"), sweep_except(MUTATIONS, {("bss", 0)}))
+def test_a_mutated_transition_has_a_counterexample(system, number):
     old, new = BROKEN[system][number]
-    assert check_mutant(mutant_from_edit(system, old, new), seconds=0.5).kind == "condition", (old, new)
+    assert is_mutant_refuted(mutant_from_edit(system, old, new)), (old, new)
 
 
 @pytest.mark.sweep

@@ -10,18 +10,17 @@ import random
 
 import pytest
 
+from broken_conditions import is_omission_refuted
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.semantics import Run
 from precede.models import Signal
-from precede.proofs.framework.conditions import decide
-from precede.proofs.framework.steps import Steps
 from precede.proofs.papers.baselines import psync
 from precede.proofs.papers.ks import (
     acknowledged,
     centralised,
-    hierarchical_theorems,
+    hierarchical,
     ks_broadcast,
     ks_differences,
     ks_sequence,
@@ -32,7 +31,7 @@ from precede.proofs.papers.ks import (
 
 FILES = (
     psync, ks_broadcast, ks_serialised_broadcast, ks_serialised_multicast, synchronous, acknowledged, centralised,
-    hierarchical_theorems, ks_sequence, ks_differences,
+    hierarchical, ks_sequence, ks_differences,
 )  # fmt: skip
 
 OMISSIONS = [(claim, label) for file in FILES for claim in file.THEOREMS[1:] for label in claim.steps]
@@ -51,9 +50,8 @@ OMISSIONS = [(claim, label) for file in FILES for claim in file.THEOREMS[1:] for
     "C-KS-SC-NONFIFO-RCV(1)",
 )
 @pytest.mark.parametrize(("claim", "label"), OMISSIONS, ids=lambda one: getattr(one, "id", one))
-def test_omitting_a_step_breaks_a_condition(claim, label):
-    conditions = claim.all_conditions(Steps(frozenset({label})))
-    assert any(decide(condition, seconds=3).verdict != "proved" for condition in conditions)
+def test_omitting_a_step_gives_a_counterexample(claim, label):
+    assert is_omission_refuted(claim, label)
 
 
 COSTS = {

@@ -14,30 +14,14 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, Exists, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import Interpretation, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.concrete_runs import Interpretation, start_run
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, sender, some_pasts, undelivered
+from ...framework.safety import RELIABLE, delivered_in_order, send_or_deliver, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, j, m, n, p, x
+from ...framework.theorem import Theorem
 from .bss import is_broadcast
 
 LABELS = ("s1", "s2", "d1", "d2")
@@ -180,10 +164,10 @@ def size_bound(steps: Steps) -> Iterable[Condition]:
 
 def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield a run that attains the bound: two processes send, and one delivers and then names both."""
-    world = Interpretation(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
-    one, two = world.process(1), world.process(2)
-    a, b, c = (world.message(name) for name in world.sends)
-    run = start_run(world, S, initial).step(lambda s: send(s, one, a)).step(lambda s: send(s, two, b))
+    domain = Interpretation(2, {"a": (1, frozenset({2})), "b": (2, frozenset({1})), "c": (1, frozenset({2}))})
+    one, two = domain.process(1), domain.process(2)
+    a, b, c = (domain.message(name) for name in domain.sends)
+    run = start_run(domain, S, initial).step(lambda s: send(s, one, a)).step(lambda s: send(s, two, b))
     run = run.step(lambda s: receive(s, one, b)).step(lambda s: send(s, one, c))
     both = And(run.state.names(c, a), run.state.names(c, b))
     yield "B-5: a copy can name a message of each of two participants", (*run.formulas, both)

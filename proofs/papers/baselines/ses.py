@@ -1,38 +1,31 @@
-"""The Schiper-Eggli-Sandoz (SES) algorithm (LNCS 392, 1989) as a Z3 transition system for any number of processes.
+"""Proofs for the Schiper-Eggli-Sandoz (SES) algorithm (LNCS 392, 1989), for any number of processes.
 
-It uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs, modelled as a relation
-and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m is in the past. Step d2
-is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared
-symbols (`hb`, `dest`).
+It is safe and live, but violates causal order without step d4.
+
+The transition system uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs,
+modelled as a relation and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m
+is in the past. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md.
+`pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
+state.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, If, Implies, IntVal, Not, Or
 
-from precede.proofs.framework.counting import Int, Number, SenderCounts, a, larger, number, some_senders
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    covered_before,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.concrete_runs import P1, P2, P3, A, B, Step, interpretation_of, order_refutation
+from ...framework.conditions import Condition
+from ...framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, covered_before, dest, hb, is_due, sender, some_pasts, undelivered
+from ...framework.safety import RELIABLE, delivered_in_order, send_or_deliver, unsafe_reading, waiting_copy, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M1, Bool, M, Message, Process, Relation, d, i, j, m, n, p, x
+from ...framework.theorem import Theorem
 
 LABELS = ("s1", "s2", "s3", "d1", "d3", "d4", "d5")
 
@@ -189,3 +182,57 @@ def facts(s: SES) -> list[tuple[str, z3.BoolRef]]:
         ("no process sends to itself", ForAll([x], Implies(sent(x), Not(dest(x, sender(x)))))),
         ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
+
+
+S = some_state()
+
+INDUCTION = WitnessedInduction(
+    "SES", S, (*MESSAGE_AXIOMS, *NUMBER_AXIOMS), initial, with_pasts(facts), send_or_deliver(snd, rcv)
+)
+HYPOTHESES = INDUCTION.hypotheses
+ASSUMPTIONS = (RELIABLE, "no process sends to itself")
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    known = S.pasts.past
+    yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
+    due = is_due(S.pasts, j, M)
+    here = (*HYPOTHESES, due)
+    counted = Or(And(hb(M1, M), dest(M1, j)), covered_before(M, M1, j))
+    yield Condition("SES: what was sent to j, or before a send to j, is known at j", (*here, counted), known(j, M1))
+    count = S.VM(M, j, a)
+    named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
+    last = (S.has_M(M, j), S.senders.nth(a, count) == M1, count >= 1)
+    yield Condition("SES: the last message that d1 waits for is a message", (*here, *last), named)
+    hypotheses = (*here, S.has_M(M, j), count >= 1, named)
+    yield Condition("SES: it was sent to j, or before a send to j", hypotheses, counted)
+    clock = (fact for name, fact in facts(S) if name in ("T counts messages sent", "T is the past"))
+    hypotheses = (*clock, Implies(count >= 1, And(named, known(j, M1))))
+    yield Condition("SES: so it is reached", hypotheses, count <= S.T(j, a))
+    reached = Implies(S.has_M(M, j), ForAll([a], S.VM(M, j, a) <= S.T(j, a)))
+    guard = rcv(S, j, M, steps).guard
+    yield Condition("SES: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
+    yield Condition("SES: what is due is ready", (due, reached), guard)
+    sends = (S.pasts.may_send(i, M), S.senders.takes(i, M), Not(dest(M, i)))
+    yield Condition("SES: no send waits", sends, snd(S, i, M, steps).guard)
+
+
+WITHOUT_D4 = Steps(frozenset({"d4"}))
+SES_1B: list[Step[SES]] = [
+    lambda s: snd(s, P3, A), lambda s: rcv(s, P1, A, WITHOUT_D4),
+    lambda s: snd(s, P1, B), lambda s: rcv(s, P2, B, WITHOUT_D4),
+]  # fmt: skip
+"""P3 broadcasts A. P1 delivers it and sends B, which overtakes A at P2."""
+refute_without_d4 = order_refutation(
+    INDUCTION, interpretation_of(A=(3, {1, 2}), B=(1, {2})), SES_1B, "SES-1b: P2 does not deliver B before A"
+)
+
+
+THEOREMS = (
+    Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
+            (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
+            witness=waiting_copy("SES", INDUCTION, rcv),
+            formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
+    unsafe_reading("SES", ASSUMPTIONS, "SES-1b", 4, refute_without_d4),
+)  # fmt: skip

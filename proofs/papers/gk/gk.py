@@ -18,9 +18,9 @@ from dataclasses import dataclass
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal, Not, Or
 
-from precede.proofs.framework.counting import Int, Number, larger
-from precede.proofs.framework.pasts import Process, d, p
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.counting import Int, Number, larger
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Process, d, p
 from .semantic_pasts import (
     Event,
     SemanticPasts,

@@ -11,14 +11,14 @@ from collections.abc import Iterable, Sequence
 import z3
 from z3 import And, Consts, ForAll, Function, If, Implies, Not
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import Int
-from precede.proofs.framework.pasts import Process, d, p, q
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import Paper, Refutation, Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import Int
+from ...framework.small_models import SmallInduction
+from ...framework.steps import Action, Steps
+from ...framework.symbols import Process, d, p, q
+from ...framework.theorem import Paper, Refutation, Theorem
 from . import gk
-from .gk_runs import EVERY_STEP, Script, delivery, event, send
+from .gk_runs import EVERY_STEP, Script, check_args, delivery, event, send
 from .semantic_pasts import (
     Event,
     SemanticPasts,
@@ -167,8 +167,7 @@ THEOREMS = (
     theorem("C-GK-L1", "Lemma 1",
             "Definition 5 meets Definition 3: containment, and e_j^l ->s e_i^k implies l <= MCV(e_i^k)[j]", lemma_1,
             steps=("Definition 5.2",),
-            refutation=Refutation(refute_lemma_1, ("gk", "--sends", "1", "--dests", "unicast", "--property", "C-GK-L1"),
-                                  2),
+            refutation=Refutation(refute_lemma_1, check_args(sends=1, property="C-GK-L1"), 2),
             repaired="at sends and internal events (GK-6b); containment at all events"),
     theorem("C-GK-D45", "Definitions 4 and 5", "Definitions 4 and 5 define the same MCV", definitions_agree),
     theorem("C-GK-DS", "between Definitions 4 and 5",
@@ -181,9 +180,6 @@ THEOREMS = (
                     "more (GK-5c)"),
     Theorem("GK-5b", PAPER + "Property 1, in one reading",
             "what Property 1 names is enough to compute MCV, without ECV on messages",
-            refutation=Refutation(refute_without_ECV,
-                                  ("gk", "--sends", "3", "--dests", "unicast", "--reading", "GK-5b", "--property",
-                                   "C-GK-PR1"),
-                                  3),
+            refutation=Refutation(refute_without_ECV, check_args("GK-5b", property="C-GK-PR1"), 3),
             repaired="with ECV as well: C-GK-PR1"),
 )  # fmt: skip

@@ -11,10 +11,10 @@ from collections.abc import Iterable
 
 from z3 import And, Consts, ForAll, If, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import Process, d
-from precede.proofs.framework.steps import Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.steps import Steps
+from ...framework.symbols import Process, d
+from ...framework.theorem import Theorem
 from .gk_definitions import NO_SELF, PASTS
 from .gk_theorems import ANY, DELIVERED_FIFO, FIFO, MULTICAST, TESTED
 from .gk_theorems import S as GK

@@ -7,23 +7,20 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 import z3
 from z3 import And, Const
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import Int
-from precede.proofs.framework.grounding import distinct, ground, name_state, range_axioms, state_symbols
-from precede.proofs.framework.pasts import Process
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas
+from ...framework.conditions import Condition
+from ...framework.counting import Int
+from ...framework.grounding import distinct, ground, name_state, range_axioms, state_symbols
+from ...framework.small_models import SmallInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Process
+from ...framework.theorem import NamedFormulas, State
 from . import gk
 from .gk import Variant
 from .semantic_pasts import Event, dep, is_delivery, is_send, latest, latest_number, num, of, proc, source_of, to, via
-
-State = TypeVar("State")
 
 MAX_NUMBER = 3
 """Quantifiers over message numbers range from 1 to this."""
@@ -166,3 +163,10 @@ def action_of(s: gk.GK, E: z3.ExprRef, what: ScriptEvent, variant: Variant) -> A
     if what.of:
         return gk.receive(s, process(what.at), E, event(what.of), variant)
     return gk.local_event(s, process(what.at), E, bool(what.to), variant, ALL_STEPS)
+
+
+def check_args(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
+    """Return the arguments with which `precede check gk` reproduces a refutation."""
+    more = [text for name, value in options.items() for text in (f"--{name}", value)]
+    read = [text for id in readings for text in ("--reading", id)]
+    return ("gk", "--sends", str(sends), "--dests", dests, *read, *more)

@@ -12,16 +12,16 @@ from collections.abc import Callable, Iterable, Sequence
 import z3
 from z3 import And, Consts, ForAll, If, Implies, Not
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import larger
-from precede.proofs.framework.pasts import Process, d, p
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Refutation, Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import larger
+from ...framework.steps import Action, Steps
+from ...framework.symbols import Process, d, p
+from ...framework.theorem import NamedFormulas, Refutation, Theorem
 from . import gk
 from .gk import FIGURE_3, GK, REPAIRED, Variant
 from .gk_definitions import NO_SELF, PAPER, PASTS
 from .gk_definitions import actions as events
-from .gk_runs import LayeredInduction, Script, delivery, send
+from .gk_runs import LayeredInduction, Script, check_args, delivery, send
 from .semantic_pasts import Event, ecv, index, mcv, num, pasts_invariant, proc, sem, semantic_order, to, x
 
 S = gk.some_state()
@@ -185,13 +185,6 @@ def refute_by(name: str, script: Script, variant: Variant, goal: Callable[[GK], 
         return [Condition(f"GK {name}: refuted", run.formulas, run.at_end(goal))]
 
     return conditions
-
-
-def check_args(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
-    """Return the arguments for `precede check gk`."""
-    more = [text for name, value in options.items() for text in (f"--{name}", value)]
-    read = [text for id in readings for text in ("--reading", id)]
-    return ("gk", "--sends", str(sends), "--dests", dests, *read, *more)
 
 
 OWN = Script(3, {"x": send(1, 2), "y": send(1, 3, on="x"), "z": send(1, 3, on="y"), "r": delivery(3, "z")})

@@ -17,9 +17,9 @@ from dataclasses import dataclass
 import z3
 from z3 import And, Consts, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.counting import Int, Number, a, larger, v
-from precede.proofs.framework.pasts import Bool, Process, Relation, d, p, q
-from precede.proofs.framework.steps import Steps
+from ...framework.counting import Int, Number, a, larger, v
+from ...framework.steps import Steps
+from ...framework.symbols import Bool, Process, Relation, d, p, q
 
 Event = z3.DeclareSort("Event")
 

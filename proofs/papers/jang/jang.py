@@ -14,29 +14,9 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, Consts, Exists, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    dest,
-    e,
-    hb,
-    k,
-    m,
-    n,
-    newest_before,
-    p,
-    q,
-    required_before,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.pasts import Pasts, before, dest, hb, newest_before, required_before, sender, some_pasts
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, d, e, k, m, n, p, q, x
 
 LABELS = (
     "S2 insert", "S2 strike", "S3", "S4", "S5",

@@ -11,13 +11,14 @@ from collections.abc import Iterable, Sequence
 import z3
 from z3 import And, Exists, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import interpretation_of, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import Message, Process, before, d, dest, k, m, n, p, sender, x
-from precede.proofs.framework.safety import RELIABLE, M, j
-from precede.proofs.framework.small_models import select_facts, size_limit
-from precede.proofs.framework.steps import Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.concrete_runs import interpretation_of, start_run
+from ...framework.conditions import Condition
+from ...framework.pasts import before, dest, sender
+from ...framework.safety import RELIABLE
+from ...framework.small_models import select_facts, size_limit
+from ...framework.steps import Steps
+from ...framework.symbols import M, Message, Process, d, j, k, m, n, p, x
+from ...framework.theorem import Refutation, Theorem
 from ..ks import ks
 from ..ks.ks_safety import HYPOTHESES as KS_KNOWN
 from ..ks.ks_safety import INDUCTION as KS_INDUCTION
@@ -60,20 +61,20 @@ def size_bound(steps: Steps) -> Iterable[Condition]:
 
 def refute_size_bound() -> Sequence[Condition]:
     """Refute the printed bound: of three processes, 1 sends to 3, 2 and 2, and has three tuples of its own."""
-    world = interpretation_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
-    run = start_run(world, jang.some_state(), jang.initial)
-    for name in world.sends:
-        run = run.step(lambda s, name=name: jang.send(s, world.process(1), world.message(name)))  # type: ignore[misc]
-    three = And(*(run.state.tuple(world.process(1), world.message(name)) for name in world.sends))
+    domain = interpretation_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
+    run = start_run(domain, jang.some_state(), jang.initial)
+    for name in domain.sends:
+        run = run.step(lambda s, name=name: jang.send(s, domain.process(1), domain.message(name)))  # type: ignore[misc]
+    three = And(*(run.state.tuple(domain.process(1), domain.message(name)) for name in domain.sends))
     return [run.condition("J-B1 as printed: at most n - 1 tuples of one sender", Not(three))]
 
 
 def refute_r6_remark() -> Sequence[Condition]:
     """Refute that R6 matters only for multicast. Process 1 sends to 3, which delivers and replies. At 1, CI says that
     the first message must reach 3 and CI_m does not, so R6 removes it."""
-    world = interpretation_of(a=(1, {3}), b=(3, {1}))
-    P, named = world.process, world.message
-    run = start_run(world, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
+    domain = interpretation_of(a=(1, {3}), b=(3, {1}))
+    P, named = domain.process, domain.message
+    run = start_run(domain, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
     run = run.step(lambda s: jang.receive(s, P(3), named("a"))).step(lambda s: jang.send(s, P(3), named("b")))
     without_R6 = jang.receive(run.state, P(1), named("b"), Steps(frozenset({"R6 CI", "R6 CI_m"}))).after
     run = run.step(lambda s: jang.receive(s, P(1), named("b")))

@@ -13,28 +13,13 @@ from dataclasses import replace
 import z3
 from z3 import And, Const, Consts, ForAll, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Message,
-    Process,
-    before,
-    d,
-    dest,
-    hb,
-    is_due,
-    m,
-    n,
-    p,
-    required_before,
-    sender,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import RELIABLE, M, i, j, predecessors_delivered, waiting_copy, with_pasts
-from precede.proofs.framework.small_models import SmallInduction, select_facts
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import Paper
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, before, dest, hb, is_due, required_before, sender, undelivered
+from ...framework.safety import RELIABLE, predecessors_delivered, waiting_copy, with_pasts
+from ...framework.small_models import SmallInduction, select_facts
+from ...framework.steps import Action, Steps
+from ...framework.symbols import M, Message, Process, d, i, j, m, n, p, x
+from ...framework.theorem import Paper
 from . import jang
 
 S = jang.some_state()
@@ -118,14 +103,10 @@ def meaning_of_tuples(steps: Steps) -> Iterable[Condition]:
         yield Condition(
             f"J-I2: after {action.name} it is known", (*HYPOTHESES, action.guard, known), action.after.pasts.past(i, m)
         )
-    yield Condition(
-        "J-I2: it is before what i sends", (*HYPOTHESES, INDUCTION.actions(S, steps)[0].guard, known), hb(m, M)
-    )
-    yield Condition(
-        "J-I2: it is delivered first",
-        (*HYPOTHESES, hb(m, x), dest(m, k), S.pasts.delivered(k, x, k)),
-        S.pasts.delivered(k, m, k),
-    )
+    send = INDUCTION.actions(S, steps)[0]
+    yield Condition("J-I2: it is before what i sends", (*HYPOTHESES, send.guard, known), hb(m, M))
+    later = (*HYPOTHESES, hb(m, x), dest(m, k), S.pasts.delivered(k, x, k))
+    yield Condition("J-I2: it is delivered first", later, S.pasts.delivered(k, m, k))
 
 
 def latest_kept(steps: Steps) -> Iterable[Condition]:
@@ -165,20 +146,16 @@ def redundancy_removed(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the steps remove each of the paper's types of redundant information."""
     send, receipt = INDUCTION.actions(S, steps)
     replaced = And(S.tuple(i, m), S.D(i, m, d), dest(M, d))
-    yield Condition(
-        "J-R2: type 4, in CI",
-        (*HYPOTHESES, send.guard, replaced),
-        Not(And(send.after.tuple(i, m), send.after.D(i, m, d))),
-    )
+    stored = And(send.after.tuple(i, m), send.after.D(i, m, d))
+    yield Condition("J-R2: type 4, in CI", (*HYPOTHESES, send.guard, replaced), Not(stored))
     yield Condition("J-R2: type 4, in CI_m", (*HYPOTHESES, send.guard, replaced), Not(send.after.D_m(M, m, d)))
     tuples, D = jang.merge_tuples(S, i, M, steps)
     first = tuple(formula for _, formula in delivery_lemmas(S, receipt))
     known = (*HYPOTHESES, receipt.guard, *first)
-    yield Condition("J-R2: type 2", (*known, receipt.after.pasts.delivered(i, m, i)), Not(And(tuples(m), D(m, i))))
-    yield Condition(
-        "J-R2: type 3", (*known, receipt.after.pasts.delivered(i, m, d), d != i), Not(And(tuples(m), D(m, d)))
-    )
-    yield Condition("J-R2: types 4 and 5", (*known, receipt.after.pasts.covered(i, m, d)), Not(And(tuples(m), D(m, d))))
+    after, listed = receipt.after.pasts, And(tuples(m), D(m, d))
+    yield Condition("J-R2: type 2", (*known, after.delivered(i, m, i)), Not(And(tuples(m), D(m, i))))
+    yield Condition("J-R2: type 3", (*known, after.delivered(i, m, d), d != i), Not(listed))
+    yield Condition("J-R2: types 4 and 5", (*known, after.covered(i, m, d)), Not(listed))
 
 
 theorem = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim

@@ -15,30 +15,14 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import interpretation_of, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Relation,
-    before,
-    d,
-    dest,
-    e,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.safety import M1, M2, RELIABLE, SENDER_ORDER, M, delivered_in_order, i, j, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.concrete_runs import interpretation_of, start_run
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, before, dest, hb, sender, some_pasts
+from ...framework.safety import RELIABLE, SENDER_ORDER, delivered_in_order, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M1, M2, Bool, M, Message, Relation, d, e, i, j, m, n, p, x
+from ...framework.theorem import Refutation, Theorem
 from .synchronous import is_unicast
 
 LABELS = ("s2", "a2", "d1")

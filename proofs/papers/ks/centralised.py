@@ -13,31 +13,14 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Const, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import interpretation_of, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.safety import SENDER_ORDER, M, delivered_in_order, i, j, one_message_among, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
-from .relays import ite_pasts
+from ...framework.concrete_runs import interpretation_of, start_run
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, before, dest, hb, ite_pasts, sender, some_pasts
+from ...framework.safety import SENDER_ORDER, SMALL_BOUND, delivered_in_order, one_message_among, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m, n, p, x
+from ...framework.theorem import Refutation, Theorem
 
 LABELS = ("c1", "d1")
 
@@ -180,17 +163,7 @@ def refute_unordered() -> list[Condition]:
     return [run.condition("KS-29 without FIFO channels: causal order", run.state.pasts.causal_order())]
 
 
-UNORDERED_ARGS = (
-    "centralised",
-    "--channel",
-    "unordered",
-    "--processes",
-    "3",
-    "--sends",
-    "3",
-    "--property",
-    "CausalOrder",
-)
+UNORDERED_ARGS = ("centralised", "--channel", "unordered", *SMALL_BOUND, "--property", "CausalOrder")
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, centralised"
 ASSUMPTIONS = (
     "no copy is lost or duplicated",

@@ -1,39 +1,30 @@
-"""The hierarchical organisation (Kshemkalyani and Singhal 1998, Section 7.1; reading KS-30a) as a Z3 transition system.
+"""Proof that clusters with representatives preserve causal order and never block a message.
 
-There are any number of processes and clusters. A process sends up to its cluster's representative, representatives send
-across to each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no
-control information. `pasts` defines the shared symbols (`hb`, `dest`).
+This is the hierarchical organisation of Kshemkalyani and Singhal (KS; 1998, Section 7.1; reading KS-30a). There are any
+number of processes and clusters. A process sends up to its cluster's representative, representatives send across to
+each other in causal order, and each sends down to its cluster. Channels up and down are FIFO and carry no control
+information. `pasts` defines the shared symbols (`hb`, `dest`).
 
 The only assumption about the algorithm among representatives is that each delivers a message once it has delivered its
-causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5).
+causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5). `S` is an arbitrary state, and
+`HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 import z3
-from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
+from z3 import And, BoolVal, Const, Exists, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from .relays import ite_pasts
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, before, dest, hb, ite_pasts, sender, some_pasts
+from ...framework.safety import SENDER_ORDER, delivered_in_order, one_message_among, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m, n, p, x
+from ...framework.theorem import Theorem
 
 LABELS = ("FIFO up", "r1", "FIFO down")
 
@@ -190,3 +181,65 @@ def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
          ForAll([m, n, d], Implies(And(s.ahead(rep(d), m, n), dest(m, d), delivered(d, n, d)), delivered(d, m, d)))),
         ("causal order", s.pasts.causal_order()),
     ]  # fmt: skip
+
+
+S = some_state()
+r = Const("r", Process)
+
+
+def forwarding_lemmas(s: Hierarchical, action: Action) -> list[tuple[str, z3.BoolRef]]:
+    """Return the lemmas that the representative that forwards M knows all messages in M's past."""
+    if action.name != "passing up":
+        return []
+    return [SENDER_ORDER, ("what happened before it is known", ForAll([m], Implies(hb(m, M), s.zone_past(r, m))))]
+
+
+INDUCTION = WitnessedInduction(
+    "hierarchical",
+    S,
+    (*MESSAGE_AXIOMS, *CLUSTER_AXIOMS),
+    initial,
+    with_pasts(facts),
+    lambda s, steps: (
+        send(s, i, M, steps),
+        representative_send(s, i, M, steps),
+        pass_up(s, r, M, steps),
+        pass_across(s, r, M, steps),
+        receive(s, j, M, steps),
+    ),
+    forwarding_lemmas,
+    small=lambda s: one_message_among(i, j, r),
+)
+HYPOTHESES = INDUCTION.hypotheses
+
+
+def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions for causal order, and that the next message on each channel can advance."""
+    delivered = S.pasts.delivered
+    yield delivered_in_order("hierarchical: M is delivered before M'", INDUCTION)
+    first = ForAll([m], Implies(before(m, M), S.passed(m)))
+    waiting = (S.pasts.sent(M), Not(S.passed(M)), rep(sender(M)) == r, first)
+    noted = records_past(S, r, M)
+    yield Condition("hierarchical: the next message goes up", (*HYPOTHESES, *waiting, noted), pass_up(S, r, M).guard)
+    due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), S.taken(r, m)))
+    waits = (S.passed(M), reaches(M, r), rep(sender(M)) != r, Not(S.taken(r, M)), due)
+    yield Condition(
+        "hierarchical: what is due among representatives is taken", (*HYPOTHESES, *waits), pass_across(S, r, M).guard
+    )
+    due = ForAll([m], Implies(And(S.ahead(rep(j), m, M), dest(m, j)), delivered(j, m, j)))
+    copy = (S.down(rep(j), M), dest(M, j), Not(delivered(j, M, j)), due)
+    yield Condition("hierarchical: the next copy is delivered", (*HYPOTHESES, *copy), receive(S, j, M).guard)
+
+
+THEOREMS = (
+    Theorem("C-KS-SC-HIERARCHICAL", "Kshemkalyani, Singhal 1998, Section 7.1, hierarchical",
+            "hierarchical: representatives that keep causal order among them keep it for all; nothing is carried to "
+            "and from them", (INDUCTION,), safety_and_liveness,
+            assumptions=("no copy is lost or duplicated",
+                         "channels between a process and its representative are FIFO",
+                         "no process sends to itself; every message goes up, and on when it is delivered (KS-30a)",
+                         "the representatives keep causal order among them, as KS does (C-KS-T4, C-KS-T5)"),
+            on_paper=("minimal", "fairness"), steps=LABELS,
+            formula="one level of clusters, of any sizes; by using it again among representatives, any number of "
+                    "levels"),
+)  # fmt: skip

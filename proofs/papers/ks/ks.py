@@ -16,27 +16,9 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    dest,
-    e,
-    hb,
-    m,
-    n,
-    newest_before,
-    p,
-    required_before,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.pasts import Pasts, before, dest, hb, newest_before, required_before, sender, some_pasts
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, d, e, m, n, p, x
 
 LABELS = (
     "SND(2) delete", "SND(2) keep", "SND(2) purge", "SND(3)", "SND(4)", "SND(5)",

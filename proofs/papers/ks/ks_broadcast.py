@@ -12,30 +12,15 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntVal
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Message,
-    Pasts,
-    Process,
-    d,
-    dest,
-    hb,
-    m,
-    p,
-    sender,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import M1, RELIABLE, M, delivered_in_order, j, send_or_deliver, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction, select_facts
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, sender, some_pasts, undelivered
+from ...framework.safety import RELIABLE, delivered_in_order, send_or_deliver, with_pasts
+from ...framework.small_models import WitnessedInduction, select_facts
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M1, M, Message, Process, d, j, m, p, x
+from ...framework.theorem import Theorem
 from ..baselines import bss
-from ..baselines.bss_theorems import INDUCTION as BSS_INDUCTION
-from ..baselines.bss_theorems import S as BSS
 
 LABELS = ("SND(2)", "SND(4)", "RCV(1)", "RCV(2)", "RCV(3)", "RCV(4)")
 
@@ -150,15 +135,15 @@ KS_CLOCK_FACTS = select_facts(
     "O_M has clocks of messages sent", "O_M is the past of the message", "O_M has the clock before its own",
 )  # fmt: skip
 BSS_CLOCK_FACTS = select_facts(
-    bss.facts(BSS), "V counts messages sent", "V is the past", "T counts messages sent",
+    bss.facts(bss.S), "V counts messages sent", "V is the past", "T counts messages sent",
     "T is the past of the message, and the message", "T has the number of its message",
 )  # fmt: skip
 
 
 def same_as_bss(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself."""
-    vector = If(a == sender(M), BSS.T(M, a) - 1, BSS.T(M, a))
-    pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", BSS.V(p, a))]
+    vector = If(a == sender(M), bss.S.T(M, a) - 1, bss.S.T(M, a))
+    pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", bss.S.V(p, a))]
     for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
         known = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), ours >= 1)
         last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == ours)
@@ -175,6 +160,6 @@ THEOREMS = (
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
             formula="causal order; a copy whose predecessors are delivered passes RCV(1); O_M is one number a process"),
     Theorem("C-KS-SC-VECTORS", SOURCE, "the broadcast case is equivalent to vector timestamps",
-            (INDUCTION, BSS_INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
+            (INDUCTION, bss.INDUCTION), same_as_bss, assumptions=ASSUMPTIONS,
             formula="in the same run, LOG is the vector V of BSS, and O_M its timestamp without the message itself"),
 )  # fmt: skip

@@ -1,39 +1,43 @@
-"""The runs in the proof of Theorem 8 of Kshemkalyani and Singhal, the quadratic lower bound, for any protocol.
+"""Theorem 8 and Corollary 2 of Kshemkalyani-Singhal (KS): messages and logs need a quadratic number of bits.
 
-Every participant p first sends one message, `first(p)`, to x and any others. When all are sent, x alone delivers them
-and sends `link` to y, which delivers it if no first message goes to y. A later message from y to d then ends a chain of
-three: first(m) to x, link to y, and y to d. The participants and destinations are unconstrained, so the proofs cover
-every choice, and any set of facts "first(m) must reach d" can be required at once.
+The proof uses these runs of any protocol. Every participant p first sends one message, `first(p)`, to x and any others.
+When all are sent, x alone delivers them and sends `link` to y, which delivers it if no first message goes to y. A later
+message from y to d then ends a chain of three: first(m) to x, link to y, and y to d. The participants and destinations
+are unconstrained, so the proofs cover every choice, and any set of facts "first(m) must reach d" can be required at
+once. Different sets of facts force different control information on `link`. The module also bounds how many facts can
+be required at once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import z3
-from z3 import And, Const, Consts, ForAll, Function, Implies, Not, Or
+from z3 import And, Const, Consts, ForAll, Function, Implies, Int, Not, Or
 
-from precede.proofs.framework.pasts import (
+from ...framework.concrete_runs import interpretation_of
+from ...framework.conditions import Condition
+from ...framework.pasts import (
     MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Process,
+    before,
     covered_before,
-    d,
     delivered_before,
     dest,
     hb,
-    m,
-    n,
-    p,
+    required_before,
     sender,
     some_pasts,
     undelivered,
 )
-from precede.proofs.framework.safety import with_pasts
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from .ks_constraints import Protocol
+from ...framework.safety import RELIABLE, with_pasts
+from ...framework.small_models import SmallInduction, size_limit
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, d, e, m, n, p
+from ...framework.theorem import Theorem
+from . import ks, ks_constraints
+from .ks_constraints import Protocol, carries, carries_required, delivery_lemmas, ready, theorem_2
+from .ks_readings import rcv, run_of, snd
+from .ks_short_chains import up_to
 
 X, Y = Consts("X Y", Process)
 """X collects the first messages and then sends `link` to Y."""
@@ -137,3 +141,212 @@ INDUCTION = SmallInduction(
     witness_size=4,
 )
 HYPOTHESES = INDUCTION.hypotheses
+
+
+M, g = Consts("M g", Message)
+"""M is the message that y sends after the link; g is any message."""
+AFTER_LINK = (*HYPOTHESES, S.pasts.delivered(Y, link, Y))
+"""Hypotheses: the invariant holds, and y has delivered the link."""
+
+
+def is_truthful(x: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: a copy of x lists only messages of its past that go to its destination."""
+    return ForAll([e, m], Implies(carries(x, e, m), And(hb(m, x), dest(m, e))))
+
+
+def are_distinct(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: m, x, y and d are four different processes, as a chain of three needs."""
+    return And(m != X, m != Y, d != X, d != Y, m != d)
+
+
+fact = Function("fact", Process, Process, Bool)
+goes = And(m == first(sender(m)), Or(And(d == X, sender(m) != X), And(are_distinct(sender(m), d), fact(sender(m), d))))
+ANY_FACTS = (
+    ForAll([p], takes_part(p) == And(p != X, p != Y)),
+    ForAll([m, d], dest(m, d) == Or(goes, And(m == link, d == Y))),
+    *(formula for _, formula in SENDER_AXIOMS),
+)
+"""Hypotheses: all except x and y participate, and first(m) goes to d if the arbitrary fact(m, d) holds."""
+
+
+def runs_exist(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that every set of facts has a run, which any truthful protocol can take."""
+    for name, formula in (*DESTINATION_AXIOMS, ("nothing goes to y", none_to_y())):
+        yield Condition(f"T8: whatever facts are chosen, {name}", ANY_FACTS, formula)
+    holds = ForAll([p, d], Implies(are_distinct(p, d), dest(first(p), d) == fact(p, d)))
+    yield Condition("T8: whatever facts are chosen, they hold", ANY_FACTS, holds)
+    _, collects, _, learns = INDUCTION.actions(S, steps)
+    for action, at, this in ((collects, X, first(i)), (learns, Y, link)):
+        yield Condition(
+            f"T8: {action.name} is possible", (*HYPOTHESES, action.guard, is_truthful(this)), ready(S, at, this)
+        )
+
+
+def copy_names_facts(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that y's copy to d must list exactly the first messages to d (by Theorem 2)."""
+    must = And(is_first(m), dest(m, d), d != X)
+    yield Condition("T8: what y must know", AFTER_LINK, ForAll([m, d], S.pasts.required(Y, m, d) == must))
+    ends = (*AFTER_LINK, S.pasts.may_send(Y, M), dest(M, d), d != X, d != Y, carries_required(M), is_truthful(M))
+    yield Condition("T8: what the copy to d names", ends, ForAll([m], carries(M, d, m) == And(is_first(m), dest(m, d))))
+    asked = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), S.pasts.causal_order())
+    yield Condition("T8: Theorem 2 applies", (*AFTER_LINK, is_first(m), dest(m, d), d != X, d != Y), asked)
+    other = (*AFTER_LINK, is_first(m), sender(m) != X, sender(m) != Y)
+    yield Condition("T8: no chain of one", (*other, sender(M) == Y), Not(before(m, M)))
+    yield Condition("T8: no chain of two", (*other, S.pasts.delivered(Y, g, Y)), Not(up_to(m, g)))
+
+
+Run, Memory = z3.DeclareSort("Run"), z3.DeclareSort("Memory")
+r, r1, r2 = Consts("r r1 r2", Run)
+facts_of = Function("facts_of", Run, Process, Process, Bool)
+"""facts_of(r, m, d): in run r, first(m) goes to d."""
+names = Function("names", Memory, Process, Process, Bool)
+"""names(k, d, m): y's copy to d lists first(m) when y's memory is k."""
+link_of, log_of, log_of_x = (Function(name, Run, Memory) for name in ("link_of", "log_of", "log_of_x"))
+told_by, learnt = Function("told_by", Memory, Memory), Function("learnt", Memory, Memory)
+"""told_by maps x's memory to the link's contents; learnt maps these to y's memory after its only receipt."""
+DETERMINED = (
+    ForAll([r, p, d], Implies(are_distinct(p, d), names(log_of(r), d, p) == facts_of(r, p, d))),
+    ForAll([r], And(log_of(r) == learnt(link_of(r)), link_of(r) == told_by(log_of_x(r)))),
+)  # fmt: skip
+"""Hypotheses: the protocol is deterministic, and in every run y's copy is as in `copy_names_facts`."""
+DIFFER = (are_distinct(p, d), facts_of(r1, p, d), Not(facts_of(r2, p, d)))
+
+
+def distinguishes(name: str, by: Sequence[tuple[str, z3.FuncDeclRef]]) -> Iterable[Condition]:
+    """Yield the conditions that runs with different facts differ in each of the functions in `by`."""
+    for what, of in by:
+        yield Condition(f"{name}: different facts, different {what}", (*DETERMINED, *DIFFER), of(r1) != of(r2))
+
+
+def facts_not_recovered(steps: Steps) -> Iterable[Condition]:
+    """Yield the conditions that, in KS, a fact missing from the link is on neither y's LOG nor its next copies."""
+    s, j, x = ks.some_state(), Const("j", Process), Const("x", Message)
+
+    def has(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
+        return And(s.entry(p, m), s.D(p, m, d))
+
+    nowhere = (m != x, Not(has(s, j)), Not(And(s.O(x, j, m), s.OD(x, j, m, d))))
+    yield Condition("T8: KS, a fact not on a copy is not learnt", nowhere, Not(has(ks.rcv(s, j, x, steps).after, j)))
+    after = ks.snd(s, j, x, steps).after
+    carried = And(after.O(x, e, m), after.OD(x, e, m, d))
+    yield Condition("T8: KS, a fact not in LOG is not sent", (m != x, Not(has(s, j))), Not(carried))
+
+
+def theorem_8(steps: Steps) -> Iterable[Condition]:
+    """Yield Theorem 8: each set of facts needs different contents of the link, even on FIFO channels."""
+    yield from runs_exist(steps)
+    yield from theorem_2(steps)
+    yield from copy_names_facts(steps)
+    yield from distinguishes("T8", (("links", link_of),))
+    count = Int("count")
+    pairs = (count - 2) * (count - 3)
+    yield Condition("T8: the pairs are at least n^2/2 from n = 9 on", (count >= 9,), 2 * pairs >= count * count)
+    yield from facts_not_recovered(steps)
+
+
+def corollary_2(steps: Steps) -> Iterable[Condition]:
+    """Yield Corollary 2: the same bound holds for the logs of x and y."""
+    yield from theorem_8(steps)
+    yield from distinguishes("C2", (("logs of y", log_of), ("logs of x", log_of_x)))
+
+
+def chain_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    """Yield the non-vacuity checks: a chain can end, and two runs can have different facts."""
+    chain = (is_first(m), are_distinct(sender(m), d), dest(m, d), S.pasts.may_send(Y, M), dest(M, d))
+    small = (size_limit(4)[0], size_limit(3)[1])
+    yield "T8: y is told of a fact", (*AFTER_LINK, *chain, carries_required(M), is_truthful(M), *small)
+    yield (
+        "T8: facts may be chosen",
+        (*ANY_FACTS, are_distinct(p, d), fact(p, d), are_distinct(p, e), d != e, Not(fact(p, e))),
+    )
+    yield "T8: facts differ", (*DETERMINED, *DIFFER)
+
+
+OWN_DELIVERIES = SmallInduction(
+    "any protocol, own deliveries",
+    ks_constraints.S,
+    (*MESSAGE_AXIOMS, *((name, formula) for name, formula in ks_constraints.INDUCTION.invariant(ks_constraints.S))),
+    lambda s: s.pasts.initially(),
+    lambda s: [
+        (
+            "what others sent to a process is delivered there if it is known",
+            ForAll([p, m], Implies(And(s.pasts.past(p, m), dest(m, p), sender(m) != p), s.pasts.delivered(p, m, p))),
+        )
+    ],
+    ks_constraints.INDUCTION.actions,
+    delivery_lemmas,
+)
+
+
+def max_required_facts(steps: Steps) -> Iterable[Condition]:
+    """Yield the bound on facts required at once: one per (sender, destination) pair of different processes, and about
+    the holder only for its own messages. The link attains it if all processes participate and broadcast."""
+    required = ks_constraints.S.pasts.required
+    known = (*OWN_DELIVERIES.hypotheses, required(p, m, d))
+    yield Condition("KS-22: about the process, only facts of its own messages", known, Or(d != p, sender(m) == p))
+    yield Condition("KS-22: one fact of each pair", (*known, required(p, n, d), sender(m) == sender(n)), m == n)
+    no_self = ForAll([m], Not(dest(m, sender(m))))
+    yield Condition("KS-22: about a sender, none", (*known, no_self), d != sender(m))
+    all_to_all = ForAll([p, d], And(takes_part(p), dest(first(p), d) == (p != d)))
+    reached = ForAll([p, d], Implies(And(p != d, d != X), required_before(link, first(p), d)))
+    yield Condition("KS-22: all others at once", (*HYPOTHESES, S.pasts.sent(link), all_to_all), reached)
+
+
+def max_facts_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
+    """Yield a run of KS that attains the bound: three processes broadcast, and 1 collects and sends on."""
+    everyone = (1, 2, 3)
+    w = interpretation_of(f1=(1, {2, 3}), f2=(2, {1, 3}), f3=(3, {1, 2}), link=(1, {2}))
+    steps = [*(snd(w, a, f"f{a}") for a in everyone), rcv(w, 1, "f2"), rcv(w, 1, "f3"), snd(w, 1, "link")]
+    run = run_of(w, steps)
+    link, to = w.message("link"), w.process(2)
+
+    def carried(a: int, d: int) -> z3.BoolRef:
+        f, at = w.message(f"f{a}"), w.process(d)
+        return And(run.state.O(link, to, f), run.state.OD(link, to, f, at))
+
+    pairs = [carried(a, d) for a in everyone for d in (2, 3) if a != d]
+    yield "KS-22: KS carries four facts of nine pairs", (*run.formulas, *pairs)
+
+
+NAMING = "a copy names the messages that its destination waits for, and what it names is true"
+DETERMINISTIC = "what a process sends is determined by what it has sent and received"
+SOURCE = "Kshemkalyani, Singhal 1998, "
+NO_SELF = "no process sends to itself"
+THEOREMS: tuple[Theorem, ...] = (
+    Theorem(
+        "C-KS-T8",
+        SOURCE + "Theorem 8",
+        "CO over chains longer than two needs Omega(n^2) control information in messages",
+        (INDUCTION,),
+        theorem_8,
+        chain_witnesses,
+        assumptions=(RELIABLE, NO_SELF, NAMING, DETERMINISTIC),
+        on_paper=("minimal", "cut", "script", "subsets"),
+        formula="at least (n-2)(n-3) bits: on one message, from x to y, any subset of the facts of as many pairs may be"
+        " required, and y must name exactly those at the end of a chain of three. Nothing is said of protocols"
+        " that tell a destination in another way, such as by numbers, what it has to wait for",
+    ),
+    Theorem(
+        "C-KS-C2",
+        SOURCE + "Corollary 2",
+        "Omega(n^2) in messages and logs for arbitrary chains",
+        (INDUCTION,),
+        corollary_2,
+        chain_witnesses,
+        assumptions=(RELIABLE, NO_SELF, NAMING, DETERMINISTIC),
+        on_paper=("minimal", "cut", "script", "subsets"),
+        formula="at least (n-2)(n-3) bits, in the message and in what x and y store; as for C-KS-T8",
+    ),
+    Theorem(
+        "KS-22",
+        SOURCE + "Section 7",
+        "how many of the n^2 pairs of a sender and a destination can be required at once, and on one message",
+        (ks_constraints.INDUCTION, OWN_DELIVERIES, INDUCTION),
+        max_required_facts,
+        max_facts_witness,
+        assumptions=(RELIABLE, "no process sends to itself, but for the last bound"),
+        on_paper=("injection", "script"),
+        formula="never n^2: at most (n-1)^2, and all of these at once on the message from x to y; where processes send"
+        " to themselves, at most n(n-1)+1",
+    ),
+)

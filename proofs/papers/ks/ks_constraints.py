@@ -14,27 +14,13 @@ from dataclasses import dataclass
 import z3
 from z3 import And, BoolVal, ForAll, Function, Implies, Not
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    d,
-    dest,
-    e,
-    hb,
-    m,
-    required_before,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import M1, RELIABLE, M, i, j, predecessors_delivered
-from precede.proofs.framework.small_models import SmallInduction, size_limit
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, required_before, some_pasts, undelivered
+from ...framework.safety import RELIABLE, predecessors_delivered
+from ...framework.small_models import SmallInduction, size_limit
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M1, Bool, M, Message, Process, d, e, i, j, m, x
+from ...framework.theorem import NamedFormulas, Theorem
 from . import ks
 from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import S as KS

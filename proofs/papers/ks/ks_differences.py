@@ -3,24 +3,30 @@
 A copy carries the entries of its control information O_M that changed since the last copy to the same process, and
 lists the removed ones. The receiver reconstructs O_M in order of arrival. The proof holds for any O_M and any number of
 processes, so all theorems about `ks` carry over.
+
+Reading KS-8a is refuted. There a copy omits the entries that the last copy carried, and the receiver treats the rest as
+the whole O_M, so an omitted entry looks like one that is no longer needed.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 
 import z3
 from z3 import And, BoolVal, Const, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import INDEX_AXIOMS, ChannelCounts, Int, Number, index, some_channels
-from precede.proofs.framework.pasts import MESSAGE_AXIOMS, Bool, Message, Process, Relation, d, dest, e, m, p, sender, x
-from precede.proofs.framework.safety import M, j, send_or_deliver
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
-from .ks_differences_run import REFUTATION
+from ...framework.concrete_runs import Interpretation, Step, interpretation_of
+from ...framework.conditions import Condition
+from ...framework.counting import INDEX_AXIOMS, ChannelCounts, Int, Number, index, some_channels
+from ...framework.pasts import MESSAGE_AXIOMS, dest, sender
+from ...framework.safety import send_or_deliver
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, e, j, m, p, x
+from ...framework.theorem import Refutation, Theorem
+from . import ks
+from .ks_readings import rcv, run_of, snd
 from .ks_safety import INDUCTION as KS_INDUCTION
 from .ks_safety import NO_SELF
 
@@ -151,10 +157,10 @@ def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
          ForAll([p, e], And(s.channels.count(p, e) >= 0, s.last(e, p) >= 0, s.last(e, p) <= s.channels.count(p, e)))),
         ("what is told is the O_M of the last copy",
          ForAll([p, e], equals_O_M(s.channels.count(p, e), lambda m: s.told(p, e, m),
-                             lambda m, d: s.told_D(p, e, m, d), told, e))),
+                                   lambda m, d: s.told_D(p, e, m, d), told, e))),
         ("what is heard is the O_M of the last copy that has arrived",
          ForAll([p, e], equals_O_M(s.last(e, p), lambda m: s.heard(e, p, m),
-                             lambda m, d: s.heard_D(e, p, m, d), heard, e))),
+                                   lambda m, d: s.heard_D(e, p, m, d), heard, e))),
         ("a copy carries what has changed",
          ForAll([x, e, m], Implies(And(s.sent(x), dest(x, e)), s.new(x, e, m) == And(has, Not(unchanged))))),
         ("a copy says what is gone",
@@ -177,6 +183,38 @@ def reconstruction_exact(steps: Steps) -> Iterable[Condition]:
     yield Condition("KS-8b: so are their D-fields", there, rebuilt_D(S, j, M, m, d) == OD(M, j, m, d))
 
 
+def send_differences(domain: Interpretation, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
+    """Return the step in which j sends M, omitting for e the entries that its message `last` carried."""
+    this, before, to = domain.message(M), domain.message(last), domain.process(e)
+
+    def step(s: ks.KS) -> Action:
+        action = ks.snd(s, domain.process(j), this)
+        after = action.after
+
+        def told(m: z3.ExprRef) -> z3.BoolRef:
+            return And(s.O(before, to, m), ForAll([d], s.OD(before, to, m, d) == after.OD(this, to, m, d)))
+
+        def O(x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
+            return And(after.O(x, e, m), Not(And(x == this, e == to, told(m))))
+
+        return replace(action, after=replace(after, O=O))
+
+    return step
+
+
+def refute_omission() -> Sequence[Condition]:
+    """Refute causal order. Process 2 sends a to 1, then b and c to 3. Only b says that a must reach 1, so after c,
+    process 3 drops that fact, and its message f to 1 overtakes a."""
+    w = interpretation_of(a=(2, {1}), b=(2, {3}), c=(2, {3}), f=(3, {1}))
+    steps = [snd(w, 2, "a"), snd(w, 2, "b"), send_differences(w, 2, "c", 3, "b"), rcv(w, 3, "b"), rcv(w, 3, "c")]
+    run = run_of(w, [*steps, snd(w, 3, "f"), rcv(w, 1, "f")])
+    return [run.condition("KS-8a: causal order", run.state.pasts.causal_order())]
+
+
+CHECK_ARGS = (
+    "ks-differences", "--reading", "KS-8a", "--channel", "fifo", "--processes", "3", "--sends", "4",
+    "--dests", "unicast", "--property", "CausalOrder",
+)  # fmt: skip
 THEOREMS = (
     Theorem("C-KS-V4", "Kshemkalyani, Singhal 1998, Section 3.5",
             "non-duplicate transmission is compatible with the algorithm under FIFO", (INDUCTION, KS_INDUCTION),
@@ -186,5 +224,6 @@ THEOREMS = (
                     "(KS-8b): the receiver has O_M; LOG is that of KS, nothing of it is left out"),
     Theorem("KS-8a", "Kshemkalyani, Singhal 1998, Section 3.5, in one reading",
             "entries that were sent to the same process before may be left out, and nothing said of those that are "
-            "gone", refutation=REFUTATION, repaired="with what is gone said as well: C-KS-V4"),
+            "gone", refutation=Refutation(refute_omission, CHECK_ARGS, 7),
+            repaired="with what is gone said as well: C-KS-V4"),
 )  # fmt: skip

@@ -11,12 +11,12 @@ from collections.abc import Iterable
 import z3
 from z3 import And, ForAll, Implies, Not
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import MESSAGE_AXIOMS, d, delivered_before, dest, hb, m, p, required_before, x
-from precede.proofs.framework.safety import M, j
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, delivered_before, dest, hb, required_before
+from ...framework.small_models import SmallInduction
+from ...framework.steps import Steps
+from ...framework.symbols import M, d, j, m, p, x
+from ...framework.theorem import Theorem
 from . import ks
 from .ks_paths import INVARIANT, carried, stored, y
 from .ks_safety import HYPOTHESES, INDUCTION, S, delivery_lemmas, theorem

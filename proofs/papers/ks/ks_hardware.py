@@ -13,26 +13,22 @@ from dataclasses import replace
 import z3
 from z3 import And, BoolVal, ForAll, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
+from ...framework.conditions import Condition
+from ...framework.pasts import (
     MESSAGE_AXIOMS,
-    d,
     delivered_before,
     dest,
-    e,
     hb,
     is_due,
     latest_before,
-    m,
-    p,
     required_before,
     undelivered,
-    x,
 )
-from precede.proofs.framework.safety import M, j, predecessors_delivered, with_pasts
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.safety import predecessors_delivered, with_pasts
+from ...framework.small_models import SmallInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M, d, e, j, m, p, x
+from ...framework.theorem import Theorem
 from . import ks
 from .ks_safety import theorem
 

@@ -13,27 +13,11 @@ from dataclasses import dataclass
 import z3
 from z3 import And, Const, Exists, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Message,
-    Process,
-    before,
-    covered_before,
-    d,
-    delivered_before,
-    dest,
-    e,
-    hb,
-    m,
-    n,
-    p,
-    required_before,
-    x,
-)
-from precede.proofs.framework.safety import M, j
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Induction, Theorem
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, before, covered_before, delivered_before, dest, hb, required_before
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M, Message, Process, d, e, j, m, n, p, x
+from ...framework.theorem import Induction, Theorem
 from . import ks
 from .ks_safety import HYPOTHESES, INDUCTION, S, theorem
 
@@ -90,19 +74,13 @@ def cover_actions(s: CoverState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]
     sent = CoverState(snd.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), M, s.first(p, m, d)))
     brought = lambda m, d: If(covered_before(M, m, d), first_before(M, m, d), M)  # noqa: E731
     received = CoverState(
-        rcv.after,
-        lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), brought(m, d), s.first(p, m, d)),
+        rcv.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), brought(m, d), s.first(p, m, d))
     )
     return Action("SND", And(snd.guard, same), sent), Action("RCV", rcv.guard, received)
 
 
 FIRST_COVERS = Induction(
-    "KS, first covers",
-    COVERS,
-    (*MESSAGE_AXIOMS, *INVARIANT),
-    lambda s: ks.initial(s.state),
-    cover_facts,
-    cover_actions,
+    "KS, first covers", COVERS, (*MESSAGE_AXIOMS, *INVARIANT), lambda s: ks.initial(s.state), cover_facts, cover_actions
 )
 
 
@@ -161,25 +139,17 @@ def theorem_3(steps: Steps) -> Iterable[Condition]:
         after = action.after.state
         c = action.after.first(j, m, d)
         held = (*given, action.guard, after.pasts.past(j, m), dest(m, d))
-        lemma = Implies(
-            after.pasts.covered(j, m, d),
-            And(after.pasts.past(j, c), hb(m, c), dest(c, d), Not(covered_before(c, m, d))),
-        )
+        is_covered = after.pasts.covered(j, m, d)
+        lemma = Implies(is_covered, And(after.pasts.past(j, c), hb(m, c), dest(c, d), Not(covered_before(c, m, d))))
         yield Condition(f"T3: the first cover, {action.name}", held, lemma)
         told = Implies(delivered_before(c, m, d), after.pasts.delivered(j, m, d))
         kept = tuple(f for name, f in cover_facts(action.after) if name == "deliveries in a past stay in it")
         held = (*held, *kept)
-        yield Condition(f"T3: what it knew is known, {action.name}", (*held, lemma, after.pasts.covered(j, m, d)), told)
+        yield Condition(f"T3: what it knew is known, {action.name}", (*held, lemma, is_covered), told)
         exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
         sent = after.pasts.sent(c)
-        yield Condition(f"T3: it is sent, {action.name}", (*held, lemma, after.pasts.covered(j, m, d)), sent)
-        cut = (
-            *exact,
-            after.pasts.past(j, m),
-            dest(m, d),
-            lemma,
-            Implies(after.pasts.covered(j, m, d), And(told, sent)),
-        )
+        yield Condition(f"T3: it is sent, {action.name}", (*held, lemma, is_covered), sent)
+        cut = (*exact, after.pasts.past(j, m), dest(m, d), lemma, Implies(is_covered, And(told, sent)))
         yield Condition(f"T3: LOG, {action.name}", (*cut, Not(stored(after, j, m, d))), is_guaranteed(after, j))
     after = snd.after.state
     exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))

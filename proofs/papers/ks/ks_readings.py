@@ -12,11 +12,12 @@ from dataclasses import replace
 import z3
 from z3 import And, ForAll, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import Interpretation, Run, Step, interpretation_of, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import before, d, dest, m, n, p
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.concrete_runs import Interpretation, Run, Step, interpretation_of, start_run
+from ...framework.conditions import Condition
+from ...framework.pasts import before, dest
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import d, m, n, p
+from ...framework.theorem import Refutation, Theorem
 from . import ks
 from .ks_paths import stored
 from .ks_safety import theorem
@@ -25,19 +26,19 @@ PRINTED = Steps(frozenset({"RCV(4) first test"}))
 """RCV(4) as printed. Its first test requires an entry of LOG to be absent from LOG, so it never fires."""
 
 
-def run_of(world: Interpretation, steps: Sequence[Step[ks.KS]]) -> Run[ks.KS]:
+def run_of(domain: Interpretation, steps: Sequence[Step[ks.KS]]) -> Run[ks.KS]:
     """Return the run of KS that takes these steps."""
-    return start_run(world, ks.some_state(), ks.initial).extend(steps)
+    return start_run(domain, ks.some_state(), ks.initial).extend(steps)
 
 
-def snd(world: Interpretation, j: int, M: str) -> Step[ks.KS]:
+def snd(domain: Interpretation, j: int, M: str) -> Step[ks.KS]:
     """Return the step in which j sends M."""
-    return lambda s: ks.snd(s, world.process(j), world.message(M))
+    return lambda s: ks.snd(s, domain.process(j), domain.message(M))
 
 
-def rcv(world: Interpretation, j: int, M: str, steps: Steps = ALL_STEPS) -> Step[ks.KS]:
+def rcv(domain: Interpretation, j: int, M: str, steps: Steps = ALL_STEPS) -> Step[ks.KS]:
     """Return the step in which j delivers M."""
-    return lambda s: ks.rcv(s, world.process(j), world.message(M), steps)
+    return lambda s: ks.rcv(s, domain.process(j), domain.message(M), steps)
 
 
 def nothing_redundant(s: ks.KS) -> z3.BoolRef:
@@ -132,15 +133,8 @@ def lookahead_step(w: Interpretation, j: int, M: str, letter: str) -> Step[ks.KS
 def refute_lookahead() -> Sequence[Condition]:
     """Refute every form of lookahead: each loses required facts, and KS-3a also violates causal order."""
     w = interpretation_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
-    steps = [
-        snd(w, 3, "a"),
-        snd(w, 3, "b"),
-        lookahead_step(w, 1, "b", "a"),
-        rcv(w, 1, "a"),
-        snd(w, 1, "c"),
-        rcv(w, 2, "c"),
-    ]
-    run = run_of(w, steps)
+    steps = [snd(w, 3, "a"), snd(w, 3, "b"), lookahead_step(w, 1, "b", "a"), rcv(w, 1, "a")]
+    run = run_of(w, [*steps, snd(w, 1, "c"), rcv(w, 2, "c")])
     found = [run.condition("V2: causal order, KS-3a", run.state.pasts.causal_order())]
     w = interpretation_of(a=(1, {3}), b=(3, {1}), c=(3, {1, 2}))
     steps = [snd(w, 1, "a"), rcv(w, 3, "a"), snd(w, 3, "b"), snd(w, 3, "c"), lookahead_step(w, 1, "c", "b")]

@@ -12,26 +12,13 @@ from collections.abc import Iterable
 import z3
 from z3 import And, Exists, ForAll, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Process,
-    before,
-    d,
-    dest,
-    is_due,
-    m,
-    n,
-    p,
-    required_before,
-    sender,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, j, predecessors_delivered, waiting_copy
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Paper
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, before, dest, is_due, required_before, sender, undelivered
+from ...framework.safety import RELIABLE, delivered_in_order, predecessors_delivered, waiting_copy
+from ...framework.small_models import SmallInduction
+from ...framework.steps import Action, Steps
+from ...framework.symbols import M, Process, d, j, m, n, p, x
+from ...framework.theorem import NamedFormulas, Paper
 from . import ks
 
 S = ks.some_state()

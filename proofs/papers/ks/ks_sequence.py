@@ -12,28 +12,14 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import INDEX_AXIOMS, ChannelCounts, Int, Number, a, index, some_channels
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    sender,
-    some_pasts,
-)
-from precede.proofs.framework.safety import M1, RELIABLE, M, i, j, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import INDEX_AXIOMS, ChannelCounts, Int, Number, a, index, some_channels
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, before, dest, hb, sender, some_pasts
+from ...framework.safety import RELIABLE, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import M1, Bool, M, Message, Process, Relation, d, i, j, m, n
+from ...framework.theorem import Theorem
 from . import ks, ks_safety
 from .ks_safety import HYPOTHESES as KS_KNOWN
 from .ks_safety import INDUCTION as KS_INDUCTION

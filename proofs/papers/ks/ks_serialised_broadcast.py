@@ -14,31 +14,14 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import Int, Number, a, larger
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    q,
-    sender,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import Int, Number, a, larger
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, sender, some_pasts, undelivered
+from ...framework.safety import RELIABLE, delivered_in_order, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m, n, p, q, x
+from ...framework.theorem import Theorem
 from ..baselines.bss import is_broadcast
 from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
 

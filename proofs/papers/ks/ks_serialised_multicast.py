@@ -13,31 +13,15 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.concrete_runs import interpretation_of, start_run
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    d,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import RELIABLE, M, delivered_in_order, i, j, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.concrete_runs import interpretation_of, start_run
+from ...framework.conditions import Condition
+from ...framework.counting import NUMBER_AXIOMS, Int, Number, SenderCounts, a, larger, number, some_senders
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, sender, some_pasts, undelivered
+from ...framework.safety import RELIABLE, SMALL_BOUND, delivered_in_order, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Message, Process, Relation, d, i, j, m, n, p, x
+from ...framework.theorem import Refutation, Theorem
 from .mutual_exclusion import TIME_AXIOMS, Token, some_token, take_token, time
 
 LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
@@ -213,17 +197,7 @@ def refute_own_vectors() -> list[Condition]:
     return [run.condition("KS-26a: causal order", run.state.pasts.causal_order())]
 
 
-OWN_VECTORS_ARGS = (
-    "serialised-multicast",
-    "--reading",
-    "KS-26a",
-    "--processes",
-    "3",
-    "--sends",
-    "3",
-    "--property",
-    "CausalOrder",
-)
+OWN_VECTORS_ARGS = ("serialised-multicast", "--reading", "KS-26a", *SMALL_BOUND, "--property", "CausalOrder")
 THEOREMS = (
     Theorem("C-KS-SC-SERIAL-MULTICAST", "Kshemkalyani, Singhal 1998, Section 7.1, serialised multicast",
             "serialised multicast: n pairs, of the latest message to each destination, suffice", (INDUCTION,),

@@ -11,12 +11,13 @@ from collections.abc import Callable, Iterable, Sequence
 import z3
 from z3 import And, Const, Exists, ForAll, Function, If, Implies, Ints, Not
 
-from precede.proofs.framework.concrete_runs import interpretation_of
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import Message, Process, d, dest, e, m, n, p, sender, x
-from precede.proofs.framework.safety import RELIABLE
-from precede.proofs.framework.steps import Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.concrete_runs import interpretation_of
+from ...framework.conditions import Condition
+from ...framework.pasts import dest, sender
+from ...framework.safety import RELIABLE
+from ...framework.steps import Steps
+from ...framework.symbols import Message, Process, d, e, m, n, p, x
+from ...framework.theorem import Refutation, Theorem
 from .ks_readings import check, run_of, snd
 from .ks_safety import HYPOTHESES, NO_SELF, S, theorem
 

@@ -13,9 +13,9 @@ from typing import Any
 import z3
 from z3 import And, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.counting import Int, Number, v
-from precede.proofs.framework.pasts import Bool, Message, Process, Relation, m, n, p, q
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.counting import Int, Number, v
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, m, n, p, q
 
 time = Function("time", Message, Int)
 """time(m): the position of m among all messages, from 1."""

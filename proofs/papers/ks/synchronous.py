@@ -13,28 +13,13 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, Exists, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Pasts,
-    Process,
-    Relation,
-    d,
-    dest,
-    e,
-    hb,
-    m,
-    p,
-    sender,
-    some_pasts,
-    undelivered,
-    x,
-)
-from precede.proofs.framework.safety import M, delivered_in_order, i, j, with_pasts
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Theorem
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, dest, hb, sender, some_pasts, undelivered
+from ...framework.safety import delivered_in_order, with_pasts
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, M, Process, Relation, d, e, i, j, m, p, x
+from ...framework.theorem import Theorem
 
 LABELS = ("d1",)
 LABELS_B = ("s1", "s3", "d2", "a1")
@@ -106,10 +91,7 @@ def receive_ack(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL
 def facts(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts for KS-27a: no message is ever in transit."""
     arrives = Implies(And(s.pasts.sent(m), dest(m, d)), s.pasts.delivered(d, m, d))
-    return [
-        ("every message is delivered", ForAll([m, d], arrives)),
-        ("causal order", s.pasts.causal_order()),
-    ]
+    return [("every message is delivered", ForAll([m, d], arrives)), ("causal order", s.pasts.causal_order())]
 
 
 def facts_b(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
@@ -137,12 +119,7 @@ def facts_b(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
 
 S = some_state()
 INDUCTION = WitnessedInduction(
-    "synchronous",
-    S,
-    MESSAGE_AXIOMS,
-    initial,
-    with_pasts(facts),
-    lambda s, steps: (rendezvous(s, i, j, M, steps),),
+    "synchronous", S, MESSAGE_AXIOMS, initial, with_pasts(facts), lambda s, steps: (rendezvous(s, i, j, M, steps),)
 )
 INDUCTION_B = WitnessedInduction(
     "synchronous, with acknowledgements",

@@ -18,9 +18,10 @@ from dataclasses import dataclass, replace
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, Not, Or
 
-from precede.proofs.framework.counting import Int, Number, a, index, larger, v
-from precede.proofs.framework.pasts import Bool, Message, Process, Relation, d, dest, hb, m, n, p, sender, x
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from ...framework.counting import Int, Number, a, index, larger, v
+from ...framework.pasts import dest, hb, sender
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, d, m, n, p, x
 
 LABELS = (
     "u1", "u2 reset", "u2 count", "d1", "d2 reset", "d2 copies", "d2 merge", "d2 zero", "d2 count",
@@ -113,9 +114,7 @@ def after_send(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carr
 
 def snd(s: SA, i: z3.ExprRef, x: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action User Send: i sends x."""
-    after = after_send(
-        s, i, x, "u2 reset", "u2 count", lambda a, d: steps("u1", s.M(i, a, d), z3.IntVal(0)), steps
-    )  # fmt: skip
+    after = after_send(s, i, x, "u2 reset", "u2 count", lambda a, d: steps("u1", s.M(i, a, d), z3.IntVal(0)), steps)
     return Action("user send", And(may_send(s, i, x), user(x)), after)
 
 

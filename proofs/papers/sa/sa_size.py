@@ -16,11 +16,12 @@ from pathlib import Path
 import z3
 from z3 import And, ForAll, Function, If, Implies, Int, Ints, IntSort, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import Number, a
-from precede.proofs.framework.pasts import Process, d, dest, p, sender
-from precede.proofs.framework.steps import Steps
-from precede.proofs.framework.theorem import Refutation, Theorem
+from ...framework.conditions import Condition
+from ...framework.counting import Number, a
+from ...framework.pasts import dest, sender
+from ...framework.steps import Steps
+from ...framework.symbols import Process, d, p
+from ...framework.theorem import Refutation, Theorem
 from .sa_theorems import COUNTED, HYPOTHESES, INDUCTION, NO_SELF, RELIABLE, S, actions, i, j, x
 
 SCRIPT = Path(__file__).parents[2] / "scripts" / "extra_messages.txt"

@@ -13,18 +13,19 @@ from collections.abc import Iterable
 import z3
 from z3 import And, Consts, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.counting import Int, Number, index
-from precede.proofs.framework.grounding import distinct, ground, range_axioms, state_symbols
-from precede.proofs.framework.pasts import Message, Process, d, dest, hb, m, n, p, sender
-from precede.proofs.framework.small_models import WitnessedInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import Induction, Paper, Theorem
-from ..baselines import rst, rst_theorems
+from ...framework.conditions import Condition
+from ...framework.counting import Int, Number, index
+from ...framework.grounding import distinct, ground, range_axioms, state_symbols
+from ...framework.pasts import dest, hb, sender
+from ...framework.small_models import WitnessedInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Message, Process, d, m, n, p
+from ...framework.theorem import Induction, Paper, Theorem
+from ..baselines import rst
 from . import sa
 from .sa import SA, satisfied, user
 
-RST = rst_theorems.S
+RST = rst.S
 S, LATER = sa.some_state(), sa.some_state("_later")
 i, j, k, e, b = Consts("i j k e b", Process)
 x, y = Consts("X Y", Message)
@@ -52,7 +53,7 @@ def ground_small(formulas: tuple[z3.BoolRef, ...]) -> tuple[z3.BoolRef, ...]:
 
 
 INDUCTION: Induction[SA] = WitnessedInduction(
-    "SA", S, (), sa.initial, sa.invariant, actions, small=lambda s: z3.BoolVal(True), written=ground_small
+    "SA", S, (), sa.initial, sa.invariant, actions, small=lambda s: z3.BoolVal(True), grounding=ground_small
 )
 HYPOTHESES = INDUCTION.hypotheses
 RELIABLE = "no message, user or extra, is lost or duplicated; channels need not be FIFO"
@@ -102,12 +103,8 @@ def lemma_2(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 2: a process's constraints after each step imply those before it."""
     yield from steps_are_later(steps)
     for action in actions(S, steps):
-        hypotheses = (
-            action.guard,
-            *HYPOTHESES,
-            *later_than(action.after),
-            satisfied(LATER, stored(action.after, p), b),
-        )
+        later = (*later_than(action.after), satisfied(LATER, stored(action.after, p), b))
+        hypotheses = (action.guard, *HYPOTHESES, *later)
         yield Condition(f"SA L2: {action.name}", hypotheses, satisfied(LATER, stored(S, p), b))
 
 
@@ -183,7 +180,7 @@ def own_column(steps: Steps) -> Iterable[Condition]:
     yield Condition("SA COL", HYPOTHESES, ForAll([p, d], S.M(p, d, p) == 0))
     equal = ForAll([p, d], RST.SENT(p, d, p) == RST.DELIV(p, d))
     sent, delivered = rst.snd(RST, i, x), rst.rcv(RST, j, x)
-    known = rst_theorems.HYPOTHESES
+    known = rst.HYPOTHESES
     yield Condition("SA COL: RST, initially", (rst.initial(RST),), equal)
     for action in (sent, delivered):
         after = action.after.SENT(p, d, p) == action.after.DELIV(p, d)
@@ -231,8 +228,7 @@ THEOREMS = (
                     "happened-before, extra messages included, is a strict order",
             on_paper=("minimal", "fairness"), steps=NEEDED_STEPS),
     Theorem("C-SA-COL", "Sanchez, Alvarez 2000, Section 3", "the own column is always zero; in RST it equals DELIV",
-            (INDUCTION, rst_theorems.INDUCTION), own_column, assumptions=(RELIABLE, NO_SELF, COUNTED),
-            steps=("d2 zero",)),
+            (INDUCTION, rst.INDUCTION), own_column, assumptions=(RELIABLE, NO_SELF, COUNTED), steps=("d2 zero",)),
     theorem("C-SA-DLY", "Section 1",
             "price: a message may wait for an extra although its causal predecessors have been delivered",
             waits_for_extra, formula="whenever it waits then, it waits for an extra message sent before it",

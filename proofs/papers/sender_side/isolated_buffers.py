@@ -13,25 +13,12 @@ from functools import partial
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
-from precede.proofs.framework.counting import Number, number
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Process,
-    Relation,
-    before,
-    delivered_before,
-    k,
-    m,
-    n,
-    p,
-    q,
-    sender,
-    x,
-)
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from ...framework.counting import Number, number
+from ...framework.pasts import before, delivered_before, sender
+from ...framework.small_models import SmallInduction
+from ...framework.steps import Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, k, m, n, p, q, x
+from ...framework.theorem import NamedFormulas, Theorem
 from . import permission
 from .permission import UNICAST, M, SenderState, honest, obeys_both_rules, receiver
 from .permits import NUMBERING_AXIOMS, with_changes, with_entry, with_member
@@ -76,11 +63,11 @@ def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
     has_permits = ForAll([q], Implies(q != j, s.dv(M, q) <= s.lp(i, q)))
     return (
         with_changes(permission.send(s, M),
-             needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
-             dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
+                     needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
+                     dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
         permission.transmit(s, M, And(is_head, steps("i5", has_permits, true))),
         with_changes(permission.deliver(s, M, permission.is_next(s, M)),
-             ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
+                     ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
         Action("acknowledgement", And(s.pasts.sent(M), Or(s.delivered(M), Not(honest(j)))),
                replace(s, acked=lambda m: Or(s.acked(m), m == M, And(before(m, M), receiver(m) == j)))),
         Action("grant", And(s.acked(M), s.needs(M), Not(s.granted(M)), steps("i8", others_acked, true)),

@@ -14,29 +14,12 @@ from typing import TypeVar
 import z3
 from z3 import And, BoolVal, Const, Exists, ForAll, Function, Implies, Not, Or
 
-from precede.proofs.framework.conditions import Condition
-from precede.proofs.framework.pasts import (
-    MESSAGE_AXIOMS,
-    Bool,
-    Message,
-    Pasts,
-    Process,
-    Relation,
-    before,
-    d,
-    delivered_before,
-    dest,
-    hb,
-    m,
-    n,
-    p,
-    sender,
-    some_pasts,
-    x,
-)
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from ...framework.conditions import Condition
+from ...framework.pasts import MESSAGE_AXIOMS, Pasts, before, delivered_before, dest, hb, sender, some_pasts
+from ...framework.small_models import SmallInduction
+from ...framework.steps import ALL_STEPS, Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, d, m, n, p, x
+from ...framework.theorem import NamedFormulas, Theorem
 
 receiver = Function("receiver", Message, Process)
 honest = Function("honest", Process, Bool)

@@ -15,24 +15,12 @@ from typing import Any
 import z3
 from z3 import And, BoolVal, ForAll, Function, If, Implies, IntSort, Not, Or
 
-from precede.proofs.framework.counting import Number, number
-from precede.proofs.framework.pasts import (
-    Bool,
-    Message,
-    Process,
-    Relation,
-    before,
-    delivered_before,
-    k,
-    m,
-    n,
-    p,
-    q,
-    sender,
-)
-from precede.proofs.framework.small_models import SmallInduction
-from precede.proofs.framework.steps import Action, Steps
-from precede.proofs.framework.theorem import NamedFormulas, Theorem
+from ...framework.counting import Number, number
+from ...framework.pasts import before, delivered_before, sender
+from ...framework.small_models import SmallInduction
+from ...framework.steps import Action, Steps
+from ...framework.symbols import Bool, Message, Process, Relation, k, m, n, p, q
+from ...framework.theorem import NamedFormulas, Theorem
 from . import permission
 from .permission import UNICAST, M, SenderState, obeys_both_rules, receiver
 
@@ -117,11 +105,11 @@ class Algorithm:
         needs = steps(self.flag, Not(earlier_are_acked(s, M)), BoolVal(False))
         return (
             with_changes(permission.send(s, M), ls=with_entry(s.ls, i, j, number(M)),
-                 predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
+                         predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
             with_changes(permission.transmit(s, M, And(is_head, steps(self.wait, has_permits, true))),
-                 needs=lambda m: If(m == M, needs, s.needs(m))),
+                         needs=lambda m: If(m == M, needs, s.needs(m))),
             with_changes(permission.deliver(s, M, steps(self.fifo, s.predecessor(M) == s.ld(j, i), true)),
-                 ld=with_entry(s.ld, j, i, number(M))),
+                         ld=with_entry(s.ld, j, i, number(M))),
             Action("acknowledgement", s.delivered(M), replace(s, acked=with_member(s.acked, M))),
             Action("grant", And(s.transmitted(M), steps(self.permit, earlier_are_acked(s, M), true)),
                    replace(s, granted=with_member(s.granted, M))),

@@ -22,8 +22,8 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import SendEvent
 from precede.checker.core.semantics import Run, StepTaken
 from precede.models import Signal
-from precede.proofs.framework.pasts import Message, Process
 from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.symbols import Message, Process
 
 Id = tuple[int, int]
 ActionCall = tuple[str, tuple[Any, ...]]

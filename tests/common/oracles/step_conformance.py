@@ -32,8 +32,8 @@ from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run, StepTaken
-from precede.proofs.framework.pasts import Message, Process
 from precede.proofs.framework.steps import ALL_STEPS, Action, Steps
+from precede.proofs.framework.symbols import Message, Process
 
 
 class Move(NamedTuple):

@@ -12,10 +12,11 @@ from functools import cache
 
 import z3
 
+from finite_counterexamples import has_counterexample
 from mutated_modules import Mutant, full_name, install_mutant
 from precede.proofs.framework.conditions import Condition, decide, find_model
 from precede.proofs.framework.pasts import some_pasts
-from precede.proofs.framework.steps import ALL_STEPS
+from precede.proofs.framework.steps import ALL_STEPS, Steps
 from precede.proofs.framework.theorem import Induction, Theorem
 
 
@@ -30,11 +31,11 @@ class MutantOutcome:
 
 THEOREM_MODULES = {
     "ks": ("ks_safety",),
-    "ks_hardware": ("ks_hardware",),
+    "jang": ("jang_theorems",),
     "gk": ("gk_theorems", "gk_liveness"),
     "sa": ("sa_theorems", "sa_size"),
 }
-"""The modules with the theorems about a system X, if they are not just X_theorems."""
+"""The modules with the theorems about a transition system, if its own module has none."""
 
 
 @dataclass(frozen=True)
@@ -48,7 +49,7 @@ class Obligations:
 
 def collect_obligations(module: str) -> Obligations:
     """Collect the obligations of the theorems about a module, as it is currently loaded."""
-    files = [importlib.import_module(full_name(name)) for name in THEOREM_MODULES.get(module, (f"{module}_theorems",))]
+    files = [importlib.import_module(full_name(name)) for name in THEOREM_MODULES.get(module, (module,))]
     claims = [claim for file in files for claim in file.THEOREMS]
     inductions = {one.name: one for claim in claims for one in claim.rests_on}
     conditions = {c.name: c for one in inductions.values() for c in one.conditions()}
@@ -67,15 +68,31 @@ def _vacuity_checks(some: Theorem | Induction) -> Iterable[tuple[str, tuple[z3.B
 ORIGINAL_OBLIGATIONS = cache(collect_obligations)
 
 
+def is_mutant_refuted(mutant: Mutant) -> bool:
+    """Return whether a verification condition of the mutant has a counterexample. A timeout does not count."""
+    before = ORIGINAL_OBLIGATIONS(mutant.module).conditions
+    with install_mutant(mutant):
+        after = collect_obligations(mutant.module).conditions
+    return has_counterexample(_changed(before, after.values()))
+
+
+def is_omission_refuted(claim: Theorem, label: str) -> bool:
+    """Return whether a verification condition has a counterexample once the algorithm omits this step."""
+    before = {one.name: one for one in claim.all_conditions()}
+    return has_counterexample(_changed(before, claim.all_conditions(Steps(frozenset({label})))))
+
+
+def _changed(before: dict[str, Condition], after: Iterable[Condition]) -> list[Condition]:
+    return [one for one in after if not _same_condition(before.get(one.name), one)]
+
+
 def check_mutant(mutant: Mutant, seconds: float = 5.0) -> MutantOutcome:
-    """Return the first broken part: try conditions, then refutations, then non-vacuity checks."""
+    """Return the first part that Z3 no longer confirms in time: a condition, a refutation or a non-vacuity check."""
     before = ORIGINAL_OBLIGATIONS(mutant.module)
     try:
         with install_mutant(mutant):
             after = collect_obligations(mutant.module)
-            changed = [
-                one for name, one in after.conditions.items() if not _same_condition(before.conditions.get(name), one)
-            ]
+            changed = _changed(before.conditions, after.conditions.values())
             changed.sort(key=lambda one: _is_about_pasts(one.name))
             for one in changed:
                 if decide(one, seconds=seconds).verdict != "proved":

@@ -15,6 +15,7 @@ from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache
 from importlib import import_module
+from itertools import takewhile
 from pathlib import Path
 from types import ModuleType
 
@@ -28,6 +29,8 @@ FILES = {
     if path.stem != "__init__" and path.parent != PROOFS_FOLDER / "bounded"
 }
 """The source of each module of the hand-written proofs, by its name without the package."""
+THEOREMS_START = "S = some_state()"
+"""The statement that ends the transition system of a module. The theorems after it are not mutated."""
 NON_TRANSITION_FUNCTIONS = ("some_state", "initial", "facts", "invariant", "lemmas", "some_registers")
 """Functions that define states or invariants rather than transitions. They are not mutated."""
 FIXED_ARGUMENTS = frozenset(
@@ -65,7 +68,7 @@ def mutants(module: str, functions: tuple[str, ...] | None = None) -> Iterator[M
         for one in tree.body if isinstance(one, ast.ClassDef)
         for item in one.body if isinstance(item, ast.AnnAssign) and isinstance(item.target, ast.Name)
     }  # fmt: skip
-    for one in tree.body:
+    for one in takewhile(lambda node: ast.unparse(node) != THEOREMS_START, tree.body):
         parts = one.body if isinstance(one, ast.ClassDef) else [one]
         for part in parts:
             if isinstance(part, ast.FunctionDef) and _is_selected(part.name, functions):
