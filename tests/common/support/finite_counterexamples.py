@@ -15,8 +15,8 @@ import z3
 
 from precede.proofs.framework.conditions import Condition
 
-ATTEMPTS = ((2, 500_000), (3, 3_000_000), (2, 50_000_000), (3, 50_000_000))
-"""The number of elements of each sort, and Z3's resource limit. The last two allow for other versions of Z3."""
+ATTEMPTS = ((2, 500_000), (3, 3_000_000), (3, 50_000_000), (2, 50_000_000))
+"""The number of elements of each sort, and Z3's resource limit. Most counterexamples need only the first."""
 SET_SORTS = ("Messages", "Copies")
 """The sorts of sets in `histories`, which need an element for each subset."""
 MAX_INSTANCES = 300
@@ -47,7 +47,7 @@ def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -
     text = re.sub(r"\(declare-fun (\w+)!\d+ \(\) \1\)", "", printer.sexpr())
     solver = z3.SimpleSolver(ctx=z3.Context())
     solver.from_string(re.sub(r"\(declare-sort (\w+) 0\)", enumeration, text))
-    solver.set(rlimit=resource_limit, timeout=60_000, ematching=False)
+    solver.set(rlimit=resource_limit, timeout=120_000, ematching=False)
     return solver.check() == z3.sat
 
 
