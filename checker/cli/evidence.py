@@ -13,9 +13,17 @@ from typing import Any
 import click
 
 from precede.checker.api.model_check import CheckOptions
-from precede.checker.papers.backend_tasks import MinimalityTask, ProveTask, StudyTask, TlcTask, require_claims
-from precede.checker.papers.check_tasks import check_task
-from precede.checker.papers.comparison_tasks import BehaviourTask, CompareTask, require_comparable
+from precede.checker.papers.engine_tasks import (
+    BehaviourTask,
+    CompareTask,
+    MinimalityTask,
+    ProveTask,
+    StudyTask,
+    TlcTask,
+    check_task,
+    require_claims,
+    require_comparable,
+)
 from precede.checker.papers.rows import Evidence, RegistryRow
 from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError

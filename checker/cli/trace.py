@@ -320,9 +320,8 @@ def gallery(files: tuple[Path, ...], output: Path, title: str) -> None:
     """
     from precede.checker.core.trace import read_trace
     from precede.checker.output.viewer import render_page
-    from precede.checker.output.viewer.bundled_traces import bundled_exhibits
     from precede.checker.output.viewer.comparison import build_view
-    from precede.checker.output.viewer.gallery import Exhibit, render_gallery
+    from precede.checker.output.viewer.gallery import Exhibit, bundled_exhibits, render_gallery
     from precede.checker.output.viewer.notebook import MAX_BRANCH_STATES
 
     exhibits = [Exhibit(file.stem, read_trace(file), "", "", f"{file.stem}.html") for file in files]

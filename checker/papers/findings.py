@@ -1,4 +1,4 @@
-"""Generates one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
+"""Generate one Markdown page with all verdicts on the papers (`precede claims --findings`); see also `paper_pages`.
 
 The page shows the registered verdicts without recomputing them; `precede claims --check` does that. findings.toml lists
 the main findings, and refers to rows of the registry (claims and readings) by their ids.
@@ -61,7 +61,7 @@ def load_findings(text: str | None = None) -> tuple[Finding, ...]:
     found = []
     for entry in document.get("finding", []):
         if set(entry) != {"title", "text", "rows"}:
-            raise SpecificationError(f"findings.toml: {entry.get('title')!r} has not just title, text and rows")
+            raise SpecificationError(f"findings.toml: {entry.get('title')!r} must have exactly title, text and rows")
         found.append(Finding(entry["title"], entry["text"].strip(), tuple(entry["rows"])))
     return tuple(found)
 
@@ -81,24 +81,17 @@ def render_findings_page(parse_task: TaskParser) -> str:
 def introduction_lines(rows: Sequence[RegistryRow]) -> Iterator[str]:
     """Yield the title, the introduction and the glossary of verdicts."""
     claimed = sum(row.is_claim for row in rows)
-    yield "# Findings"
-    yield ""
-    yield (
-        f"{claimed} claims of the papers and {len(rows) - claimed} ways to read what they leave open, decided. "
-        "Every verdict is decided anew by"
-    )
-    yield ""
+    yield "# Findings\n"
+    counts = f"{claimed} claims of the papers and {len(rows) - claimed} ways to read what they leave open"
+    yield f"{counts}, decided. Every verdict is decided anew by\n"
     yield "    precede claims --check        # the claims, against what this page says"
     yield "    precede readings --check      # the readings"
-    yield "    precede readings KS-3         # one row, with its evidence"
-    yield ""
-    yield "This page is written by `precede findings -o FILE` and is not edited by hand. Its words:"
-    yield ""
+    yield "    precede readings KS-3         # one row, with its evidence\n"
+    yield "This page is written by `precede findings -o FILE` and is not edited by hand. Its words:\n"
     for word, meaning in VERDICT_GLOSSARY:
         yield f"- **{word}**: {meaning}."
     yield ""
-    yield "Some verdicts say in which sense they are meant:"
-    yield ""
+    yield "Some verdicts say in which sense they are meant:\n"
     for sense, meaning in VERDICT_QUALIFIERS.items():
         yield f"- **{sense}**: {meaning}."
     yield ""
@@ -106,24 +99,19 @@ def introduction_lines(rows: Sequence[RegistryRow]) -> Iterator[str]:
 
 def claims_section(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield the section with a table of claims for each paper."""
-    yield "## Lemmas, theorems and other claims"
-    yield ""
+    yield "## Lemmas, theorems and other claims\n"
     rows = list(rows)
     columns = ["claim", "statement", "verdict", "method and bound", "read and assumed", "command"]
     for prefix, paper in PAPERS.items():
         own = [row for row in rows if row.id.startswith(prefix)]
         if own:
-            yield f"### {paper.title}"
-            yield ""
-            yield f"Read was {paper.read}. The algorithm assumes {CATALOG[MODEL_BY_PAPER[prefix]].assumes}."
-            yield ""
+            yield f"### {paper.title}\n"
+            yield f"Read was {paper.read}. The algorithm assumes {CATALOG[MODEL_BY_PAPER[prefix]].assumes}.\n"
             yield from markdown_table(columns, [claim_cells(row, parse_task) for row in own])
     others = [row for row in rows if row.is_claim and not row.id.startswith(tuple(PAPERS))]
     if others:
-        yield "### Algorithms of papers that were not read"
-        yield ""
-        yield "What is decided is the form of the algorithm in `models/`. Nothing that fails is held against a paper."
-        yield ""
+        yield "### Algorithms of papers that were not read\n"
+        yield "What is decided is the form of the algorithm in `models/`. Nothing that fails is held against a paper.\n"
         yield from markdown_table(columns, [claim_cells(row, parse_task) for row in others])
 
 
@@ -131,14 +119,8 @@ def claim_cells(row: RegistryRow, parse_task: TaskParser) -> list[str]:
     """Return the table cells for one claim."""
     evidence = main_evidence(row)
     command = f"`{evidence.command}`" if evidence is not None and evidence.command else f"`precede claims {row.id}`"
-    return [
-        row.id,
-        escape_markdown(row.statement),
-        format_row_verdict(row),
-        describe_method(row, parse_task),
-        escape_markdown(describe_assumptions(row)),
-        command,
-    ]
+    method, assumed = describe_method(row, parse_task), escape_markdown(describe_assumptions(row))
+    return [row.id, escape_markdown(row.statement), format_row_verdict(row), method, assumed, command]
 
 
 def describe_assumptions(row: RegistryRow) -> str:
@@ -172,9 +154,9 @@ def row_bullet(row: RegistryRow, parse_task: TaskParser) -> Iterator[str]:
     kind = "claims" if row.is_claim else "readings"
     verdict = f"{format_row_verdict(row)}, {describe_method(row, parse_task)}"
     yield f"- **{row.id}** ({escape_markdown(row.statement)}): {verdict}. `precede {kind} {row.id}`"
-    rests = describe_assumptions(row)
-    if rests:
-        yield f"  {escape_markdown(rests[0].upper() + rests[1:])}."
+    assumed = describe_assumptions(row)
+    if assumed:
+        yield f"  {escape_markdown(assumed[0].upper() + assumed[1:])}."
     for text in (row.why, f"Restored by {row.restores}." if row.restores else "", row.tried):
         if text:
             yield f"  {escape_markdown(text)}"
@@ -188,10 +170,8 @@ def row_bullet(row: RegistryRow, parse_task: TaskParser) -> Iterator[str]:
 
 def readings_section(rows: Iterable[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
     """Yield the section with the table of all readings."""
-    yield "## Every reading"
-    yield ""
-    yield "Each is the model with this one reading changed from its defaults; `precede readings ID` says more."
-    yield ""
+    yield "## Every reading\n"
+    yield "Each is the model with this one reading changed from its defaults; `precede readings ID` says more.\n"
     cells = []
     for row in rows:
         if not row.is_claim:
@@ -227,9 +207,8 @@ def format_row_verdict(row: RegistryRow) -> str:
     """Format the verdict, with the length of its counterexample and any qualifier."""
     evidence, text = main_evidence(row), row.verdict
     if row.verdict == "refuted" and evidence is not None:
-        steps = next(
-            (e.steps for e in evidence.expect.values() if e.verdict == "violated" and e.steps is not None), None
-        )
+        violations = (e for e in evidence.expect.values() if e.verdict == "violated")
+        steps = next((e.steps for e in violations if e.steps is not None), None)
         if steps is not None:
             fewest = " (perhaps not the fewest)" if evidence.is_search else ""
             text = f"refuted, {steps} step{'' if steps == 1 else 's'}{fewest}"

@@ -24,8 +24,7 @@ AMBIGUITY_ID = re.compile(r"[A-Z]+-\d+")
 
 @cache
 def load_registry() -> tuple[RegistryRow, ...]:
-    """Return all rows, claims before readings, in the order of the files. Raises SpecificationError for a malformed or
-    duplicate row."""
+    """Return all rows in file order, claims first. Raises SpecificationError for a malformed or duplicate row."""
     folder = resources.files("precede.checker.papers") / "registry"
     files = sorted((file for file in folder.iterdir() if file.name.endswith(".toml")), key=lambda file: file.name)
     rows = [row for file in files for row in parse_rows(file.read_text(encoding="utf-8"), file.name)]
@@ -52,9 +51,7 @@ def select_rows(rows: Iterable[RegistryRow], words: Sequence[str]) -> tuple[Regi
 
 def _matches_prefix(prefix: str, id: str) -> bool:
     rest = id.lower().removeprefix(prefix.lower())
-    if rest == id.lower():
-        return False
-    return not (rest[:1].isdigit() and prefix[-1:].isdigit())
+    return rest != id.lower() and not (rest[:1].isdigit() and prefix[-1:].isdigit())
 
 
 def parse_rows(text: str, file: str) -> list[RegistryRow]:
@@ -80,18 +77,17 @@ def _parse_row(entry: Mapping[str, Any], questions: Mapping[str, str], file: str
             raise SpecificationError(f"{where}: no model is called {model}")
     if entry.get("sense", "") not in ("", *VERDICT_QUALIFIERS):
         raise SpecificationError(f"{where}: the sense is one of {', '.join(VERDICT_QUALIFIERS)}")
-    row = AMBIGUITY_ID.match(entry["id"])
-    if not entry["id"].startswith("C-") and (row is None or row[0] not in questions):
-        raise SpecificationError(f"{where}: [questions] has no {row[0] if row else entry['id']}")
+    ambiguity = AMBIGUITY_ID.match(entry["id"])
+    if not entry["id"].startswith("C-") and (ambiguity is None or ambiguity[0] not in questions):
+        raise SpecificationError(f"{where}: [questions] has no {ambiguity[0] if ambiguity else entry['id']}")
+    evidence = entry.get("evidence", [])
     return RegistryRow(
         id=entry["id"],
         about=entry["about"],
         statement=entry["statement"],
         verdict=entry["verdict"],
-        evidence=tuple(
-            _parse_evidence(e, f"{where}, evidence {n}") for n, e in enumerate(entry.get("evidence", []), 1)
-        ),
-        question=questions[row[0]] if row and not entry["id"].startswith("C-") else None,
+        evidence=tuple(_parse_evidence(e, f"{where}, evidence {n}") for n, e in enumerate(evidence, 1)),
+        question=questions[ambiguity[0]] if ambiguity and not entry["id"].startswith("C-") else None,
         assumptions=tuple(entry.get("assumptions", ())),
         why=entry.get("why", ""),
         restores=entry.get("restores", ""),
@@ -128,7 +124,7 @@ def _parse_evidence(entry: Mapping[str, Any], where: str) -> Evidence:
 def _parse_expectation(value: object, where: str) -> ExpectedOutcome:
     found = parse_expected(str(value))
     if found is None:
-        raise SpecificationError(f'{where}: {value!r} is no expectation such as "violated 6", "holds" or 9')
+        raise SpecificationError(f'{where}: {value!r} is not an expectation such as "violated 6", "holds" or 9')
     return found
 
 

@@ -1,4 +1,4 @@
-"""Loads the prose of the pages on the papers from papers/*.toml, and checks it against the registry of verdicts.
+"""Loads the prose of the pages on the papers from texts/*.toml, and checks it against the registry of verdicts.
 
 The prose cites rows of the registry in brackets, by an id or its prefix. A sign says which verdict the sentence relies
 on: `[+KS-2b]` is proved, holds or has no effect; `[-KS-2a]` is refuted; `[?C-KS-S5]` is open. `[KS-2]` cites an
@@ -95,7 +95,7 @@ def load_texts(rows: Sequence[RegistryRow]) -> Overview:
     overview = Overview([_load_paper(name) for name in fields.pop("papers")], **fields)
     explained = {id for paper in overview.papers for refutation in paper.refutations for id in refutation.claims}
     if differing := explained ^ {row.id for row in rows if row.is_claim and row.verdict == "refuted"}:
-        raise SpecificationError(f"papers/*.toml and the registry disagree on whether {min(differing)} is refuted")
+        raise SpecificationError(f"texts/*.toml and the registry disagree on whether {min(differing)} is refuted")
     return overview
 
 
@@ -104,10 +104,10 @@ def resolve_citation(rows: Sequence[RegistryRow], sign: str, id: str) -> Sequenc
     try:
         found = [row for row in rows if sign and row.id == id] or select_rows(rows, [id])
     except UsageError:
-        raise SpecificationError(f"papers/*.toml cites {id}, which is not in the registry") from None
+        raise SpecificationError(f"texts/*.toml cites {id}, which is not in the registry") from None
     for row in found:
         if sign and SIGNS[row.verdict] != sign:
-            raise SpecificationError(f"papers/*.toml cites [{sign}{id}], but the verdict on {row.id} is {row.verdict}")
+            raise SpecificationError(f"texts/*.toml cites [{sign}{id}], but the verdict on {row.id} is {row.verdict}")
     return found
 
 

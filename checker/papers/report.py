@@ -72,7 +72,7 @@ def detail_lines(decided: DecidedRow) -> Iterator[str]:
             if outcome.verdict in EXPLAINED_OUTCOMES and outcome.explanation:
                 yield f"      {name}: {add_claim_statement(name, outcome.explanation)}"
         if executed.result.stopped:
-            yield f"    it ended early: {executed.result.stopped}"
+            yield f"    stopped early: {executed.result.stopped}"
     for head, text in (("", row.why), ("repair: ", row.restores), ("tried: ", row.tried)):
         if text:
             yield f"  {head}{text}"
@@ -83,10 +83,10 @@ def detail_lines(decided: DecidedRow) -> Iterator[str]:
 
 
 def _format_outcomes(executed: EvidenceResult) -> str:
-    answers = ", ".join(f"{name} {outcome.text}" for name, outcome in executed.outcomes.items())
+    outcomes = ", ".join(f"{name} {outcome.text}" for name, outcome in executed.outcomes.items())
     evidence = executed.evidence
     remark = " (with the repair)" if evidence.repair else " (in another reading)" if evidence.other_reading else ""
-    return f"{executed.result.engine}, {executed.result.seconds:.2f} s: {answers}{remark}"
+    return f"{executed.result.engine}, {executed.result.seconds:.2f} s: {outcomes}{remark}"
 
 
 def verdicts_to_json(

@@ -13,19 +13,17 @@ import os
 import platform
 import secrets
 from collections.abc import Sequence
+from contextlib import suppress
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from precede import checker, models, proofs, tla
+from precede.checker.core.trace import Trace
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import read_bytes, require_writable
 from precede.checker.support.portable import user_cache
 from precede.checker.support.version import VERSION
 from .tasks import Task, TaskContext, TaskResult, deserialize_result, serialize_result
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace import Trace
 
 HEADER = '{"format": "precede-kept-runs", "version": 1}'
 MAX_FILE_BYTES = 2**28
@@ -41,7 +39,7 @@ class ResultCache:
 
     def __init__(self, path: Path) -> None:
         require_writable(path, "--keep")
-        lines = read_bytes(path, "file of kept runs", MAX_FILE_BYTES).split(b"\n") if path.exists() else []
+        lines = read_bytes(path, "result cache", MAX_FILE_BYTES).split(b"\n") if path.exists() else []
         if any(lines) and lines[0] != HEADER.encode():
             raise UsageError(f"--keep {path}: this file holds something else; name a new one")
         self._path = path
@@ -119,14 +117,12 @@ def _load_secret() -> bytes:
     path = folder / "secret"
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        try:
-            with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb") as file:
-                file.write(secrets.token_bytes(SECRET_BYTES))
-        except FileExistsError:
-            pass
+        flags = os.O_WRONLY | os.O_CREAT | os.O_EXCL
+        with suppress(FileExistsError), os.fdopen(os.open(path, flags, 0o600), "wb") as file:
+            file.write(secrets.token_bytes(SECRET_BYTES))
         secret = path.read_bytes()
     except OSError as error:
-        raise EnvironmentProblem(f"--keep signs what it keeps, and {path} cannot be used: {error.strerror}") from None
+        raise EnvironmentProblem(f"--keep: the signing key {path} cannot be used: {error.strerror}") from None
     if len(secret) != SECRET_BYTES:
-        raise EnvironmentProblem(f"--keep signs what it keeps, and {path} is damaged; remove it")
+        raise EnvironmentProblem(f"--keep: the signing key {path} is damaged; remove it")
     return secret

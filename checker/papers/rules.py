@@ -27,6 +27,8 @@ from .sources import is_second_hand
 VERDICTS = ("proved", "holds up to", "refuted", "no effect", "open")
 NEGATIVE_OUTCOMES = ("violated", "refuted")
 EXHAUSTIVE_OUTCOMES = ("holds", "measured")
+VERDICT_BY_OUTCOME = dict.fromkeys(NEGATIVE_OUTCOMES, "refuted") | dict.fromkeys(EXHAUSTIVE_OUTCOMES, "holds up to")
+VERDICT_BY_OUTCOME["proved"] = "proved"
 
 ASPECT_BY_NAME = {
     "CausalOrder": "causal order",
@@ -81,9 +83,7 @@ def make_observation(evidence: Evidence, name: str, verdict: str) -> Observation
 
 def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str:
     """Derive the verdict on a row from the observations of its deciding evidence."""
-    observations = [
-        observation for observation in observations if is_relevant(row, observation) and not observation.is_inconclusive
-    ]
+    observations = [each for each in observations if is_relevant(row, each) and not each.is_inconclusive]
     verdicts = {observation.verdict for observation in observations}
     if verdicts & set(NEGATIVE_OUTCOMES):
         return "open" if is_second_hand(row) else "refuted"
@@ -93,7 +93,7 @@ def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str
     if not row.is_claim and _has_no_effect(observations):
         return "no effect"
     ignored = ("not applicable", "same", "differs")
-    explored = [a.verdict for a in observations if a.engine != "prove" and a.verdict not in ignored]
+    explored = [o.verdict for o in observations if o.engine != "prove" and o.verdict not in ignored]
     if explored and all(verdict in EXHAUSTIVE_OUTCOMES for verdict in explored):
         return "holds up to"
     compared = [observation.verdict for observation in observations if observation.verdict in ("same", "differs")]
@@ -102,7 +102,7 @@ def derive_verdict(row: RegistryRow, observations: Iterable[Observation]) -> str
 
 def _has_no_effect(observations: list[Observation]) -> bool:
     """Return whether the reading gives the same deliveries (or behaviours) and facts as the default."""
-    compared = {a.name: a.verdict for a in observations if a.engine in ("compare", "behaviour")}
+    compared = {o.name: o.verdict for o in observations if o.engine in ("compare", "behaviour")}
     kinds = [compared[name] for name in ("deliveries", "behaviour", "facts", "state facts") if name in compared]
     return bool(compared.keys() & {"deliveries", "behaviour"}) and set(kinds) == {"same"}
 
@@ -135,7 +135,7 @@ def _verdicts_by_aspect(observations: Iterable[Observation]) -> dict[str, set[st
     for observation in observations:
         aspect = observation.aspect or aspect_of(observation.name)
         if aspect is not None and observation.verdict not in ("same", "differs", "not applicable"):
-            found[aspect].add(_outcome_to_verdict(observation.verdict))
+            found[aspect].add(VERDICT_BY_OUTCOME.get(observation.verdict, "open"))
     return found
 
 
@@ -144,8 +144,3 @@ def aspect_of(name: str) -> str | None:
     if name in ASPECT_BY_NAME:
         return ASPECT_BY_NAME[name]
     return next((aspect for prefix, aspect in ASPECT_BY_PREFIX.items() if name.startswith(prefix)), None)
-
-
-def _outcome_to_verdict(verdict: str) -> str:
-    words = {"holds": "holds up to", "measured": "holds up to", "proved": "proved"}
-    return "refuted" if verdict in NEGATIVE_OUTCOMES else words.get(verdict, "open")

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.stop_reason import raise_if_interrupted
@@ -18,9 +18,6 @@ from .rows import Evidence, RegistryRow
 from .rules import Observation, derive_aspect_verdicts, derive_verdict, is_relevant, make_observation
 from .tasks import Outcome, Task, TaskContext, TaskParser, TaskResult
 from .workers import Job, WorkerPool, worker_count
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace import Trace
 
 NO_OUTCOME = Outcome("incomplete", explanation="the engine does not say")
 
@@ -165,9 +162,8 @@ class Session:
         runs: dict[object, SharedTask] = {}
         for row, tasks in plan:
             for evidence, task in tasks:
-                runs.setdefault(task.key, SharedTask(evidence, row.about, task, {})).names.update(
-                    dict.fromkeys(evidence.expect)
-                )
+                shared = runs.setdefault(task.key, SharedTask(evidence, row.about, task, {}))
+                shared.names.update(dict.fromkeys(evidence.expect))
         for row in self.also:
             for evidence in self._select_evidence(row.evidence):
                 known = runs.get(self.task_of(row, evidence).key)
@@ -204,25 +200,21 @@ class Session:
         if count == 1:
             yield self._execute_and_store
             return
-        jobs = [Job(run.evidence.run, partial(self._execute, run), partial(self._recompute_trace, run), run.group)
-                for run in left.values()]  # fmt: skip
+        jobs = []
+        for run in left.values():
+            trace_of = partial(recompute_trace, run.task, context=self.tools)
+            jobs.append(Job(run.evidence.run, partial(self._execute, run), trace_of, run.group))
         numbers = {key: number for number, key in enumerate(left)}
-        in_order = list(left.values())
-        with WorkerPool(
-            jobs, count, self.tools.show_text, lambda job, result: self._store(in_order[job], result)
-        ) as workers:
+        ordered = list(left.values())
+        with WorkerPool(jobs, count, self.tools.show_text, lambda i, found: self._store(ordered[i], found)) as workers:
             yield lambda run: workers.wait_for(numbers[run.task.key])
 
-    def _recompute_trace(self, run: SharedTask, name: str) -> Trace:
-        return recompute_trace(run.task, name, self.tools)
-
     def _result_of(self, run: SharedTask, execute: Callable[[SharedTask], TaskResult]) -> TaskResult:
-        if run.task.key in self._results:
-            return self._results[run.task.key]
-        result = execute(run)
-        raise_if_interrupted(result.stopped)
-        self._results[run.task.key] = result
-        return result
+        if run.task.key not in self._results:
+            result = execute(run)
+            raise_if_interrupted(result.stopped)
+            self._results[run.task.key] = result
+        return self._results[run.task.key]
 
     def _store(self, run: SharedTask, result: TaskResult) -> None:
         """Cache the result of a task, unless it ended early with something undecided."""

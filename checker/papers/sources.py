@@ -62,12 +62,9 @@ def describe_sources(row: RegistryRow) -> str:
 
 def describe_second_hand_sources(row: RegistryRow) -> str:
     """Describe our sources for the row's algorithms whose papers we did not read; "" if there are none."""
-    texts = {name: _describe_status(_model_status(name)) for name in (row.about, *row.compares)}
-    return "; ".join(f"{name} {text}" for name, text in texts.items() if text)
-
-
-def _describe_status(status: str) -> str:
-    return next((text for kind, text in SECOND_HAND.items() if status.startswith(kind)), "")
+    status = {name: _model_status(name) for name in (row.about, *row.compares)}
+    texts = (f"{name} {text}" for name in status for kind, text in SECOND_HAND.items() if status[name].startswith(kind))
+    return "; ".join(texts)
 
 
 def assumed_by_paper(row: RegistryRow) -> str:

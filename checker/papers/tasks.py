@@ -1,5 +1,4 @@
-"""The interface of a *task*, which executes one evidence command of the registry; its results; and its shared
-context."""
+"""The interface of a *task*, which executes one evidence command of the registry, with its results and context."""
 
 from __future__ import annotations
 
@@ -9,14 +8,12 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
+from precede.checker.core.trace import Trace
 from precede.checker.support.progress import Progress, format_progress
 from precede.checker.support.stop_reason import Stopped, StopReason, reason_of
 from .rows import Evidence, ExpectedOutcome, RegistryRow
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace.data import Trace
 
 
 @dataclass(frozen=True)
@@ -80,9 +77,8 @@ def deserialize_result(text: str, trace_of: Callable[[str], Trace]) -> TaskResul
         name: Outcome(verdict, steps, figure, explanation, shortest, partial(trace_of, name) if has_trace else None)
         for name, (verdict, steps, figure, explanation, shortest, has_trace) in found.items()
     }
-    return TaskResult(
-        engine, outcomes, bound, seconds, tuple(assumptions), stopped and Stopped(stopped, StopReason(reason))
-    )
+    stopped = stopped and Stopped(stopped, StopReason(reason))
+    return TaskResult(engine, outcomes, bound, seconds, tuple(assumptions), stopped)
 
 
 DEFAULT_Z3_SEEDS = 3

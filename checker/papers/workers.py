@@ -10,14 +10,12 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, TextIO
+from typing import TextIO
 
+from precede.checker.core.trace import Trace
 from precede.checker.search.explicit import parallel_calls
 from precede.checker.support.portable import can_fork, cpu_count, reuse_freed_memory
 from .tasks import TaskResult, deserialize_result, serialize_result
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace import Trace
 
 MAX_WORKERS = 8
 """The maximum number of worker processes, since each needs the memory of a whole search."""
@@ -135,11 +133,8 @@ class _Worker:
         result_reader, result_writer = os.pipe()
         self._process = os.fork()
         if not self._process:
-            for end in (
-                job_writer,
-                result_reader,
-                *(e.fileno() for other in others for e in (other._job_pipe, other.result_pipe)),
-            ):
+            inherited = [pipe.fileno() for other in others for pipe in (other._job_pipe, other.result_pipe)]
+            for end in (job_writer, result_reader, *inherited):
                 os.close(end)
             _serve(jobs, job_reader, result_writer)
         os.close(job_reader)

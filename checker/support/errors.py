@@ -47,7 +47,7 @@ class ModelError(PrecedeError):
 
 
 class ImpureModel(ModelError):
-    """A model's answers depend on more than its arguments: on hidden state, chance, or the order of a set."""
+    """A model's results depend on more than its arguments: on hidden state, chance, or the order of a set."""
 
 
 class PropertyError(PrecedeError):

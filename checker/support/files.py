@@ -41,11 +41,9 @@ def require_writable(path: Path, option: str) -> None:
         raise UsageError(f"{option} {path}: this is a folder; name a file")
     try:
         if path.exists():
-            with path.open("ab"):
-                pass
+            path.open("ab").close()
         if path.is_file() or not path.exists():
-            with tempfile.TemporaryFile(dir=path.parent):
-                pass
+            tempfile.TemporaryFile(dir=path.parent).close()
     except OSError as error:
         raise EnvironmentProblem(f"{option} {path}: cannot be written: {error.strerror}") from None
 

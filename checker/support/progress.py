@@ -1,4 +1,4 @@
-"""A progress line that is shown on a terminal, and suppressed in pipes and files."""
+"""A progress line that is shown only on a terminal, and the formatting of counts and sizes for messages."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from types import TracebackType
 from typing import TextIO
 
 REFRESH_SECONDS = 0.1
@@ -37,8 +36,8 @@ class Progress:
 
 def format_progress(progress: Progress) -> str:
     """Format states, transitions, frontier, depth, rate and memory in one line. Random walks count no states."""
-    counted, unit = (progress.states, "") if progress.states else (progress.transitions, " transitions")
-    rate = counted / progress.seconds if progress.seconds > 0 else 0
+    count, unit = (progress.states, "") if progress.states else (progress.transitions, " transitions")
+    rate = count / progress.seconds if progress.seconds > 0 else 0
     return (
         f"{progress.states:,} states, {progress.transitions:,} transitions, frontier {progress.frontier:,}, "
         f"depth {progress.depth}, {rate:,.0f}{unit}/s, {format_bytes(progress.memory_bytes)}"
@@ -46,7 +45,7 @@ def format_progress(progress: Progress) -> str:
 
 
 def counted(count: int, noun: str, plural: str = "") -> str:
-    """A count with its noun: "1 event", "1,200 events"."""
+    """Format a count with its noun: "1 event", "1,200 events"."""
     return f"{count:,} {noun}" if count == 1 else f"{count:,} {plural or noun + 's'}"
 
 
@@ -74,9 +73,7 @@ class ProgressLine:
     def __enter__(self) -> ProgressLine:
         return self
 
-    def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
+    def __exit__(self, *raised: object) -> None:
         if self._enabled and self._last:
             self._stream.write(CLEAR)
             self._stream.flush()

@@ -50,7 +50,7 @@ def test_findings_name_rows_of_the_registry():
     assert lines[2] == "### 1. title" and lines[6].startswith("- **C-KS-T4** (s): open, no engine decides it.")
     with pytest.raises(UsageError, match="KS-99"):
         list(findings_section(rows, [Finding("title", "text", ("KS-99",))], build_task))
-    with pytest.raises(SpecificationError, match="'x' has not just title, text and rows"):
+    with pytest.raises(SpecificationError, match="'x' must have exactly title, text and rows"):
         load_findings('[[finding]]\ntitle = "x"\n')
 
 

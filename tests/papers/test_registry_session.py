@@ -8,7 +8,7 @@ import json
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.papers import search_tasks
+from precede.checker.papers import engine_tasks
 from precede.checker.papers.loader import parse_rows
 from precede.checker.support.errors import ConfigurationError
 from registry_sessions import session_of
@@ -40,13 +40,13 @@ def test_the_verdict_is_always_compared_and_the_length_only_if_given():
 
 def test_rows_with_the_same_model_and_bounds_share_one_exploration(monkeypatch):
     asked = []
-    original = search_tasks.model_check
+    original = engine_tasks.model_check
 
-    def counting(question, on_progress):
-        asked.append(question.properties)
-        return original(question, on_progress)
+    def counting(problem, on_progress):
+        asked.append(problem.properties)
+        return original(problem, on_progress)
 
-    monkeypatch.setattr(search_tasks, "model_check", counting)
+    monkeypatch.setattr(engine_tasks, "model_check", counting)
     other = 'run = "check ks --sends 3 --processes 3 --reading KS-2a"\nexpect = { CausalOrder = "holds" }'
     rows = [*make_rows(MINIMALITY_EVIDENCE), *make_rows(other, id="KS-2b")]
     first, second = session_of(rows).decide()
@@ -87,7 +87,7 @@ def test_an_invalid_command_is_reported_with_its_row(run, wrong):
 
 def test_an_interrupt_keeps_the_rows_decided_so_far(monkeypatch, capsys):
     calls = []
-    original = search_tasks.model_check
+    original = engine_tasks.model_check
 
     def interrupted(*arguments, **options):
         calls.append(1)
@@ -95,7 +95,7 @@ def test_an_interrupt_keeps_the_rows_decided_so_far(monkeypatch, capsys):
             raise KeyboardInterrupt
         return original(*arguments, **options)
 
-    monkeypatch.setattr(search_tasks, "model_check", interrupted)
+    monkeypatch.setattr(engine_tasks, "model_check", interrupted)
     assert run(["readings", "KS-2a", "X-4a-gk", "--quick", "--json", "-"]) == 3
     document = json.loads(capsys.readouterr().out)
     assert [row["id"] for row in document["rows"]] == ["KS-2a"]

@@ -5,7 +5,7 @@ import pytest
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.papers.backend_tasks import BmcTask, MinimalityTask, TlcTask
+from precede.checker.papers.engine_tasks import BmcTask, MinimalityTask, TlcTask
 from precede.checker.papers.tasks import TaskContext
 from precede.checker.tlc import TlcResult, manifest_runs
 from precede.checker.tlc.manifest_runs import EntryResult

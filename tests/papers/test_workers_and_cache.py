@@ -10,8 +10,8 @@ from functools import partial
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.papers import search_tasks
-from precede.checker.papers import session as deciding
+from precede.checker.papers import engine_tasks
+from precede.checker.papers import session as sessions
 from precede.checker.papers.loader import parse_rows
 from precede.checker.papers.result_cache import ResultCache
 from precede.checker.papers.tasks import Outcome, TaskResult, fast_java_startup
@@ -40,8 +40,8 @@ def without_times(found):
 def test_several_processes_find_what_one_finds(monkeypatch):
     runs = [f"check {model} --sends {sends}" for model in ("ks", "rst") for sends in (1, 2)]
     alone = list(session_of(make_rows(*runs)).decide())
-    monkeypatch.setattr(deciding, "worker_count", lambda jobs: 2)
-    monkeypatch.setattr(search_tasks, "model_check", partial(_examine_in_worker_only, search_tasks.model_check))
+    monkeypatch.setattr(sessions, "worker_count", lambda jobs: 2)
+    monkeypatch.setattr(engine_tasks, "model_check", partial(_examine_in_worker_only, engine_tasks.model_check))
     assert without_times(session_of(make_rows(*runs), side_by_side=True).decide()) == without_times(alone)
 
 
@@ -51,7 +51,7 @@ def _examine_in_worker_only(examine, *arguments, **options):
 
 
 def test_the_counterexample_is_available_after_a_parallel_run(monkeypatch):
-    monkeypatch.setattr(deciding, "worker_count", lambda jobs: 2)
+    monkeypatch.setattr(sessions, "worker_count", lambda jobs: 2)
     wrong = make_rows("check ks --reading KS-2a --sends 3", expect="Minimality = 'violated 5'")
     (found,) = session_of(wrong, side_by_side=True).decide()
     shown = found.refuting
@@ -113,13 +113,13 @@ def asked(monkeypatch, tmp_path):
     """The explorations that were made; the user's cache folder is an empty one."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     made = []
-    examine = search_tasks.model_check
+    examine = engine_tasks.model_check
 
-    def counting(question, on_progress):
-        made.append(question.properties)
-        return examine(question, on_progress)
+    def counting(problem, on_progress):
+        made.append(problem.properties)
+        return examine(problem, on_progress)
 
-    monkeypatch.setattr(search_tasks, "model_check", counting)
+    monkeypatch.setattr(engine_tasks, "model_check", counting)
     return made
 
 
@@ -158,7 +158,7 @@ def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, 
 def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypatch, capsys):
     wanted = make_rows("check ks --sends 2", "check rst --sends 2", "check jang --sends 2")
     monkeypatch.setattr("precede.checker.papers.load_registry", lambda: wanted)
-    examine = search_tasks.model_check
+    examine = engine_tasks.model_check
 
     def interrupted(*arguments, **options):
         if len(asked) == 2:
@@ -167,7 +167,7 @@ def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypa
 
     command = ["readings", "--quick", "--check", "--keep", str(tmp_path / "kept"), "--json"]
     with monkeypatch.context() as patch:
-        patch.setattr(search_tasks, "model_check", interrupted)
+        patch.setattr(engine_tasks, "model_check", interrupted)
         assert run([*command, str(tmp_path / "a")]) == 3
     assert "incomplete: interrupted; 2 of 3 rows were decided" in capsys.readouterr().out
     assert run([*command, str(tmp_path / "b")]) == 0

@@ -1,23 +1,33 @@
-"""Load the course's lessons from lessons.toml, and run each lesson's schedule on its model to get a trace."""
+"""The lessons of the course (lessons.toml) and their runs.
+
+Each lesson has the trace of its own schedule. Its "break it yourself" part has the shortest counterexample without each
+step that can be switched off.
+"""
 
 from __future__ import annotations
 
 import tomllib
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from precede.checker.analyses.ablation import Ablation, default_properties
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.result import Counterexample, Event, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.scenario import parse_scenario
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.semantics.explanations import explain_violation
 from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.checker.core.trace import Trace, record_trace
+from precede.checker.search.explicit import Limits
+from precede.checker.support.stop_reason import raise_if_interrupted
+from ..viewer.comparison import Side, rerun, side_by_side
 from ..viewer.descriptions import apply_names
+from ..viewer.document import Document
 
 PEOPLE = ("Ann", "Bob", "Carol")
 SOURCE = "precede teach"
@@ -67,18 +77,14 @@ def lesson_trace(lesson: Lesson, model: LoadedModel) -> Trace:
     lines = [line.split() for line in lesson.run]
     scenario = parse_scenario(_scenario_source(lines), "of this lesson")
     messages = {message.name: message for message in scenario.messages}
-    schedule: list[Event] = [
-        SendEvent(_process_number(who), messages[name].dests)
-        if verb == "sends"
-        else ReceiveEvent(_process_number(who), messages[name].id)
-        for who, verb, name, *_ in lines
-    ]
-    bounds = Bounds(scenario.processes, len(messages))
+    schedule: Schedule = ()
+    for who, verb, name, *_ in lines:
+        process, message = _process_number(who), messages[name]
+        schedule += (SendEvent(process, message.dests) if verb == "sends" else ReceiveEvent(process, message.id),)
+    bounds, violated = Bounds(scenario.processes, len(messages)), lesson.violates
     calls = ModelCalls(model, bounds)
-    witness = _find_violation(Run(calls, bounds), tuple(schedule), lesson.violates) if lesson.violates else None
-    trace = record_trace(
-        calls, bounds, tuple(schedule), property=lesson.violates, witness=witness, scenario=scenario, source=SOURCE
-    )
+    found = _find_violation(Run(calls, bounds), schedule, violated) if violated else None
+    trace = record_trace(calls, bounds, schedule, property=violated, witness=found, scenario=scenario, source=SOURCE)
     return name_people(trace, trace.names)
 
 
@@ -87,9 +93,8 @@ def name_people(trace: Trace, names: DisplayNames) -> Trace:
     trace = replace(trace, names=replace(names, processes=PEOPLE[: trace.bounds.processes]))
     if trace.violation is None:
         return trace
-    return replace(
-        trace, violation=replace(trace.violation, explanation=apply_names(trace, trace.violation.explanation))
-    )
+    explanation = apply_names(trace, trace.violation.explanation)
+    return replace(trace, violation=replace(trace.violation, explanation=explanation))
 
 
 def _process_number(person: str) -> int:
@@ -113,3 +118,38 @@ def _find_violation(run: Run, schedule: Schedule, property: str) -> Counterexamp
         if property in taken.wrong or is_violated_in_state(run, property):
             return explain_violation(run, property, schedule[:number], taken)
     raise AssertionError(f"the run of the lesson does not violate {property}")
+
+
+FAILURES = {
+    "CausalOrder": "a message is delivered too early",
+    "Delivery": "a message is never delivered",
+    "Minimality": "the notes are not exactly those that are needed",
+}
+"""A description of each possible failure, the most severe first."""
+
+
+def ablation_documents(algorithm: Algorithm, model: LoadedModel) -> Iterator[Document]:
+    """Yield a viewer document per switch: the shortest run to the most severe failure without that step."""
+    if not algorithm.switches:
+        return
+    bounds = Bounds(**algorithm.bounds)
+    calls = ModelCalls(model, bounds)
+    ablation = Ablation(calls, bounds, tuple(p for p in default_properties(calls) if p in FAILURES), Limits())
+    ablation.run_baseline()
+    steps = {step.label: step for step in ablation.steps}
+    for label, words in algorithm.switches.items():
+        found = ablation.ablate(steps[label])
+        raise_if_interrupted(found.stopped)
+        failures = {result.name: result.witness for result in found.properties if result.witness}
+        assert failures and found.calls, f"nothing goes wrong without {label}: {found.note}"
+        worst = next(property for property in FAILURES if property in failures)
+        shortest = failures[worst]
+        trace = record_trace(found.calls, bounds, shortest.schedule, property=worst, witness=shortest, source=SOURCE)
+        sent = [step.id for step in trace.steps if step.is_send and step.id]
+        trace = name_people(trace, DisplayNames(messages={message: f"m{i}" for i, message in enumerate(sent, 1)}))
+        broken = Side("the broken algorithm", trace, found.calls.loaded)
+        document = side_by_side(broken, rerun(trace, model, "the whole algorithm"), ahead=0)
+        document["beside"]["shown"] = False
+        within = f"{bounds.processes} processes and at most {bounds.sends} messages"
+        within += " that go to everybody" if bounds.dests == "broadcast" else ""
+        yield document | {"switch": {"label": label, "words": words, "harm": FAILURES[worst], "within": within}}

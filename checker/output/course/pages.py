@@ -9,8 +9,7 @@ from html import escape
 from ..viewer import build_document, render_page
 from ..viewer.document import Document
 from ..viewer.html_builder import render_index_page
-from .ablations import ablation_documents
-from .lessons import Lesson, lesson_trace, load_lesson_model, read_course
+from .lessons import Lesson, ablation_documents, lesson_trace, load_lesson_model, read_course
 
 TITLE = "Causal order in eight runs"
 

@@ -20,23 +20,19 @@ def to_dot(trace: Trace) -> str:
     ]
     for p in range(1, trace.bounds.processes + 1):
         lines += _process_row(trace, p)
-    for journey in packet_lifetimes(trace):
-        packet = journey.packet
-        role = role_of(trace, packet.message, packet.to)
-        style = [
-            f'color="{_COLOURS[role.id]}"',
-            f"label={quote(trace.names.message(packet.message))}",
-            "constraint=true",
-        ]
-        start = f"s{journey.sent + 1}p{packet.sender}"
-        if journey.copied_from is not None:
+    for lifetime in packet_lifetimes(trace):
+        if lifetime.copied_from is not None:
             continue
-        if journey.ended is None or journey.is_lost:
+        packet = lifetime.packet
+        colour = _COLOURS[role_of(trace, packet.message, packet.to).id]
+        style = [f'color="{colour}"', f"label={quote(trace.names.message(packet.message))}", "constraint=true"]
+        start = f"s{lifetime.sent + 1}p{packet.sender}"
+        if lifetime.ended is None or lifetime.is_lost:
             end = f"left{packet.number}"
-            lines.append(f'  {end} [shape=plaintext, label="{"lost" if journey.is_lost else "in transit"}"];')
+            lines.append(f'  {end} [shape=plaintext, label="{"lost" if lifetime.is_lost else "in transit"}"];')
             style.append("style=dashed")
         else:
-            end = f"s{journey.ended + 1}p{packet.to}"
+            end = f"s{lifetime.ended + 1}p{packet.to}"
         lines.append(f"  {start} -> {end} [{', '.join(style)}];")
     return "\n".join([*lines, "}", ""])
 
@@ -48,12 +44,8 @@ def quote(text: str) -> str:
 
 def _process_row(trace: Trace, process: int) -> list[str]:
     """Return the DOT lines for one process's row of events."""
-    nodes = [f"start{process}"]
-    lines = [
-        f"  subgraph cluster_{process} {{",
-        f"    label={quote(trace.names.process(process))};",
-        f"    start{process} [shape=point];",
-    ]
+    nodes, label = [f"start{process}"], quote(trace.names.process(process))
+    lines = [f"  subgraph cluster_{process} {{", f"    label={label};", f"    start{process} [shape=point];"]
     for i, step in enumerate(trace.steps, 1):
         if process in step.processes and step.kind not in ("duplicate", "lose"):
             nodes.append(f"s{i}p{process}")

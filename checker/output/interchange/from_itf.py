@@ -36,6 +36,7 @@ from precede.checker.tlc.mapping import TlaState
 from precede.checker.tlc.values import Function, Value, function
 from precede.checker.tlc.values import record as tla_record
 from .itf import PARAMETERS, infer_type, to_itf_value
+from .states import global_states
 
 MAX_FILE_BYTES = 64 * 2**20
 MAX_DEPTH = 200
@@ -47,17 +48,15 @@ def read_json(path: Path) -> object:
     try:
         return json.loads(data)
     except (ValueError, RecursionError) as error:
-        raise EnvironmentProblem(f"{path}: no ITF trace, since it is no JSON: {type(error).__name__}") from None
+        raise EnvironmentProblem(f"{path}: not an ITF trace: invalid JSON: {type(error).__name__}") from None
 
 
 def read_itf(path: Path) -> dict[str, Any]:
     """Return the JSON object of an ITF file. Raises EnvironmentProblem."""
-    found = read_json(path)
-    if not isinstance(found, dict):
-        raise EnvironmentProblem(f"{path}: no ITF trace: it has no list of states")
-    states = found.get("states")
+    found: Any = read_json(path)
+    states = found.get("states") if isinstance(found, dict) else None
     if not isinstance(states, list) or not states or not all(isinstance(state, dict) for state in states):
-        raise EnvironmentProblem(f"{path}: no ITF trace: it has no list of states")
+        raise EnvironmentProblem(f"{path}: not an ITF trace: it has no list of states")
     if len(states) > MAX_STEPS + 1:
         raise EnvironmentProblem(f"{path}: {len(states)} states are too many for a trace; at most {MAX_STEPS} steps")
     return dict(found)
@@ -86,10 +85,12 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
     loaded = load_trace_model(head, model)
     scenario = None if head.scenario is None else parse_scenario(head.scenario[1], printable(head.scenario[0]))
     v = head.violation
-    witness = None if v is None else Counterexample(schedule, v.explanation, v.process, v.message, v.before, v.loop)
+    counterexample = (
+        None if v is None else Counterexample(schedule, v.explanation, v.process, v.message, v.before, v.loop)
+    )
     trace = record_trace(
-        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=v.property if v else None, witness=witness,
-        scenario=scenario, source=head.source,
+        ModelCalls(loaded, head.bounds), head.bounds, schedule, property=v.property if v else None,
+        witness=counterexample, scenario=scenario, source=head.source,
         classes=None if '"class": ' in json.dumps(itf["states"]) else frozenset(),  # older files name no classes
     )  # fmt: skip
     if v is not None and v.step is not None and trace.violation is not None:
@@ -103,17 +104,17 @@ def trace_from_precede_itf(itf: dict[str, Any], model: str | None = None) -> Tra
 def _parse_metadata(itf: dict[str, Any]) -> Trace:
     """Return the run's parameters from `#meta`, as a trace without steps."""
     parameters = itf["#meta"]["precede"]
-    given = {field: parameters[field] for field in PARAMETERS if field in parameters}
-    violation = given.get("violation")
+    fields = {field: parameters[field] for field in PARAMETERS if field in parameters}
+    violation = fields.get("violation")
     loop = step = None
     if isinstance(violation, dict):
         loop, step = violation.get("loop"), violation.get("step")
-        given["violation"] = {**violation, "loop": None, "step": None}  # a run without steps has none
-    processes = given.get("bounds", {}).get("processes") if isinstance(given.get("bounds"), dict) else None
+        fields["violation"] = {**violation, "loop": None, "step": None}  # a run without steps has none
+    processes = fields.get("bounds", {}).get("processes") if isinstance(fields.get("bounds"), dict) else None
     if not isinstance(processes, int) or not 2 <= processes <= 62:
         raise TraceFormatError("bounds.processes: must be an integer from 2 to 62")
     initial = [{"process": p, "state": None} for p in range(1, processes + 1)]
-    trace = parse_trace(TRACE.document(**given, initial=initial, steps=[]))
+    trace = parse_trace(TRACE.document(**fields, initial=initial, steps=[]))
     if loop is not None and trace.violation is not None:
         if type(loop) is not int or not 0 <= loop < len(itf["states"]) - 1:
             raise TraceFormatError("violation.loop: must be less than the number of steps")
@@ -155,18 +156,12 @@ def _parse_event(fields: JsonFields, processes: int) -> Event:
 
 def _check_states(trace: Trace, itf: dict[str, Any]) -> None:
     """Raise EnvironmentProblem if the file's states differ from those of the replayed trace."""
-    from .states import global_states
-
-    states = [
-        {"#map": [[p, to_itf_value(own)] for p, own in enumerate(state.states, 1)]} for state in global_states(trace)
-    ]
+    states = [{"#map": [[p, to_itf_value(own)] for p, own in enumerate(s.states, 1)]} for s in global_states(trace)]
     if "varTypes" in itf["#meta"]:  # older versions wrote values without types
         states = infer_type(states)[1]
-    for number, (ours, theirs) in enumerate(zip(states, itf["states"], strict=True)):
-        if _parse_value(theirs.get("states"), 0) != _parse_value(ours, 0):
-            raise EnvironmentProblem(
-                f"state {number} of the ITF trace is not that of the model of today after the same steps"
-            )
+    for number, (expected, written) in enumerate(zip(states, itf["states"], strict=True)):
+        if _parse_value(written.get("states"), 0) != _parse_value(expected, 0):
+            raise EnvironmentProblem(f"state {number} of the ITF trace is not that of the model after the same steps")
 
 
 def parse_spec_states(itf: dict[str, Any]) -> tuple[list[TlaState], int | None]:
@@ -176,11 +171,9 @@ def parse_spec_states(itf: dict[str, Any]) -> tuple[list[TlaState], int | None]:
     """
     loop = itf.get("loop")
     if loop is not None and (type(loop) is not int or not 0 <= loop < len(itf["states"])):
-        raise EnvironmentProblem("the loop of the ITF trace is no state of it")
-    return [
-        {name: _parse_value(part, 0) for name, part in state.items() if not name.startswith("#")}
-        for state in itf["states"]
-    ], loop
+        raise EnvironmentProblem("the loop of the ITF trace does not name one of its states")
+    states = [{name: _parse_value(v, 0) for name, v in s.items() if not name.startswith("#")} for s in itf["states"]]
+    return states, loop
 
 
 def _parse_value(raw: Any, depth: int) -> Value:
@@ -192,7 +185,7 @@ def _parse_value(raw: Any, depth: int) -> Value:
     if isinstance(raw, list):
         return tuple(_parse_value(part, depth + 1) for part in raw)
     if not isinstance(raw, dict):
-        raise EnvironmentProblem(f"{raw!r} is no value of an ITF trace"[:200])
+        raise EnvironmentProblem(f"{raw!r} is not a valid ITF value"[:200])
     try:
         if "#bigint" in raw:
             return int(raw["#bigint"])
@@ -205,5 +198,5 @@ def _parse_value(raw: Any, depth: int) -> Value:
         if "#map" in raw:
             return function((_parse_value(key, depth + 1), _parse_value(item, depth + 1)) for key, item in raw["#map"])
     except (TypeError, ValueError):
-        raise EnvironmentProblem(f"{json.dumps(raw)[:100]} is no value of an ITF trace") from None
+        raise EnvironmentProblem(f"{json.dumps(raw)[:100]} is not a valid ITF value") from None
     return tla_record(**{name: _parse_value(part, depth + 1) for name, part in raw.items()})

@@ -106,10 +106,10 @@ EXAMPLES["waiting"] = [{"#set": [{"#tup": ["1.1", 1, 1]}]}]
 def to_itf(trace: Trace) -> str:
     """Return the trace as the contents of an ITF file."""
     document = trace_to_json(trace)
-    is_whole = len(trace.steps) <= MAX_STEPS_CUMULATIVE
-    rows = [_state_record(state, is_whole) for state in global_states(trace)]
+    is_short = len(trace.steps) <= MAX_STEPS_CUMULATIVE
+    rows = [_state_record(state, is_short) for state in global_states(trace)]
     types = {}
-    for variable in (*VARIABLES, *(CUMULATIVE if is_whole else ())):
+    for variable in (*VARIABLES, *(CUMULATIVE if is_short else ())):
         types[variable], values = infer_type([row[variable] for row in rows] + EXAMPLES.get(variable, []))
         for row, found in zip(rows, values, strict=False):
             row[variable] = found
@@ -154,11 +154,11 @@ def _dict_to_itf(encoded: dict[str, Value]) -> Any:
     return {field: to_itf_value(part) for field, part in encoded.items()}
 
 
-def _state_record(state: GlobalState, is_whole: bool) -> dict[str, Any]:
-    so_far = {}
-    if is_whole:
-        so_far["transit"] = {"#set": [_packet_record(packet) for packet in state.in_transit]}
-        so_far["delivered"] = _copy_set(state.delivered)
+def _state_record(state: GlobalState, is_short: bool) -> dict[str, Any]:
+    cumulative = {}
+    if is_short:
+        cumulative["transit"] = {"#set": [_packet_record(packet) for packet in state.in_transit]}
+        cumulative["delivered"] = _copy_set(state.delivered)
     return {
         "#meta": {"index": state.number},
         "action": "initial state" if state.step is None else state.step.label,
@@ -168,35 +168,23 @@ def _state_record(state: GlobalState, is_whole: bool) -> dict[str, Any]:
         "states": {"#map": [[p, to_itf_value(own)] for p, own in enumerate(state.states, 1)]},
         "waiting": {"#set": [{"#tup": [format_message_or_signal(w.message), w.at, w.packet]} for w in state.waiting]},
         "held": _copy_set(state.held),
-        **so_far,
+        **cumulative,
     }
 
 
 def _event_record(step: TraceStep | None) -> dict[str, Any]:
     """Return a step as an ITF record, with 0 for an absent number."""
-    if step is None:
-        return _event_fields("initial")
-    event = step.event
+    event = step.event if step else None
     sender, place = (event.sender, event.place) if isinstance(event, ReceiveEvent | FaultEvent) else (None, 0)
-    return _event_fields(
-        step.kind, step.process or 0, "none" if step.id is None else format_message_id(step.id),
-        sorted(step.message.dests) if step.message else [], sender or 0, place, step.alternative, step.called,
-    )  # fmt: skip
-
-
-def _event_fields(
-    kind: str, process: int = 0, message: str = "none", dests: list[int] | None = None, sender: int = 0, place: int = 0,
-    alternative: int = 0, called: str = "",
-) -> dict[str, Any]:  # fmt: skip
     return {
-        "kind": kind,
-        "process": process,
-        "message": message,
-        "dests": {"#set": dests or []},
-        "sender": sender,
+        "kind": step.kind if step else "initial",
+        "process": (step.process or 0) if step else 0,
+        "message": format_message_id(step.id) if step and step.id else "none",
+        "dests": {"#set": sorted(step.message.dests) if step and step.message else []},
+        "sender": sender or 0,
         "place": place,
-        "alternative": alternative,
-        "called": called,
+        "alternative": step.alternative if step else 0,
+        "called": step.called if step else "",
     }
 
 

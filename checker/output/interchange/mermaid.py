@@ -24,8 +24,8 @@ def to_mermaid(trace: Trace) -> str:
         lines.append(f"    Note over p{where}: {escape(f'{trace.violation.property}: {trace.violation.explanation}')}")
     left = [f"{names.message(packet.message)} to {names.place(packet.to)}" for packet in in_transit_at_end(trace)]
     if left:
-        said = escape(f"still in transit: {', '.join(left)}")
-        lines.append(f"    Note over p1,p{trace.bounds.processes}: {said}")
+        note = escape(f"still in transit: {', '.join(left)}")
+        lines.append(f"    Note over p1,p{trace.bounds.processes}: {note}")
     return "\n".join(lines) + "\n"
 
 
@@ -49,7 +49,6 @@ def _step_lines(trace: Trace, step: TraceStep, packets: dict[int, TracePacket]) 
         return [f"p{packet.sender}-xp{packet.to}: {label}"]
     if step.kind == "joint":
         return [f"Note over p{min(step.processes)},p{max(step.processes)}: {label}"]
-    met = [
-        f"p{p.sender}->>p{p.to}: {escape(names.message(p.message))}, received at once" for p in step.packets if p.met
-    ]
+    at_once = [packet for packet in step.packets if packet.met]
+    met = [f"p{p.sender}->>p{p.to}: {escape(names.message(p.message))}, received at once" for p in at_once]
     return [f"Note over p{step.process or 1}: {label}", *met]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.properties import GLOBAL_PROPERTIES
-from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
@@ -34,7 +34,7 @@ schedule = [
 {schedule}
 ]
 
-monitor = Monitor(select_properties({judged!r}, model.model, {model!r}))
+monitor = Monitor(select_properties({monitored!r}, model.model, {model!r}))
 wrong = set(monitor.wrong_at_start(run))
 for number, event in enumerate(schedule, 1):
     before = dict(run.locals)
@@ -49,19 +49,18 @@ for number, event in enumerate(schedule, 1):
 def to_python(trace: Trace, model: str | None = None) -> str:
     """Return the script. Raises UsageError for a program's trace, or a user's model not named in `model`."""
     if trace.program:
-        raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` takes its run again")
+        raise UsageError("the trace is of a program: `precede trace replay FILE --program COMMAND` replays it")
     base, _, wrapper = trace.model.partition("@")
     if model is None and (base not in CATALOG or (wrapper and wrapper not in WRAPPERS)):
         raise UsageError(
-            f"the trace is of {printable(trace.model)[:200]!r}, which is none of precede's own models; a program runs "
-            "what it names: give --model path/to/file.py:Class"
+            f"the trace is of {printable(trace.model)[:200]!r}, which is not a built-in model; the script would "
+            "execute it, so name it yourself: --model path/to/file.py:Class"
         )
+    found = trace.violation
     text = _TEMPLATE.format(
         title=_docstring_safe(trace.title or trace.model),
         steps=f"{len(trace.steps)} steps, found by {_docstring_safe(trace.source)}",
-        violation=f". {_docstring_safe(trace.violation.property)}: {_docstring_safe(trace.violation.explanation)}"
-        if trace.violation
-        else "",
+        violation=f". {_docstring_safe(found.property)}: {_docstring_safe(found.explanation)}" if found else "",
         events=", ".join(sorted({type(event).__name__ for event in trace.schedule} or {"SendEvent"})),
         more=_scenario_source(trace),
         bounds=_bounds_source(trace.bounds),
@@ -71,7 +70,7 @@ def to_python(trace: Trace, model: str | None = None) -> str:
         scenario=", scenario" if trace.scenario else "",
         schedule="\n".join(f"    {_event_source(event)}," for event in trace.schedule),
         stuck=_deadlock_assertion(trace),
-        judged=list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)])),
+        monitored=list(dict.fromkeys([*DELIVERY_STEP_PROPERTIES, *_monitored_properties(trace)])),
     )
     return text + _final_assertions(trace)
 
@@ -80,13 +79,8 @@ def _monitored_properties(trace: Trace) -> list[str]:
     """Return the violated property if the script monitors it after each step. This excludes infinite runs, and a user's
     property, since a trace must not cause a file to be executed."""
     property = trace.violation.property if trace.violation else None
-    if trace.loop is not None:
-        return []
-    return (
-        [property]
-        if property in {*DELIVERY_STEP_PROPERTIES, "NoNeedlessDelay", "Minimality", *GLOBAL_PROPERTIES, *CLAIMS}
-        else []
-    )
+    built_in = {*DELIVERY_STEP_PROPERTIES, "NoNeedlessDelay", "Minimality", *GLOBAL_PROPERTIES, *CLAIMS}
+    return [property] if trace.loop is None and property in built_in else []
 
 
 def _deadlock_assertion(trace: Trace) -> str:
@@ -112,12 +106,8 @@ def _scenario_source(trace: Trace) -> str:
 
 
 def _bounds_source(bounds: Bounds) -> str:
-    usual = Bounds()
-    fields = {
-        name: value
-        for name, value in vars(bounds).items()
-        if value != getattr(usual, name) or name in ("processes", "sends")
-    }
+    defaults, always = vars(Bounds()), ("processes", "sends")
+    fields = {name: value for name, value in vars(bounds).items() if value != defaults[name] or name in always}
     return f"Bounds({', '.join(f'{name}={_value_source(value)}' for name, value in fields.items())})"
 
 
@@ -126,13 +116,8 @@ def _event_source(event: Event) -> str:
     if isinstance(event, SendEvent):
         more = f", {event.alternative}" if event.alternative else ""
         return f"SendEvent({event.process}, {_value_source(event.dests)}{more})"
-    if isinstance(event, ReceiveEvent):
-        return f"ReceiveEvent({', '.join(_arguments(event, 2))})"
-    if isinstance(event, FaultEvent):
-        return f"FaultEvent({', '.join(_arguments(event, 2))})"
-    if isinstance(event, InternalEvent | JointEvent):
-        return f"{type(event).__name__}({', '.join(map(repr, event))})"
-    raise AssertionError(event)
+    arguments = _arguments(event, 2) if isinstance(event, ReceiveEvent | FaultEvent) else list(map(repr, event))
+    return f"{type(event).__name__}({', '.join(arguments)})"
 
 
 def _arguments(event: ReceiveEvent | FaultEvent, needed: int) -> list[str]:

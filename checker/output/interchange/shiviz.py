@@ -13,7 +13,6 @@ from precede.checker.core.trace.data import Trace, TraceStep
 from precede.checker.core.trace.values import printable
 
 EXPRESSION = r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})"
-
 Clock = dict[str, int]
 
 

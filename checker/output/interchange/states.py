@@ -40,13 +40,5 @@ def global_states(trace: Trace) -> Iterator[GlobalState]:
             down = down | {new.process} if new.down else down - {new.process}
         update_in_transit(in_transit, step)
         delivered += step.delivered
-        yield GlobalState(
-            number,
-            step,
-            tuple(states),
-            frozenset(down),
-            tuple(in_transit.values()),
-            tuple(delivered),
-            step.waiting,
-            step.held,
-        )
+        packets, copies = tuple(in_transit.values()), tuple(delivered)
+        yield GlobalState(number, step, tuple(states), frozenset(down), packets, copies, step.waiting, step.held)

@@ -33,7 +33,7 @@ def to_tla(trace: Trace, module: str) -> tuple[str, str | None]:
     """Return the source of the named module and its TLC configuration, which is None without a specification. Raises
     UsageError if TLA+ does not allow the name."""
     if not MODULE_NAME.fullmatch(module):
-        raise UsageError(f"{module!r} is no name of a TLA+ module: letters, digits and _, a letter first")
+        raise UsageError(f"{module!r} is not a valid TLA+ module name: letters, digits and _, a letter first")
     try:
         return _trace_spec_module(trace, module)
     except PrecedeError:
@@ -48,25 +48,25 @@ def _trace_spec_module(trace: Trace, module: str) -> tuple[str, str]:
     calls = ModelCalls(loaded, trace.bounds)
     run = Run(calls, trace.bounds)
     flat = FlatRun(run)
-    images = [flat.map_current_state()]
+    states = [flat.map_current_state()]
     for event in trace.schedule:
         run.take(event)
-        images.append(flat.map_current_state())
-    text = generate_trace_module(SPEC_MODULES[trace.model], images, flat.map_sends(), module, PREFIX)
+        states.append(flat.map_current_state())
+    text = generate_trace_module(SPEC_MODULES[trace.model], states, flat.map_sends(), module, PREFIX)
     return _add_header(trace, text), format_trace_configuration(calls, trace.bounds, PREFIX)
 
 
 def _constant_module(trace: Trace, module: str) -> str:
-    written, values = ValueWriter(PREFIX), _ValueCache()
-    states = ",\n".join(f"    {written.format(_state_record(state, values))}" for state in global_states(trace))
+    writer, values = ValueWriter(PREFIX), _ValueCache()
+    states = ",\n".join(f"    {writer.format(_state_record(state, values))}" for state in global_states(trace))
     head = f"---- MODULE {module} ----\nEXTENDS Integers, Sequences, TLC"
-    return _add_header(trace, "\n".join([head, *written.lines, f"Trace == <<\n{states}>>", "====", ""]))
+    return _add_header(trace, "\n".join([head, *writer.lines, f"Trace == <<\n{states}>>", "====", ""]))
 
 
 def _add_header(trace: Trace, text: str) -> str:
     """Prepend a description of the trace. TLA+ ignores text before a module."""
-    said = f"{trace.title} ({trace.model}), {len(trace.steps)} steps, found by {trace.source}"
-    return f"{_header_safe(said)}\n{text}"
+    header = f"{trace.title} ({trace.model}), {len(trace.steps)} steps, found by {trace.source}"
+    return f"{_header_safe(header)}\n{text}"
 
 
 def _header_safe(text: str) -> str:

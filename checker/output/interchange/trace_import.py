@@ -1,18 +1,34 @@
-"""Detects the format of another tool's trace file, and converts it into a trace of precede."""
+"""Import another tool's counterexample to one of our TLA+ specifications as a run of the Python model.
+
+The file is ITF (see `from_itf`), TLC's saved output with or without `-tool`, or TLC's JSON dump (`-dumpTrace json`).
+A dump writes both sets and sequences as lists, so its states cannot be parsed as values. Instead the importer tries
+each enabled step of the model, and keeps the one whose result matches the dump's next state.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.trace import Trace
+from precede.checker.core.result import Counterexample, Event
+from precede.checker.core.semantics import Run
+from precede.checker.core.trace import Trace, record_trace
+from precede.checker.core.trace.data import MAX_STEPS
+from precede.checker.core.trace.replay import replay
+from precede.checker.support.errors import EnvironmentProblem, SpecificationError
 from precede.checker.support.files import read_text
-from precede.checker.tlc.configuration import formula_to_property
-from .from_dump import parse_dump, trace_from_dump
-from .from_itf import is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
-from .from_spec import trace_from_states
-from .from_tlc import read_tlc
+from precede.checker.tlc.configuration import formula_to_property, require_specification
+from precede.checker.tlc.mapping import TlaState
+from precede.checker.tlc.output import MESSAGE_START, TlcOutput
+from precede.checker.tlc.replay import map_run_state, trace_to_schedule
+from precede.checker.tlc.values import Function, TlaParseError, Value, parse_state
+from .from_itf import MAX_FILE_BYTES, is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
 
 
 def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace:
@@ -20,7 +36,7 @@ def import_trace(file: Path, model: str | None, build_problem: Callable[[], Prob
 
     `build_problem` gives the model and the bounds; it is not called for an ITF file that precede exported.
     """
-    if read_text(file, "trace", 64 * 2**20).lstrip()[:1] not in ("{", "["):
+    if read_text(file, "trace", MAX_FILE_BYTES).lstrip()[:1] not in ("{", "["):
         output = read_tlc(file)
         states, loop, source, violated = output.states, output.loop, "TLC", output.violated
     elif (dumped := parse_dump(read_json(file))) is not None:
@@ -33,3 +49,141 @@ def import_trace(file: Path, model: str | None, build_problem: Callable[[], Prob
     problem = build_problem()
     name = None if violated is None else formula_to_property(violated)
     return trace_from_states(problem.calls, problem.bounds, states, loop=loop, property=name, source=source)
+
+
+def trace_from_states(
+    calls: ModelCalls,
+    bounds: Bounds,
+    states: Sequence[TlaState],
+    *,
+    loop: int | None = None,
+    property: str | None = None,
+    source: str,
+) -> Trace:
+    """Return the trace through these states, the initial one first. `loop` is the zero-based index of the state that a
+    lasso returns to, and `property` the one that the tool reports as violated.
+
+    Raises UsageError if the model has no specification, and SpecificationError if the states do not fit it or the
+    property holds in them.
+    """
+    require_specification(calls.loaded.name, ())
+    try:
+        schedule = trace_to_schedule(calls, bounds, states, loop)
+    except (KeyError, TypeError, AttributeError) as error:
+        cause = f"{type(error).__name__} {error}"
+        raise SpecificationError(f"the states do not fit the specification of {calls.loaded.name}: {cause}") from None
+    explanation = f"{source} found that {property} does not hold here"
+    counterexample = None if property is None else Counterexample(schedule, explanation, loop=loop)
+    trace = record_trace(calls, bounds, schedule, property=property, witness=counterexample, source=source)
+    if property is not None and replay(trace).violation == "gone":
+        mismatch = f"{source} says that {property} does not hold, but it holds in the Python model's run"
+        raise SpecificationError(f"{mismatch}; is the file cut off before the last state?")
+    return trace
+
+
+_STATE = re.compile(r"^State (\d+):[^\n]*\n((?:[^\n]+\n?)*)", re.MULTILINE)
+_STUTTERING = re.compile(r"^State \d+: Stuttering", re.MULTILINE)
+_BACK = re.compile(r"^Back to state (\d+)", re.MULTILINE)
+_VIOLATED = re.compile(r"^Error: (?:Invariant|Action property|Temporal property|Property) (\w+)", re.MULTILINE)
+
+
+@dataclass(frozen=True)
+class TlcTrace:
+    """A TLC counterexample: its states, TLC's name for the violated formula (None if not given), and the zero-based
+    index of the state that a lasso returns to."""
+
+    states: list[TlaState]
+    violated: str | None
+    loop: int | None
+
+
+def read_tlc(path: Path) -> TlcTrace:
+    """Return the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
+    text = read_text(path, "TLC output", MAX_FILE_BYTES)
+    found = _parse_tool_output(text) if MESSAGE_START.search(text) else _parse_plain_output(text, path)
+    if not found.states:
+        raise EnvironmentProblem(f"{path}: neither an ITF trace nor TLC output with a counterexample")
+    if len(found.states) > MAX_STEPS + 1:
+        raise EnvironmentProblem(f"{path}: {len(found.states)} states are too many for a trace")
+    return found
+
+
+def _parse_tool_output(text: str) -> TlcTrace:
+    output = TlcOutput()
+    for line in text.splitlines(keepends=True):
+        output.feed(line)
+    loop = len(output.trace) - 1 if output.stutters else None if output.back_to is None else output.back_to - 1
+    return TlcTrace(output.trace, output.violated or None, loop)
+
+
+def _parse_plain_output(text: str, path: Path) -> TlcTrace:
+    states: list[TlaState] = []
+    try:
+        for number, state in _STATE.findall(text):
+            if not state.strip():
+                continue
+            if int(number) == 1:
+                states = []
+            states.append(parse_state(state))
+    except TlaParseError as error:
+        raise EnvironmentProblem(f"{path}: a state of TLC cannot be read: {error}") from None
+    violated = _VIOLATED.search(text)
+    back = _BACK.search(text)
+    loop = len(states) - 1 if _STUTTERING.search(text) else int(back[1]) - 1 if back else None
+    return TlcTrace(states, violated[1] if violated else None, loop)
+
+
+def parse_dump(dump: object) -> list[dict[str, Any]] | None:
+    """Return the states in TLC's JSON dump, the initial one first, or None if it is not such a dump.
+
+    Raises EnvironmentProblem if the states are missing or too many.
+    """
+    if not isinstance(dump, dict) or not isinstance(dump.get("counterexample"), dict):
+        return None
+    pairs = dump["counterexample"].get("state")
+    if not isinstance(pairs, list) or not pairs:
+        raise EnvironmentProblem("TLC's counterexample has no states")
+    states = [pair[1] for pair in pairs if isinstance(pair, list) and len(pair) == 2 and isinstance(pair[1], dict)]
+    if len(states) < len(pairs) or len(states) > MAX_STEPS + 1:
+        raise EnvironmentProblem(f"TLC's counterexample must have 1 to {MAX_STEPS + 1} states, each with its number")
+    return states
+
+
+def trace_from_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, Any]]) -> Trace:
+    """Return the trace through these states. It records no violation, since the dump names none.
+
+    Raises UsageError if the model has no specification, and SpecificationError if the states do not fit it.
+    """
+    require_specification(calls.loaded.name, ())
+    run, schedule = Run(calls, bounds), list[Event]()
+    if not _matches(states[0], map_run_state(run)):
+        raise SpecificationError(f"TLC's initial state is not that of {calls.loaded.name}")
+    for wanted in states[1:]:
+        event, run = _find_step(run, wanted, len(schedule) + 1)
+        schedule.append(event)
+    return record_trace(calls, bounds, tuple(schedule), source="TLC")
+
+
+def _find_step(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Run]:
+    for event in run.enabled():
+        after = run.branch()
+        after.take(event)
+        if _matches(wanted, map_run_state(after)):
+            return event, after
+    raise SpecificationError(f"step {number} of TLC's counterexample is no step of {run.calls.loaded.name}")
+
+
+def _matches(written: Any, value: Value | TlaState) -> bool:
+    """Return whether TLC would write `value` as the JSON value `written`."""
+    if isinstance(value, Function):
+        value = {argument if isinstance(argument, str) else str(argument): part for argument, part in value.pairs}
+    if isinstance(value, dict):
+        same = isinstance(written, dict) and written.keys() == value.keys()
+        return same and all(_matches(written[name], part) for name, part in value.items())
+    if isinstance(value, tuple | frozenset):
+        if not isinstance(written, list) or len(written) != len(value):
+            return False
+        if isinstance(value, tuple):
+            return all(map(_matches, written, value))
+        return all(any(_matches(part, own) for part in written) for own in value)
+    return type(written) is type(value) and bool(written == value)

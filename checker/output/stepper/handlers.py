@@ -15,6 +15,7 @@ from precede.checker.core.result import Counterexample, Event, Schedule
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.semantics import Run, StepTaken
 from precede.checker.core.semantics.explanations import explain_violation
+from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, is_violated_in_state
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.file import serialize_trace
 from precede.checker.core.trace.recorder import record_trace
@@ -26,6 +27,7 @@ from ..viewer.html_builder import render_page
 
 MAX_PATH_LENGTH = 300
 """The maximum number of steps that a user can take."""
+MAIN = "stepping.js"
 MONITORED = (
     "CausalOrder",
     "Integrity",
@@ -48,10 +50,9 @@ class ReplayedPath:
 
 
 def replay_path(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, path: Sequence[int]) -> ReplayedPath:
-    """Return the run that `path` selects. Raises UsageError if a choice is not enabled, and ModelError if the model
-    fails."""
+    """Return the run that `path` selects. Raises UsageError for a choice that is not enabled, and ModelError."""
     if len(path) > MAX_PATH_LENGTH:
-        raise UsageError(f"at most {MAX_PATH_LENGTH} steps are taken by hand")
+        raise UsageError(f"at most {MAX_PATH_LENGTH} steps can be taken by hand")
     run = Run(calls, bounds, scenario)
     schedule: list[Event] = []
     choices: list[tuple[str, ...]] = []
@@ -65,42 +66,30 @@ def replay_path(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, pa
         taken = run.apply(enabled[choice].event)
         found = found or _find_violation(run, tuple(schedule), taken)
     choices.append(tuple(other.label for other in enabled_steps(run)))
-    property, witness = found or (None, None)
-    trace = record_trace(
-        calls, bounds, tuple(schedule), property=property, witness=witness, scenario=scenario, source="precede step"
-    )
-    if trace.violation is not None and witness is not None and len(witness.schedule) < len(schedule):
-        trace = replace(trace, violation=replace(trace.violation, step=len(witness.schedule)))
+    property, first = found or (None, None)
+    events, source = tuple(schedule), "precede step"
+    trace = record_trace(calls, bounds, events, property=property, witness=first, scenario=scenario, source=source)
+    if trace.violation is not None and first is not None and len(first.schedule) < len(events):
+        trace = replace(trace, violation=replace(trace.violation, step=len(first.schedule)))
     return ReplayedPath(trace, tuple(choices))
 
 
 def _find_violation(run: Run, schedule: Schedule, last: StepTaken) -> tuple[str, Counterexample] | None:
     """Return the first monitored property of the model that fails after the step `last`, or None."""
-    from precede.checker.core.semantics.violations import DELIVERY_STEP_PROPERTIES, is_violated_in_state
-
     claims = {*run.calls.model.claims, *DELIVERY_STEP_PROPERTIES}
-    for property in MONITORED:
-        if property not in claims:
-            continue
-        is_broken = (
-            property in last.wrong if property in DELIVERY_STEP_PROPERTIES else is_violated_in_state(run, property)
-        )
-        if is_broken:
+    for property in (name for name in MONITORED if name in claims):
+        if property in last.wrong if property in DELIVERY_STEP_PROPERTIES else is_violated_in_state(run, property):
             return property, explain_violation(run, property, schedule, last)
     return None
 
 
-MAIN = "stepping.js"
-
-
+@dataclass(eq=False)
 class Stepper:
-    """The request handlers for one model and its bounds. Stateless: each request carries its whole path."""
+    """The request handlers for one model, its bounds, and optionally a scenario that all runs follow. Stateless."""
 
-    def __init__(self, calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> None:
-        """If `scenario` is given, all runs follow it."""
-        self.calls = calls
-        self.bounds = bounds
-        self.scenario = scenario
+    calls: ModelCalls
+    bounds: Bounds
+    scenario: Scenario | None = None
 
     def page(self) -> str:
         """Return the HTML page that shows the initial state."""
@@ -108,13 +97,9 @@ class Stepper:
 
     def state(self, path: list[int]) -> dict[str, Any]:
         """Return the run of a path as a JSON object, with the steps enabled in each state."""
-        followed = self._replay(path)
-        return {
-            "path": path,
-            "choices": followed.choices,
-            "run": build_document(followed.trace, f"{self.calls.loaded.name}, by hand", self.calls.loaded, ahead=0)
-            | {"byHand": True},
-        }
+        replayed, loaded = self._replay(path), self.calls.loaded
+        run = build_document(replayed.trace, f"{loaded.name}, by hand", loaded, ahead=0)
+        return {"path": path, "choices": replayed.choices, "run": run | {"byHand": True}}
 
     def trace(self, path: list[int]) -> str:
         """Return the run of a path as the contents of a trace file."""
@@ -131,6 +116,6 @@ class Stepper:
 def parse_path(body: object) -> list[int]:
     """Return the path in a request's JSON body. Raises UsageError if it has no valid path."""
     path = body.get("path") if isinstance(body, dict) else None
-    if not isinstance(path, list) or len(path) > MAX_PATH_LENGTH or not all(type(place) is int for place in path):
-        raise UsageError(f"a request brings a path: a list of at most {MAX_PATH_LENGTH} whole numbers")
+    if not isinstance(path, list) or len(path) > MAX_PATH_LENGTH or not all(type(index) is int for index in path):
+        raise UsageError(f"a request needs a path: a list of at most {MAX_PATH_LENGTH} integers")
     return path

@@ -35,10 +35,10 @@ class StepServer(ThreadingHTTPServer):
 
     daemon_threads = True
 
-    def __init__(self, stepping: Stepper, port: int = 0) -> None:
+    def __init__(self, stepper: Stepper, port: int = 0) -> None:
         """Listen on `port`, or on any free port if it is 0. Raises OSError if the port is in use."""
         super().__init__((LOOPBACK, port), Handler)
-        self.stepper = stepping
+        self.stepper = stepper
         self.token = secrets.token_urlsafe(24)
         self.model_lock = threading.Lock()
 
@@ -67,10 +67,10 @@ class Handler(BaseHTTPRequestHandler):
         token = parse_qs(parts.query).get("token", [""])[0]
         if not self._authorise(token):
             return
-        if parts.path != "/":
+        if parts.path == "/":
+            self._respond_with("text/html; charset=utf-8", self.server.stepper.page)
+        else:
             self._send(HTTPStatus.NOT_FOUND, "there is only one page\n")
-            return
-        self._respond_with("text/html; charset=utf-8", self.server.stepper.page)
 
     def do_POST(self) -> None:
         """Serve the run of the posted path, as viewer JSON, a trace file or a scenario."""
@@ -85,17 +85,17 @@ class Handler(BaseHTTPRequestHandler):
         except (ValueError, RecursionError):
             self._send(HTTPStatus.BAD_REQUEST, "a request is JSON\n")
             return
-        stepping = self.server.stepper
+        stepper = self.server.stepper
         routes: dict[str, tuple[str, Callable[[list[int]], str]]] = {
-            "/run": ("application/json", lambda path: json.dumps(stepping.state(path))),
-            "/trace": ("application/json", stepping.trace),
-            "/scenario": ("text/plain; charset=utf-8", stepping.scenario_text),
+            "/run": ("application/json", lambda path: json.dumps(stepper.state(path))),
+            "/trace": ("application/json", stepper.trace),
+            "/scenario": ("text/plain; charset=utf-8", stepper.scenario_text),
         }
         if self.path not in routes:
             self._send(HTTPStatus.NOT_FOUND, "there is /run, /trace and /scenario\n")
             return
-        kind, answer = routes[self.path]
-        self._respond_with(kind, lambda: answer(parse_path(body)))
+        kind, handler = routes[self.path]
+        self._respond_with(kind, lambda: handler(parse_path(body)))
 
     def log_message(self, format: str, *arguments: object) -> None:
         """Log nothing, because request URLs contain the token."""

@@ -1,9 +1,7 @@
-"""The HTML report of a log audit: verdict, violations with playable runs, costs and inputs. Text from logs is
-escaped."""
+"""The HTML report of a log audit: verdict, violations with playable runs, costs and inputs. Log text is escaped."""
 
 from __future__ import annotations
 
-import html
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
@@ -13,12 +11,11 @@ from precede.checker.audit.execution_audit import AuditOutcome
 from precede.checker.audit.tables import shorten
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
-from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import INCOMPLETE, VIOLATED
 from precede.checker.support.progress import counted
 from precede.models.catalog import CATALOG
 from .document import build_document
-from .html_builder import STYLES, bundle_script, csp_hash, embed_json, read_asset, render_html
+from .html_builder import STYLES, build_policy, bundle_script, embed_json, escape_html, read_asset, render_html
 
 MAX_LISTED = 100
 """The maximum number of executions, logs and problems listed on a page."""
@@ -33,16 +30,13 @@ def render_audit_page(audited: AuditOutcome) -> str:
         traces = [parse_trace(json.loads(text)) for text in audited.traces.get(execution["execution"], ())]
         details += list(_render_execution(execution, traces, runs))
     documents = [build_document(run, run.violation.explanation if run.violation else "", ahead=0) for run in runs]
-    rows = [list(map(_escape, report.format_summary_row(execution))) for execution in executions]
+    rows = [list(map(escape_html, report.format_summary_row(execution))) for execution in executions]
     cut = [f"The first {MAX_LISTED} of {audited.executions:,} executions."] if audited.executions > MAX_LISTED else []
-    mood = {VIOLATED: "violated", INCOMPLETE: "incomplete"}.get(audited.exit_code, "holds")
+    verdict = {VIOLATED: "violated", INCOMPLETE: "incomplete"}.get(audited.exit_code, "holds")
     script, style = bundle_script("audit.js") if runs else "", "".join(map(read_asset, (*STYLES, "audit.css")))
-    policy = (
-        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data: blob:; "
-        "base-uri 'none'; form-action 'none'"
-    )
-    return render_html(f"precede audit: {mood}", policy, style, [
-        f'<div class="audit"><section class="card audit-{mood}"><h1>{_escape(report.format_headline(audited))}</h1>',
+    policy, headline = build_policy(script, style, "img-src data: blob:"), escape_html(report.format_headline(audited))
+    return render_html(f"precede audit: {verdict}", policy, style, [
+        f'<div class="audit"><section class="card audit-{verdict}"><h1>{headline}</h1>',
         _render_paragraphs(f"incomplete: {doubt}" for doubt in report.further_doubts(audited)[:MAX_LISTED]),
         _render_table(report.COLUMNS, rows),
         _render_paragraphs(cut),
@@ -57,8 +51,8 @@ def render_audit_page(audited: AuditOutcome) -> str:
 
 
 def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace]) -> Iterator[str]:
-    """Yield the HTML card of one execution, and append the traces that it links to to `runs`."""
-    yield f'<section class="card"><h2>Execution {_escape(execution["execution"])}</h2>'
+    """Yield the HTML card of one execution, and append its linked traces to `runs`."""
+    yield f'<section class="card"><h2>Execution {escape_html(execution["execution"])}</h2>'
     yield _render_paragraphs([*report.format_findings(execution), *report.format_remarks(execution, MAX_LISTED)])
     by_delivery = {
         (trace.names.message(found.message), trace.names.place(found.process)): trace
@@ -74,25 +68,20 @@ def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: 
         delay = "for ever" if one["held_events"] is None else counted(one["held_events"], "event")
         delay += "" if one["held_time"] is None else f", {one['held_time']:g} in the log's time"
         late, where = one["late"] or "a message that is never delivered", f"{one['early_file']}:{one['early_line']}"
-        rows.append([*map(_escape, (one["early"], one["process"], late, where, delay)), link])
+        rows.append([*map(escape_html, (one["early"], one["process"], late, where, delay)), link])
     if rows:
         total = execution["early_deliveries"]
         yield f"<h3>Violations{f': the first {len(rows)} of {total:,}; --out keeps more' * (total > len(rows))}</h3>"
         yield _render_table(("message", "delivered at", "before", "in the log", "should have waited", "run"), rows)
-    costs = [
-        [
-            _escape(f"{name}: {CATALOG[name].title}"),
-            f"{cost['bytes_mean']:.1f}",
-            *(f"{cost[n]:,}" for n in ("bytes_most", "bytes_total", "held")),
-        ]
-        for name, cost in execution["control_information"].items()
-        if cost
-    ]
+    costs = []
+    for name, cost in execution["control_information"].items():
+        if cost:
+            counts = (f"{cost[field]:,}" for field in ("bytes_most", "bytes_total", "held"))
+            costs.append([escape_html(f"{name}: {CATALOG[name].title}"), f"{cost['bytes_mean']:.1f}", *counts])
     if costs:
         yield "<h3>What each algorithm would have cost on this traffic</h3>"
-        yield _render_table(
-            ("algorithm", "bytes a copy", "largest copy", "bytes in all", "deliveries held back"), costs
-        )
+        columns = "algorithm", "bytes a copy", "largest copy", "bytes in all", "deliveries held back"
+        yield _render_table(columns, costs)
     yield "</section>"
 
 
@@ -104,8 +93,4 @@ def _render_table(head: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
 
 
 def _render_paragraphs(lines: Iterable[str]) -> str:
-    return "".join(f"<p{' class=audit-detail' * line.startswith(' ')}>{_escape(line)}</p>" for line in lines)
-
-
-def _escape(text: str) -> str:
-    return html.escape(printable(text))
+    return "".join(f"<p{' class=audit-detail' * line.startswith(' ')}>{escape_html(line)}</p>" for line in lines)

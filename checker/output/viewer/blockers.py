@@ -65,9 +65,7 @@ def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) 
         changed = _map_ints(state, adjust) if gaps and not hasattr(state, "_fields") else watched_state
         if hasattr(state, "_fields"):  # copy only the fields that change: most states have a large one that does not
             names = {str(blocker.stored[0]) for blocker in gaps if blocker.stored}
-            changed = changed._replace(
-                **{name: _map_ints(getattr(state, name), adjust, path=(name,)) for name in names}
-            )
+            changed = changed._replace(**{n: _map_ints(getattr(state, n), adjust, path=(n,)) for n in names})
         log.clear()
         return _accepts(model, changed, watched)
 

@@ -1,5 +1,4 @@
-"""Show two runs side by side in the viewer: one schedule under two algorithms, and the steps where they first
-differ."""
+"""Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ."""
 
 from __future__ import annotations
 
@@ -59,12 +58,8 @@ def build_view(
         with suppress(PrecedeError):  # the usual algorithm may not allow these bounds
             usual = load_trace_model(trace if is_ablated else replace(trace, readings={}))
             name = "the whole algorithm" if is_ablated else "the usual reading"
-            document = side_by_side(
-                Side("the changed algorithm" if is_ablated else "this reading", trace),
-                rerun(trace, usual, name),
-                ahead,
-                size,
-            )
+            changed = Side("the changed algorithm" if is_ablated else "this reading", trace)
+            document = side_by_side(changed, rerun(trace, usual, name), ahead, size)
             document["beside"]["shown"] = False
             return document | {"called": called or document["called"]}
     return build_document(trace, called, model, ahead, size)
@@ -110,11 +105,8 @@ def side_by_side(
     if len(a.trace.steps) < len(b.trace.steps):
         a, b = b, a
     comparable = _shape(a.trace.initial[0]) == _shape(b.trace.initial[0])
-    firsts = [
-        next(_value_differences(a, b), None) if comparable else None,
-        next(_behaviour_differences(a, b), None),
-        found,
-    ]
+    in_values = next(_value_differences(a, b), None) if comparable else None
+    firsts = [in_values, next(_behaviour_differences(a, b), None), found]
     if b.stop:
         number = len(b.trace.steps) + 1
         label = a.trace.label(a.trace.steps[number - 1])
@@ -146,10 +138,8 @@ def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
     for number, (x, y) in _paired_steps(a, b):
         for p, q in zip(x.packets, y.packets, strict=False):
             if (p.message, p.to) == (q.message, q.to) and not is_same_value(p.control, q.control):
-                yield (
-                    number,
-                    f"They attach different information to {names.message(p.message)} for {names.process(p.to)}.",
-                )
+                copy = f"{names.message(p.message)} for {names.process(p.to)}"
+                yield number, f"They attach different information to {copy}."
         for s, t in zip(x.states, y.states, strict=False):
             if parts := [part for part, _ in diff_values(s.state, t.state)]:
                 yield number, f"The two states of {names.process(s.process)} differ in {', '.join(parts)}."
@@ -212,6 +202,5 @@ def _extract_side(trace: Trace, side: str, name: str) -> Side:
             stop = "its delivery condition does not hold"
             break
     initial = tuple(state[side] for state in trace.initial)
-    return Side(
-        name, replace(trace, title=f"{trace.model}, side by side", initial=initial, steps=tuple(steps)), None, stop
-    )
+    own = replace(trace, title=f"{trace.model}, side by side", initial=initial, steps=tuple(steps))
+    return Side(name, own, None, stop)

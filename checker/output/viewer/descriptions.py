@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass
 
+from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.trace.data import Trace
 from precede.models.catalog import CATALOG
 
@@ -34,8 +35,6 @@ SEMANTIC_DESCRIPTION = (
 
 def describe_property(property: str, model: str) -> str:
     """Describe a built-in property or a paper's claim for a model. Return "" for a user's property."""
-    from precede.checker.core.paper_properties import CLAIMS
-
     known = CATALOG.get(model.partition("@")[0])
     if property == "CausalOrder" and known is not None and known.semantic:
         return SEMANTIC_DESCRIPTION
@@ -68,10 +67,5 @@ def non_default_readings(trace: Trace) -> list[ChosenReading]:
 def apply_names(trace: Trace, text: str) -> str:
     """Replace process and message numbers in a sentence by the trace's names for them."""
     named = {str(p): own for p, own in enumerate(trace.names.processes, 1)}
-
-    def rename(found: re.Match[str]) -> str:
-        return named.get(found[1] or found[2], found[0])
-
-    return re.sub(
-        r"process (\d+)\b|(?:(?<= to )|(?<= at )|(?<= reach ))(\d+)\b(?![.,]\d)", rename, trace.names.reworded(text)
-    )
+    process_number = r"process (\d+)\b|(?:(?<= to )|(?<= at )|(?<= reach ))(\d+)\b(?![.,]\d)"
+    return re.sub(process_number, lambda found: named.get(found[1] or found[2], found[0]), trace.names.reworded(text))

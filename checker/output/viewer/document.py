@@ -6,7 +6,7 @@ are numbered from 1, as in a trace.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -48,9 +48,7 @@ def build_document(
     trace = _locate_violation(trace, replayed)
     document = _common_fields(trace, called, pool) | _replayed_fields(trace, replayed, pool)
     if trace.violation is not None:
-        document["violation"]["reasons"] = [
-            apply_names(trace, reason) for reason in _minimality_reasons(trace, replayed)
-        ]
+        document["violation"]["reasons"] = [apply_names(trace, why) for why in _minimality_reasons(trace, replayed)]
     if ahead and (trace.program is None or model is not None):  # a recorded program cannot take other steps
         document["graph"] = build_neighbourhood(trace, replayed, ahead, size - len(embed_json(document)))
     return document
@@ -90,20 +88,13 @@ def _recorded_fields(trace: Trace, pool: Pool) -> Document:
     violated = [trace.violation.property] if trace.violation else []
     ordered = causal_order_by_step(trace) if violated == ["CausalOrder"] else []
     packets = {packet.number: pool.add_packet(packet) for step in trace.steps for packet in step.packets}
-    states = [
-        {"truths": [ordered[i] if ordered else None], "others": [], "items": {}} for i in range(len(trace.steps) + 1)
-    ]
-    steps = [
-        {
-            "move": pool.add_move(step, packets.get(step.taken or 0)),
-            "pending": pool.add_pending(
-                [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting], step.held
-            ),
-            "taken": step.taken,
-            **state,
-        }
-        for step, state in zip(trace.steps, states[1:], strict=True)
-    ]
+    truths: Sequence[bool | None] = ordered or [None] * (len(trace.steps) + 1)
+    states = [{"truths": [truth], "others": [], "items": {}} for truth in truths]
+    steps = []
+    for step, state in zip(trace.steps, states[1:], strict=True):
+        move = pool.add_move(step, packets.get(step.taken or 0))
+        waits = [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting]
+        steps.append({"move": move, "pending": pool.add_pending(waits, step.held), "taken": step.taken, **state})
     properties = [{"name": p, "meaning": describe_property(p, trace.model)} for p in violated]
     return {"atStart": states[0], "steps": steps, "properties": properties, "packetItems": {}, "pseudoCode": {}}
 
@@ -121,30 +112,26 @@ def _replayed_fields(trace: Trace, replayed: Replay, pool: Pool) -> Document:
     for (number, process), items in replayed.state_items.items():
         states[number]["items"][process] = indices(items)
     model = replayed.recorder.calls.loaded.name.partition("@")[0]
-    whose, statements = find_pseudo_code(model)
+    owner, statements = find_pseudo_code(model)
+    steps = zip(trace.steps, replayed.moves, replayed.pending, states[1:], strict=True)
     return {
         "notExecuted": None,
         "atStart": states[0],
-        "steps": [
-            {"move": move, "pending": pending, "taken": step.taken, **state}
-            for step, move, pending, state in zip(
-                trace.steps, replayed.moves, replayed.pending, states[1:], strict=True
-            )
-        ],
+        "steps": [{"move": move, "pending": waits, "taken": step.taken, **state} for step, move, waits, state in steps],
         "properties": [{"name": p, "meaning": describe_property(p, trace.model)} for p in replayed.properties],
         "packetItems": {number: indices(items) for number, items in replayed.packet_items.items()},
         "pseudoCode": statements,
-        "variantOf": None if whose == model else whose,
+        "variantOf": None if owner == model else owner,
     }
 
 
 def _locate_violation(trace: Trace, replayed: Replay) -> Trace:
     """Add the violation's process and messages to the trace. TLC and Z3 report only the property."""
-    if replayed.witness is None or trace.violation is None:
+    if replayed.counterexample is None or trace.violation is None:
         return trace
-    found, old = replayed.witness, trace.violation
-    said = f"{old.explanation}: {found.explanation}" if old.explanation else found.explanation
-    violation = replace(old, explanation=said, process=found.process, message=found.message, before=found.before)
+    found, old = replayed.counterexample, trace.violation
+    text = f"{old.explanation}: {found.explanation}" if old.explanation else found.explanation
+    violation = replace(old, explanation=text, process=found.process, message=found.message, before=found.before)
     return replace(trace, violation=violation)
 
 
@@ -153,14 +140,11 @@ def _minimality_reasons(trace: Trace, replayed: Replay) -> Iterator[str]:
     last = trace.violated_after
     if trace.violation is None or trace.violation.property != "Minimality" or not last:
         return
-    places = [
-        (f"in the state of process {p}", replayed.state_items.get((last, p), ()))
-        for p in trace.steps[last - 1].processes
-    ]
-    places += [
-        (f"on the copy of {format_message_or_signal(p.message)} to {p.to}", replayed.packet_items.get(p.number, ()))
-        for p in trace.steps[last - 1].packets
-    ]
+    step = trace.steps[last - 1]
+    places = [(f"in the state of process {p}", replayed.state_items.get((last, p), ())) for p in step.processes]
+    for packet in step.packets:
+        where = f"on the copy of {format_message_or_signal(packet.message)} to {packet.to}"
+        places.append((where, replayed.packet_items.get(packet.number, ())))
     for where, items in places:
         for item in items:
             if item.status in ("redundant", "missing"):
@@ -169,8 +153,7 @@ def _minimality_reasons(trace: Trace, replayed: Replay) -> Iterator[str]:
 
 
 def _violation_marker(trace: Trace) -> list[int] | None:
-    """Return the [step, process] to highlight: the premature delivery for CausalOrder, and otherwise the point that the
-    diagram marks."""
+    """Return the [step, process] to highlight: the early delivery for CausalOrder, else the diagram's own mark."""
     violation = trace.violation
     if violation is not None and violation.property == "CausalOrder" and violation.message and violation.process:
         for i, step in enumerate(trace.steps, 1):

@@ -1,7 +1,7 @@
-"""The index page of a gallery of runs: featured runs first, then chapters by paper and by kind of failure.
+"""The gallery of runs: an index page with featured runs first, then chapters by paper and by kind of failure.
 
-Each run has a card with an SVG thumbnail. The index is plain HTML that works without scripts. app/gallery.js adds a
-search box and grouping by failure.
+Each run has a card with an SVG thumbnail. The index is plain HTML that works without scripts; app/gallery.js adds a
+search box and grouping by failure. The counterexamples shipped with precede get their captions from the registry.
 """
 
 from __future__ import annotations
@@ -10,17 +10,22 @@ import html
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from importlib import resources
+from pathlib import Path
 from urllib.parse import quote
 
 from precede.checker.core.diagram.layout import Arrow, find_arrows
 from precede.checker.core.diagram.style import role_of, violation_position
+from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.lifetimes import hold_intervals
 from precede.checker.core.trace.text import pluralize
 from precede.checker.core.trace.values import printable
+from precede.checker.papers.loader import load_registry
+from precede.checker.papers.rows import RegistryRow
 from precede.models.catalog import CATALOG
 from .descriptions import non_default_readings
-from .html_builder import render_index_page
+from .html_builder import escape_html, render_index_page
 
 WIDTH, HEIGHT, LEFT, TOP = 320, 140, 24, 24
 MAX_STEPS_SHOWN, MAX_LABELLED = 40, 8
@@ -43,7 +48,7 @@ def render_thumbnail(trace: Trace) -> str:
         for i, step in enumerate(trace.steps)
         if step.kind == "crash" and step.process
     ]
-    parts += map(picture.render_arrow, picture.flights)
+    parts += map(picture.render_arrow, picture.arrows)
     parts += [
         f'<rect x="{picture.x(i) - 4}" y="{picture.y(at) - 4}" width="8" height="8" class="{picture.colour(m, at)}"/>'
         for i, step in enumerate(trace.steps[picture.first :], picture.first)
@@ -56,10 +61,12 @@ def render_thumbnail(trace: Trace) -> str:
 
 
 class _Thumbnail:
+    """The coordinates, colours and arrows of one thumbnail."""
+
     def __init__(self, trace: Trace) -> None:
         self.trace = trace
         self.first = max(0, len(trace.steps) - MAX_STEPS_SHOWN)
-        self.flights = [flight for flight in find_arrows(trace) if flight.sent >= self.first]
+        self.arrows = [arrow for arrow in find_arrows(trace) if arrow.sent >= self.first]
 
     def x(self, step: float) -> int:
         return round(LEFT + (step - self.first + 0.4) * (WIDTH - LEFT - 6) / (len(self.trace.steps) - self.first + 0.4))
@@ -70,19 +77,19 @@ class _Thumbnail:
     def colour(self, message: tuple[int, int] | None, to: int) -> str:
         return f"ink-{COLOUR_CLASSES[role_of(self.trace, message, to).id]}"
 
-    def render_arrow(self, flight: Arrow) -> str:
-        end = next(step for step in (flight.received, flight.lost, len(self.trace.steps)) if step is not None)
-        x1, y1, y2 = self.x(flight.sent), self.y(flight.sender), self.y(flight.to)
-        x2 = self.x(end if flight.waits_after is None else flight.waits_after + 0.5)
+    def render_arrow(self, arrow: Arrow) -> str:
+        end = next(step for step in (arrow.received, arrow.lost, len(self.trace.steps)) if step is not None)
+        x1, y1, y2 = self.x(arrow.sent), self.y(arrow.sender), self.y(arrow.to)
+        x2 = self.x(end if arrow.waits_after is None else arrow.waits_after + 0.5)
         way = f"Q{(x1 + x2) // 2} {y1 - 36} " if y1 == y2 else "L"
-        kind = "left" if flight.is_in_transit or flight.lost is not None else "way"
+        kind = "left" if arrow.is_in_transit or arrow.lost is not None else "way"
         parts = f'<path d="M{x1} {y1}{way}{x2} {y2}" class="{kind}"/><circle cx="{x1}" cy="{y1}" r="4"/>'
-        if flight.waits:
+        if arrow.waits:
             parts += f'<path d="M{x2} {y2}H{self.x(end)}" class="waits"/>'
-        ink, step = self.colour(flight.message, flight.to), self.trace.steps[flight.sent]
-        if step.is_send and step.id == flight.message and (len(self.flights) <= MAX_LABELLED or ink != "ink-plain"):
-            name = html.escape(printable(self.trace.names.message(flight.message))[:12])
-            y = y1 + 19 if flight.sender == self.trace.bounds.processes else y1 - 9
+        ink, step = self.colour(arrow.message, arrow.to), self.trace.steps[arrow.sent]
+        if step.is_send and step.id == arrow.message and (len(self.arrows) <= MAX_LABELLED or ink != "ink-plain"):
+            name = html.escape(printable(self.trace.names.message(arrow.message))[:12])
+            y = y1 + 19 if arrow.sender == self.trace.bounds.processes else y1 - 9
             parts += f'<text x="{x1}" y="{y}" text-anchor="middle">{name}</text>'
         return f'<g class="{ink}">{parts}</g>'
 
@@ -142,16 +149,15 @@ class Exhibit:
 def render_gallery(exhibits: Iterable[Exhibit], title: str) -> str:
     """Return the HTML of the gallery's index page."""
     runs = list(exhibits)
-    chosen = "".join(_render_card(run, run.headline) for run in runs if run.headline)
+    featured = "".join(_render_card(run, run.headline) for run in runs if run.headline)
+    start = f'<section class="chosen"><h2>Start with these</h2><div class="cards">{featured}</div></section>'
     body = [
-        f'<header><h1>{_escape(title)}</h1><p class="muted">{LEGEND}</p>',
+        f'<header><h1>{escape_html(title)}</h1><p class="muted">{LEGEND}</p>',
         '<p class="tools" hidden><input type="search" aria-label="Search" placeholder="Search: author, step, word">',
         '<button data-by="paper" aria-pressed="true">by paper</button>',
         '<button data-by="failure" aria-pressed="false">by what goes wrong</button>',
         '<span role="status"></span></p></header><main>',
-        f'<section class="chosen"><h2>Start with these</h2><div class="cards">{chosen}</div></section>'
-        if chosen
-        else "",
+        start if featured else "",
         '<h2 id="all">Chapters</h2><div class="chapters">',
         *_render_chapters(runs),
         "</div></main>",
@@ -170,7 +176,7 @@ def _group_by(runs: Sequence[Exhibit], key: Callable[[Exhibit], str]) -> list[tu
 def _render_chapters(runs: Sequence[Exhibit]) -> Iterator[str]:
     for paper, chapter in _group_by(sorted(runs, key=lambda run: len(run.trace.steps)), lambda run: run.paper):
         yield f"<details{' open' if len(runs) <= MAX_UNFOLDED else ''}>"
-        yield f"<summary>{_escape(paper)} <span>{pluralize(len(chapter), 'run')}</span></summary>"
+        yield f"<summary>{escape_html(paper)} <span>{pluralize(len(chapter), 'run')}</span></summary>"
         for failure, section in _group_by(chapter, lambda run: run.failure):
             yield f'<h3>{failure}</h3><div class="cards">{"".join(map(_render_card, section))}</div>'
         yield "</details>"
@@ -182,15 +188,64 @@ def _render_card(run: Exhibit, headline: str = "") -> str:
     title = headline or run.shows or readings or run.name
     more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
     more.append(f"{trace.title} ({trace.model}). Run {run.name}.")
-    anchor = "" if headline else f' id="{_escape(run.name)}"'
+    anchor = "" if headline else f' id="{escape_html(run.name)}"'
+    paper, link = escape_html(run.paper), quote(run.page, errors="surrogateescape")
     return (
-        f'<article{anchor} data-paper="{_escape(run.paper)}" data-failure="{run.failure}">'
-        f'<a href="{quote(run.page, errors="surrogateescape")}">{render_thumbnail(trace)}<b>{_escape(title)}</b></a>'
-        f'<p class="muted">Algorithm: {_escape(run.paper)}. {run.failure}; {pluralize(len(trace.steps), "step")}.</p>'
-        f"<details><summary>Why</summary>{''.join(f'<p>{_escape(text)}</p>' for text in more if text)}</details>"
+        f'<article{anchor} data-paper="{paper}" data-failure="{run.failure}">'
+        f'<a href="{link}">{render_thumbnail(trace)}<b>{escape_html(title)}</b></a>'
+        f'<p class="muted">Algorithm: {paper}. {run.failure}; {pluralize(len(trace.steps), "step")}.</p>'
+        f"<details><summary>Why</summary>{''.join(f'<p>{escape_html(text)}</p>' for text in more if text)}</details>"
         "</article>\n"
     )
 
 
-def _escape(text: str) -> str:
-    return html.escape(printable(text))
+FOLDERS = (("precede.proofs", "refutations"), ("precede.checker.papers", "counterexamples"))
+FEATURED = {
+    "BSS-5b": "Checking only the sender's counter lets an answer overtake its question",
+    "RST-1b": "The receiver of a multicast must count the other copies too",
+    "X-7b-rst": "A multicast cannot be replaced by several unicasts",
+    "X-6b-ks": "A process that blocks on a waiting message waits for ever",
+    "BSS-2b": "A vector clock that also ticks at deliveries counts a message that nobody sent",
+    "KS-2a": "With one wrong index in RCV(4), the log keeps information that is not needed",
+    "C-KS-V2": "Merging a message's information before its delivery breaks the order",
+    "GK-2a-unordered": "Without FIFO channels, a count does not tell which messages were delivered",
+    "X-10b-ks": "A process that restarts with its counters at 0 breaks the order",
+    "X-9a-sa": "Extra messages keep the matrix small, and can delay a delivery",
+}
+"""The runs that the gallery shows first, with their headlines."""
+
+
+def bundled_exhibits() -> list[Exhibit]:
+    """Return an exhibit for each shipped trace, the featured ones first."""
+    files = {file.stem: file for file in bundled_trace_files()}
+    return [_make_exhibit(name, files[name]) for name in dict.fromkeys([*FEATURED, *files]) if name in files]
+
+
+def _make_exhibit(name: str, file: Path) -> Exhibit:
+    row = find_registry_row(name)
+    shows, why, about = (_caption(row), row.why, row.about) if row else ("", "", "")
+    return Exhibit(name, read_trace(file), shows, why, f"{name}.html", FEATURED.get(name, ""), about)
+
+
+def _caption(row: RegistryRow) -> str:
+    """Return the caption of a row's run. If the row is not refuted, the run changes one of its assumptions."""
+    if row.verdict != "refuted":
+        return f"Fails only under another assumption or reading: {row.statement}"
+    caption = f"{row.question} An answer that fails: {row.statement}" if row.question else f"Refuted: {row.statement}"
+    return f"{caption} ({row.sense})" if row.sense else caption
+
+
+def bundled_trace_files() -> list[Path]:
+    """Return the shipped trace files, sorted by name. If two have the same name, the first folder wins."""
+    found: dict[str, Path] = {}
+    for package, folder in FOLDERS:
+        for file in Path(str(resources.files(package).joinpath(folder))).glob("*.json"):
+            found.setdefault(file.stem, file)
+    return [found[name] for name in sorted(found)]
+
+
+def find_registry_row(name: str) -> RegistryRow | None:
+    """Return the registry row for a trace name: the one with the longest id that equals the name, or that begins or
+    ends it (RST-1b for "C-B-1-RST-1b")."""
+    rows = [r for r in load_registry() if name == r.id or name.startswith(f"{r.id}-") or name.endswith(f"-{r.id}")]
+    return max(rows, key=lambda row: len(row.id), default=None)

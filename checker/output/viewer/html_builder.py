@@ -15,6 +15,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from importlib.resources import files
 from typing import Any
 
+from precede.checker.core.trace.values import printable
+
 MAIN = "main.js"
 STYLES = ("theme.css", "diagram.css", "page.css")
 _IMPORT = re.compile(r'^import \{([^}]*)\} from "\./([\w.]+)";\n', re.MULTILINE)
@@ -22,14 +24,11 @@ _EXPORT = re.compile(r"^export (?=(?:async function|function|class|const) (\w+))
 
 
 def render_page(
-    documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, asks: str = "'none'"
+    documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, connect: str = "'none'"
 ) -> str:
-    """Return the HTML of the viewer for these documents. `asks` is the policy's connect-src value."""
+    """Return the HTML of the viewer for these documents. `connect` is the policy's connect-src value."""
     script, style = bundle_script(main), "".join(map(read_asset, STYLES))
-    policy = (
-        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data: blob:; "
-        f"connect-src {asks}; base-uri 'none'; form-action 'none'"
-    )
+    policy = build_policy(script, style, f"img-src data: blob:; connect-src {connect}")
     return render_html(title, policy, style, [
         "<noscript>This page steps through a recorded run and needs JavaScript; nothing is loaded from elsewhere. "
         "<code>precede trace show</code> prints the run as text, <code>precede trace draw</code> draws it.</noscript>",
@@ -41,10 +40,7 @@ def render_page(
 def render_index_page(title: str, body: Iterable[str], main: str | None = None) -> str:
     """Return the HTML of an index page. `body` is markup; `main` is its script module, if any."""
     style, script = read_asset("theme.css") + read_asset("gallery.css"), bundle_script(main) if main else ""
-    policy = (
-        f"default-src 'none'; script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'; img-src data:; "
-        "base-uri 'none'; form-action 'none'"
-    )
+    policy = build_policy(script, style, "img-src data:")
     return render_html(title, policy, style, [*body, f"<script>{script}</script>" if script else ""])
 
 
@@ -70,6 +66,17 @@ def render_html(title: str, policy: str, style: str, body: Iterable[str]) -> str
     ])  # fmt: skip
 
 
+def build_policy(script: str, style: str, allowed: str) -> str:
+    """Return a content security policy that allows only this script, this style, and the directives in `allowed`."""
+    hashes = f"script-src '{csp_hash(script)}'; style-src '{csp_hash(style)}'"
+    return f"default-src 'none'; {hashes}; {allowed}; base-uri 'none'; form-action 'none'"
+
+
+def escape_html(text: str) -> str:
+    """Return text from a trace or a log as HTML, without control characters."""
+    return html.escape(printable(text))
+
+
 def embed_json(value: Any) -> str:
     """Return JSON that is safe in a script element: no string in it can close the element."""
     text = json.dumps(value, separators=(",", ":"), ensure_ascii=True)
@@ -80,8 +87,7 @@ def bundle_script(main: str = MAIN) -> str:
     """Return `main` and the modules that it imports as one script, dependencies first."""
     order: list[str] = []
     _sort_dependencies(main, order)
-    parts = [_wrap_module(module) for module in order]
-    return '"use strict";\n(() => {\n' + "\n".join(parts) + "\n})();\n"
+    return '"use strict";\n(() => {\n' + "\n".join(map(_wrap_module, order)) + "\n})();\n"
 
 
 def _sort_dependencies(module: str, order: list[str]) -> None:

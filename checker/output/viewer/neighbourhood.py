@@ -55,9 +55,8 @@ def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) 
     """
     graph = _Graph(trace, replayed)
     recorded = [graph.add_node(run) for run in replayed.states]
-    graph.explore(
-        recorded, len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps)), graph.pool.size + size
-    )
+    max_nodes = len(graph.nodes) + states * SHORT_RUN // max(SHORT_RUN, len(trace.steps))
+    graph.explore(recorded, max_nodes, graph.pool.size + size)
     nodes = [
         [node.pending, node.violations, outlook, *([] if node.edges is None else [node.edges])]
         for node, outlook in zip(graph.nodes, graph.outlooks(), strict=True)
@@ -71,6 +70,8 @@ def build_neighbourhood(trace: Trace, replayed: Replay, states: int, size: int) 
 
 
 class _Graph:
+    """The graph of global states while it is being explored."""
+
     def __init__(self, trace: Trace, replayed: Replay) -> None:
         self.trace, self.replayed, self.pool = trace, replayed, replayed.recorder.pool
         self.all_sends = offers_all_sends(trace)
@@ -85,11 +86,8 @@ class _Graph:
         """Return the number of the state that `run` has reached, adding a node if it is new."""
         key = run.global_state(), run.deliveries if "TotalOrder" in self.properties else None
         if key not in self._numbers:
-            broken = [
-                self._store_violation(p, explain_violation(run, p, ()))
-                for p in self.properties
-                if self._is_violated(run, p)
-            ]
+            violated = (p for p in self.properties if self._is_violated(run, p))
+            broken = [self._store_violation(p, explain_violation(run, p, ())) for p in violated]
             self.nodes.append(_Node(run, self.replayed.recorder.record_pending(run), broken))
             self._bytes += _json_size([self.nodes[-1].pending, broken, UNKNOWN])
             self._numbers[key] = len(self.nodes) - 1
@@ -125,11 +123,8 @@ class _Graph:
                 taken = after.take(event)
             except ImpossibleStep:
                 continue
-            edge = (
-                self.replayed.recorder.record_move(taken, run.locals),
-                self.add_node(after),
-                *self._step_violations(run, after, taken),
-            )
+            move = self.replayed.recorder.record_move(taken, run.locals)
+            edge = move, self.add_node(after), *self._step_violations(run, after, taken)
             yield NEW_SEND_COST if isinstance(event, SendEvent) and event not in scripted else 1, edge
 
     def _step_violations(self, before: Run, after: Run, taken: StepTaken) -> Iterator[int]:
@@ -139,18 +134,16 @@ class _Graph:
         if claim is not None and holds_at_end(claim, after, before.locals, taken) is False:
             yield self._store_violation(claim.name, explain_violation(after, claim.name, (taken.event,)))
 
-    def _store_violation(self, property: str, witness: Counterexample) -> int:
-        explanation = apply_names(self.trace, witness.explanation)
-        return self.pool.intern(violation_record(property, witness) | {"explanation": explanation})
+    def _store_violation(self, property: str, counterexample: Counterexample) -> int:
+        explanation = apply_names(self.trace, counterexample.explanation)
+        return self.pool.intern(violation_record(property, counterexample) | {"explanation": explanation})
 
     def _is_violated(self, run: Run, property: str) -> bool:
         if property != "Minimality":
             return bool(is_violated_in_state(run, property))
         known = self._inexact  # states and packets recur in many global states
         transits = [t for t in run.in_transit.values() if isinstance(t.packet, Packet) and t.packet.to not in run.down]
-        known.update(
-            {local.key: state_violates_minimality(run, p) for p, local in run.locals.items() if local.key not in known}
-        )
+        known.update({s.key: state_violates_minimality(run, p) for p, s in run.locals.items() if s.key not in known})
         known.update({t.key: packet_violates_minimality(run, t) for t in transits if t.key not in known})
         return any(known[local.key] for local in run.locals.values()) or any(known[t.key] for t in transits)
 

@@ -1,18 +1,20 @@
-"""Display traces and results in a Jupyter notebook. The viewer runs in a sandboxed iframe, isolated from the
-notebook."""
+"""Display traces and results in a Jupyter notebook. The viewer runs in a sandboxed iframe."""
 
 from __future__ import annotations
 
 import html
 
+from precede.checker.core.loading import load_model
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.report import shortest_violation
 from precede.checker.core.result import Result
+from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import PrecedeError
 from precede.models.catalog import CATALOG
 from .comparison import build_view
-from .html_builder import render_page
+from .html_builder import escape_html, render_page
 
 HEIGHT = 900
 """The height of the iframe in pixels. The viewer scrolls inside it."""
@@ -23,19 +25,23 @@ _CELL = 'style="text-align:left;padding:2px 12px 2px 0"'
 
 def trace_html(trace: Trace) -> str:
     """Return an iframe that shows the viewer for a trace."""
-    return _iframe(render_page([build_view(trace, ahead=MAX_BRANCH_STATES)], printable(trace.title or trace.model)))
+    page = render_page([build_view(trace, ahead=MAX_BRANCH_STATES)], printable(trace.title or trace.model))
+    return (
+        f'<iframe srcdoc="{html.escape(page)}" sandbox="allow-scripts allow-downloads allow-modals" width="100%" '
+        f'height="{HEIGHT}" style="border:0" title="a recorded run"></iframe>'
+    )
 
 
 def result_html(result: Result) -> str:
     """Return a table of verdicts, followed by the counterexample if the result suffices to replay it."""
     rows = "".join(
-        f"<tr><th {_CELL}>{_escape(p.name)}</th><td {_CELL}>{_escape(p.verdict)}</td>"
-        f"<td {_CELL}>{_escape(p.witness.explanation if p.witness else p.note)}</td></tr>"
+        f"<tr><th {_CELL}>{escape_html(p.name)}</th><td {_CELL}>{escape_html(p.verdict)}</td>"
+        f"<td {_CELL}>{escape_html(p.witness.explanation if p.witness else p.note)}</td></tr>"
         for p in result.properties
     )
-    head = f"<b>{_escape(result.model)}</b>: {_escape(result.verdict)}"
+    head = f"<b>{escape_html(result.model)}</b>: {escape_html(result.verdict)}"
     if not result.complete:
-        head += f", {_escape(result.stopped or 'incomplete')}"
+        head += f", {escape_html(result.stopped or 'incomplete')}"
     trace = _counterexample(result)
     return f"<p>{head}</p><table>{rows}</table>{'' if trace is None else trace_html(trace)}"
 
@@ -43,10 +49,6 @@ def result_html(result: Result) -> str:
 def _counterexample(result: Result) -> Trace | None:
     """Return the trace of the first violation, or None. A result stores no parameters, code or scenario, so this works
     only for a built-in model without parameters and without a scenario."""
-    from precede.checker.core.loading import load_model
-    from precede.checker.core.model_calls import ModelCalls
-    from precede.checker.core.trace import record_trace
-
     worst = shortest_violation(result)
     own = CATALOG.get(result.model)
     if worst is None or worst.witness is None or own is None or own.parameters() or result.scenario is not None:
@@ -57,14 +59,3 @@ def _counterexample(result: Result) -> Trace | None:
         return record_trace(calls, result.bounds, worst.witness.schedule, property=worst.name, witness=worst.witness)
     except PrecedeError:
         return None
-
-
-def _iframe(text: str) -> str:
-    return (
-        f'<iframe srcdoc="{html.escape(text)}" sandbox="allow-scripts allow-downloads allow-modals" width="100%" '
-        f'height="{HEIGHT}" style="border:0" title="a recorded run"></iframe>'
-    )
-
-
-def _escape(text: str) -> str:
-    return html.escape(printable(text))

@@ -21,8 +21,7 @@ from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
 from precede.checker.core.trace.recorder import record_step
 from precede.models import State
 from .blockers import find_blockers
-from .statements import statement_texts
-from .traced_calls import ExecutedLabel, TracedCalls
+from .statements import ExecutedLabel, TracedCalls, statement_texts
 
 MAX_EXPLAINED_WAITS = 3000
 """The maximum number of distinct waits for which the blocking values are searched."""
@@ -47,10 +46,8 @@ class Pool:
 
     def add_packet(self, packet: TracePacket) -> int:
         """Store a packet as [message, sender, to, control, units, bytes] and return its index."""
-        control = self.intern(packet.control)
-        return self.intern(
-            [_optional_name(packet.message), packet.sender, packet.to, control, packet.units, packet.bytes]
-        )
+        message, control = _optional_name(packet.message), self.intern(packet.control)
+        return self.intern([message, packet.sender, packet.to, control, packet.units, packet.bytes])
 
     def add_move(
         self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None
@@ -71,9 +68,9 @@ class Pool:
             "met": [i for i, packet in enumerate(step.packets) if packet.met] or None,
             "after": after,
         }
-        given = self.intern({key: value for key, value in action.items() if value is not None})
+        index = self.intern({key: value for key, value in action.items() if value is not None})
         states = [[new.process, self.intern(new.state)] for new in step.states]
-        return self.intern([given, taken, [self.add_packet(p) for p in step.packets], states, self.intern(list(ran))])
+        return self.intern([index, taken, [self.add_packet(p) for p in step.packets], states, self.intern(list(ran))])
 
     def add_wait(self, packet: int, ran: Sequence[int] = (), blocked_by: Sequence[Any] = ()) -> int:
         """Store a wait as [packet, statements at which it waits, blockers] and return its index."""
@@ -114,16 +111,12 @@ class Recorder:
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
                 self._packets[freeze(transit.packet), transit.message] = self.pool.add_packet(recorded)
             sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None
-            after = (
-                [format_message_id(m) for m in sorted(sent.must_precede())]
-                if sent and self.calls.model.semantic
-                else None
-            )
-            ran = (
-                self._record_exchanges(taken, before)
-                if self.calls.program
-                else self._record_statements(self._executed_statements(taken, before))
-            )
+            is_semantic = self.calls.model.semantic
+            after = [format_message_id(m) for m in sorted(sent.must_precede())] if sent and is_semantic else None
+            if self.calls.program:
+                ran = self._record_exchanges(taken, before)
+            else:
+                ran = self._record_statements(self._executed_statements(taken, before))
             self._moves[key] = self.pool.add_move(step, packet, ran, after)
         return self._moves[key]
 
@@ -139,9 +132,8 @@ class Recorder:
         key = freeze(state), self._packet_index(transit)
         if key not in self._waits:
             ran = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
-            found = (
-                find_blockers(self.calls.model, state, transit.packet) if len(self._waits) < MAX_EXPLAINED_WAITS else []
-            )
+            explain = len(self._waits) < MAX_EXPLAINED_WAITS
+            found = find_blockers(self.calls.model, state, transit.packet) if explain else []
             self._waits[key] = self.pool.add_wait(key[1], self._record_statements(ran), found)
         return self._waits[key]
 
@@ -165,9 +157,8 @@ class Recorder:
         event = taken.event
         if isinstance(event, SendEvent):
             local = before[event.process]
-            message = self.calls.build_message(
-                event.process, local.sent + 1 - local.earlier, event.dests, local.earlier
-            )
+            number = local.sent + 1 - local.earlier
+            message = self.calls.build_message(event.process, number, event.dests, local.earlier)
             ran = self.calls.ran_in_send(local.state, message)
             for transit in taken.transmitted:
                 if transit.number in taken.met:

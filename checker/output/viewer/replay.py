@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 from precede.checker.core.causal_past import MessageId, Sent
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.paper_properties import CLAIMS
 from precede.checker.core.programs import Program
 from precede.checker.core.programs.recording import RecordedProgram
 from precede.checker.core.properties import GLOBAL_PROPERTIES, UserProperty, select_properties
@@ -30,7 +31,7 @@ from precede.models.catalog import CATALOG
 from .enabled import enabled_except_sends
 from .records import Pool, Recorder
 from .required_facts import ExplainedFact, FactExplainer
-from .traced_calls import TracedCalls
+from .statements import TracedCalls
 
 ModelSource = str | Program | LoadedModel | None
 """The model or program that the user names for a trace. None selects a built-in model or the recording."""
@@ -43,7 +44,7 @@ class Replay:
     `moves` and `pending` hold a record per step. `states`, `truths` and `others` start at the initial state and hold
     the system, each property's value (None if unknown), and the enabled steps except sends. `state_items` is keyed by
     (step, process) and `packet_items` by packet number. `claim` is the violated property if it is a paper's claim.
-    `witness` locates the violation if the trace does not.
+    `counterexample` locates the violation if the trace does not.
     """
 
     recorder: Recorder
@@ -56,7 +57,7 @@ class Replay:
     others: list[list[str]] = field(default_factory=list)
     state_items: dict[tuple[int, int], tuple[ExplainedFact, ...]] = field(default_factory=dict)
     packet_items: dict[int, tuple[ExplainedFact, ...]] = field(default_factory=dict)
-    witness: Counterexample | None = None
+    counterexample: Counterexample | None = None
 
 
 @dataclass(frozen=True)
@@ -74,14 +75,14 @@ def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = No
     if model is None and trace.program is not None:
         model = RecordedProgram.of(trace.program)
     if model is None and trace.model.partition("@")[0] not in CATALOG:
-        return ReplayFailure("the run comes from none of precede's own models (name a Python model with --model)")
+        return ReplayFailure("the run is not of a built-in model (name a Python model with --model)")
     try:
         loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
         scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
         run = Run(TracedCalls(loaded, trace.bounds), trace.bounds, scenario)
         return _Replayer(trace, run, pool or Pool()).replay()
     except PrecedeError as error:
-        return ReplayFailure(f"the model could not take this run again: {printable(str(error))}")
+        return ReplayFailure(f"the model could not replay this run: {printable(str(error))}")
 
 
 class _Replayer:
@@ -102,11 +103,7 @@ class _Replayer:
 
     def _violated_claim(self) -> UserProperty | None:
         """Return the violated property if it is a paper's claim."""
-        if self.trace.violation is None:
-            return None
-        from precede.checker.core.paper_properties import CLAIMS
-
-        if self.trace.violation.property not in CLAIMS:
+        if self.trace.violation is None or self.trace.violation.property not in CLAIMS:
             return None
         (claim,) = select_properties([self.trace.violation.property], self.calls.model, self.trace.model)
         return claim if isinstance(claim, UserProperty) else None
@@ -115,15 +112,15 @@ class _Replayer:
         """Take all steps, then compute the details that depend on the whole run."""
         for p, recorded in enumerate(self.trace.initial, 1):
             if not is_same_value(encode(self.run.locals[p].state, classes=self.classes), recorded):
-                return ReplayFailure(f"the model of today starts otherwise at process {p}")
+                return ReplayFailure(f"the current model has another initial state at process {p}")
             self.pasts[0, p] = self.run.locals[p]
         self._record_state(None, dict(self.run.locals))
         last: StepTaken | None = None
         for i, step in enumerate(self.trace.steps):
             before = dict(self.run.locals)
             taken = self.run.apply(step.event)
-            if words := describe_step_difference(step, record_step(self.calls.model, taken, self.classes)):
-                return ReplayFailure(f"the model of today does otherwise in step {i + 1}: {printable(words)}")
+            if difference := describe_step_difference(step, record_step(self.calls.model, taken, self.classes)):
+                return ReplayFailure(f"the current model behaves differently in step {i + 1}: {printable(difference)}")
             self.result.moves.append(self.result.recorder.record_move(taken, before))
             self.result.pending.append(self.result.recorder.record_pending(self.run))
             self.pasts.update({(i + 1, p): self.run.locals[p] for p, _ in taken.states})
@@ -131,31 +128,19 @@ class _Replayer:
             self.violated |= taken.wrong
             self._record_state(taken, before)
             last = taken
-        self.result.witness = self._locate_violation(last)
+        self.result.counterexample = self._locate_violation(last)
         self._explain_facts()
         return self.result
 
     def _locate_violation(self, last: StepTaken | None) -> Counterexample | None:
         """Locate the violation of a built-in property in the final state, if the trace does not."""
         violation = self.trace.violation
-        if last is None or violation is None or violation.message is not None or violation.loop is not None:
-            return None
-        if violation.step is not None:
+        if last is None or violation is None or (violation.message, violation.loop, violation.step) != (None,) * 3:
             return None
         property = violation.property
-        is_built_in = property in DELIVERY_STEP_PROPERTIES or is_violated_in_state(self.run, property) is not None
-        if not is_built_in or not self._is_violated(self.run, last):
-            return None
-        return explain_violation(self.run, property, self.trace.schedule, last)
-
-    def _is_violated(self, run: Run, taken: StepTaken) -> bool:
-        assert self.trace.violation is not None
-        property = self.trace.violation.property
-        return (
-            property in taken.wrong
-            if property in DELIVERY_STEP_PROPERTIES
-            else bool(is_violated_in_state(run, property))
-        )
+        is_per_step = property in DELIVERY_STEP_PROPERTIES
+        is_violated = property in last.wrong if is_per_step else is_violated_in_state(self.run, property)
+        return explain_violation(self.run, property, self.trace.schedule, last) if is_violated else None
 
     def _record_state(self, taken: StepTaken | None, before: dict[int, LocalState]) -> None:
         """Record the current state and its property values. Minimality is computed later from the facts."""
@@ -177,17 +162,17 @@ class _Replayer:
         """Explain each fact in the control information. Skipped for semantic order, which requires none."""
         if self.calls.model.semantic:
             return
-        histories = FactExplainer(self.trace, _all_sent(self.pasts.values()))
+        explainer = FactExplainer(self.trace, _all_sent(self.pasts.values()))
         has_facts = self.calls.has_facts()
         for key, local in self.pasts.items():
             if not local.down:
                 asserted = self.calls.facts_of_state(local.state) if has_facts else None
-                self.result.state_items[key] = histories.explain(asserted, local.past)
+                self.result.state_items[key] = explainer.explain(asserted, local.past)
         for number, transit in self.sent.items():
             if isinstance(transit.packet, Packet) and transit.sent is not None:
                 asserted = self.calls.facts_of_packet(transit.packet) if has_facts else None
                 sent = transit.sent
-                self.result.packet_items[number] = histories.explain(asserted, sent.past, sent, transit.packet.to)
+                self.result.packet_items[number] = explainer.explain(asserted, sent.past, sent, transit.packet.to)
         if has_facts and "Minimality" in self.result.properties:
             self._evaluate_minimality()
 

@@ -68,12 +68,9 @@ class FactExplainer:
     ) -> ExplainedFact:
         if fact in required:
             status = "needed" if asserted is None else "required" if fact in asserted else "missing"
-            return ExplainedFact(*fact, status, f"{self._why_needed(fact)}; {self._describe_end(fact)}")
+            why = f"{self._describe_send(*fact)}, and nothing in the past here shows it delivered there"
+            return ExplainedFact(*fact, status, f"{why}; {self._describe_end(fact)}")
         return ExplainedFact(*fact, "redundant", self._why_redundant(fact, past, own))
-
-    def _why_needed(self, fact: Fact) -> str:
-        message, at = fact
-        return f"{self._describe_send(message, at)}, and nothing in the past here shows it delivered there"
 
     def _describe_end(self, fact: Fact) -> str:
         """Describe the delivery and the covering send that end the need for a fact, the earlier first."""

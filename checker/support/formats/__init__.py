@@ -75,7 +75,7 @@ RESULT = Format(
         "model": "the model as it was named",
         "program": 'the command of `--program`, where the model is called "program"; else null',
         "readings": "the letter of every reading of the model",
-        "settings": "the parameters of the model that were set, a text for each, such as K=5",
+        "settings": "the parameters of the model that were set, one string each, such as K=5",
         "digest": "changes with the source of the model, its readings and its parameters",
         **BOUNDS_FIELDS,
         "channel": "as in the bounds",
@@ -94,7 +94,7 @@ RESULT = Format(
         "depth": "steps to the farthest state",
         "local_states": "distinct pairs of process state and causal past",
         "packets": "distinct packets that were in transit",
-        "judged": "how much there was to judge; the counts are lower with light pasts; null if not counted",
+        "judged": "how many cases were checked; the counts are lower with light pasts; null if not counted",
         "judged.sends": "distinct messages with the causal past of their senders",
         "judged.deliveries": "distinct pairs of such a message and a process that delivers it",
         "judged.steps": "distinct process states, each with its causal past, to which a step led",
@@ -103,9 +103,8 @@ RESULT = Format(
         "pasts": "how much the pasts of histories remember: light, settled or full; else null",
         "symmetry": "with symmetry reduction: verified (on every call) or assumed (tested on some); else null",
         "orbits": "with symmetry, the number of states up to a renaming of processes; else null",
-        "omission_probability": "with fingerprints, an upper bound on the probability that a state was missed; else "
-        "null",
-        "seconds": "of the search",
+        "omission_probability": "with fingerprints, an upper bound on the chance of a missed state; else null",
+        "seconds": "time of the search",
         "peak_memory_bytes": "peak memory of the whole process",
         "labels": "the labelled statements of the model, or null when they were not counted",
         "labels[].label": "the label",
@@ -121,7 +120,7 @@ DEMO = Format(
     "precede-demo",
     1,
     {
-        "checked": f"of each algorithm explored its {RESULT.name}",
+        "checked": f"the {RESULT.name} of each explored algorithm",
         "broken": f"the {RESULT.name} of the broken reading",
         **TLC_COMPARISON_FIELDS,
     },
@@ -140,10 +139,10 @@ LIST = Format(
         "models[].load": "the widest load it is for: unicast, multicast or broadcast",
         "models[].channel": "the weakest channel it is made for",
         "models[].size": "the size of its control information",
-        "models[].checked": "the properties that are judged unless others are named",
+        "models[].checked": "the properties that are checked unless others are named",
         "models[].parameters": "by name, for --set",
         "models[].parameters.*.description": "what it means",
-        "models[].parameters.*.default": "its value unless it is set: a whole number, or sets of processes as lists",
+        "models[].parameters.*.default": "its value unless it is set: an integer, or sets of processes as lists",
         "models[].claims": "the claims of its paper that --property can check, by id",
         "models[].claims.*": "what is claimed",
         "models[].readings": "by id",
@@ -167,7 +166,7 @@ BENCH = Format(
         "measurements[].transitions": "steps between them",
         "measurements[].seconds": "wall clock of the whole process",
         "measurements[].peak_memory_bytes": "of the whole process; null for TLC",
-        "measurements[].bytes_per_state": "peak memory above that of the smallest question; only for precede",
+        "measurements[].bytes_per_state": "peak memory above that of the smallest problem; only for precede",
         "measurements[].compile_seconds": "to build SPIN's verifier, not part of its seconds; null for other tools",
         "measurements[].states_per_second": "distinct states divided by seconds",
     },
@@ -185,7 +184,7 @@ GROWTH = Format(
         "rows": "one for each number of sends and engine",
         "rows[].sends": "sends in the whole run, at most",
         "rows[].engine": "histories, histories by symmetry, states or tlc",
-        "rows[].verdict": 'the verdict of the check; "not applicable" if the engine refuses the question, "failed" if '
+        "rows[].verdict": 'the verdict of the check; "not applicable" if the engine refuses the problem, "failed" if '
         "it gave no result",
         "rows[].objects": "process states for the engine histories, else global states; null if not counted",
         "rows[].steps": "pairs of a local state and a packet that can meet, or transitions",
@@ -214,8 +213,7 @@ ABLATION = Format(
         "labels[].needed_for": "safety, liveness, minimality, running (without it the model raises or breaks its "
         "contract), size (without it packets are larger on average), or the names of other properties; empty: nothing "
         "at this bound; null: not known",
-        "labels[].properties": "by name, the verdicts without the step; properties that the whole model violates are "
-        "left out",
+        "labels[].properties": "by name, the verdicts without the step, except on those that the whole model violates",
         "labels[].properties.*.verdict": "holds, violated or incomplete",
         "labels[].properties.*.trace_length": "steps of the shortest counterexample, or null",
         "labels[].properties.*.trace": "the trace file that was written, or null",
@@ -250,8 +248,8 @@ SIZES = Format(
         "largest.message": "the message that the packet carries",
         "largest.to": "its destination",
         "largest.trace_length": "steps of the run",
-        "largest.steps": "the run, a text for each step",
-        "seconds": "of the search",
+        "largest.steps": "the run, one string per step",
+        "seconds": "time of the search",
         "notes": "remarks",
     },
 )
@@ -292,14 +290,10 @@ COMPARE = Format(
         "deliveries": "packets that one algorithm delivers while the other makes them wait",
         **difference_fields("deliveries"),
         **compared_quantity_fields("facts", "the facts that the copies carry", "a fact that the other lacks"),
-        **compared_quantity_fields(
-            "units", "sizes of the copies, each in the unit of its own paper", "the larger size"
-        ),
+        **compared_quantity_fields("units", "sizes of the copies, each in its paper's own unit", "the larger size"),
         **compared_quantity_fields("bytes", "sizes of the copies counted as by Jang et al.", "the larger size"),
-        **compared_quantity_fields(
-            "state_facts", "the facts that the process states hold", "a fact that the other lacks"
-        ),
-        "seconds": "of the search",
+        **compared_quantity_fields("state_facts", "the facts in the process states", "a fact that the other lacks"),
+        "seconds": "time of the search",
         "notes": "remarks",
     },
 )

@@ -42,9 +42,7 @@ def _violating_pair_fields(name: str, what: str) -> dict[str, str]:
         **_event_fields(f"{name}.early_sent", "the send of the early one, which the first causally precedes"),
         **_event_fields(f"{name}.early_delivered", "the delivery of the early one"),
         **_event_fields(f"{name}.late_delivered", "the delivery of the late one; null where the log has none"),
-        **_causal_chain_fields(
-            f"{name}.chain", "the messages of a causal chain between the two sends; empty if one process made both"
-        ),
+        **_causal_chain_fields(f"{name}.chain", "a causal chain between the two sends; empty if one process made both"),
         f"{name}.smallest": "whether no pair has a shorter chain (false: not all were looked at)",
     }
 
@@ -56,7 +54,7 @@ AUDIT = Format(
         "verdict": "the worst of all executions: none, fifo, incomplete, causal, synchronous (in this order)",
         "exit_code": "the exit code of `precede audit`",
         "answer": "the first line of the report",
-        "doubts": "why the logs were not wholly judged, each with what to do; empty if they were",
+        "doubts": "why the logs were not completely checked, each with what to do; empty if they were",
         "engine": '"one process", or Spark with its master',
         "verdicts": "how many executions have each verdict",
         "executions_total": "executions audited",
@@ -78,11 +76,11 @@ AUDIT = Format(
         **_line_count_fields("logs[].unknown_words.*"),
         "logs[].other_words": "by word, the events that are no send, receipt or delivery; 20 words at most",
         **_line_count_fields("logs[].other_words.*"),
-        "logs[].unusable_fields": "by optional field, the events that were judged without it",
+        "logs[].unusable_fields": "by optional field, the events that were checked without it",
         **_line_count_fields("logs[].unusable_fields.*"),
         "executions": "the executions by name; of more than 1,000, those with violations and problems first",
         "executions[].execution": "its name",
-        "executions[].verdict": "synchronous, causal, fifo, none (no class), or incomplete: not wholly judged",
+        "executions[].verdict": "synchronous, causal, fifo, none (no class), or incomplete: not completely checked",
         "executions[].well_formed": "whether there are no problems",
         "executions[].messages_from": "ids, or vector clocks (inferred)",
         "executions[].processes": "processes, also those that are only destinations",
@@ -110,9 +108,7 @@ AUDIT = Format(
             "executions[].crown.messages[].chain",
             "a causal chain from that send to the delivery; empty if both are at one process",
         ),
-        **_event_fields(
-            "executions[].crown.messages[].next_delivered", "the delivery of the next message of the crown"
-        ),
+        **_event_fields("executions[].crown.messages[].next_delivered", "the delivery of the crown's next message"),
         **_violating_pair_fields("executions[].causal_pair", "the smallest violation of causal order, or null"),
         **_violating_pair_fields("executions[].fifo_pair", "the smallest violation of FIFO, or null"),
         "executions[].violations": "the first 100 deliveries that violate causal order; --out has all",

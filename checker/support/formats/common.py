@@ -79,7 +79,7 @@ def compared_model_fields(side: str) -> dict[str, str]:
         side: f"algorithm {side.upper()}",
         f"{side}.model": "the model as it was named",
         f"{side}.readings": "the letter of every reading of the model",
-        f"{side}.settings": "the parameters that were set, a text for each, such as K=5",
+        f"{side}.settings": "the parameters that were set, one string each, such as K=5",
     }
 
 

@@ -17,7 +17,7 @@ EXPLORATION = Format(
         "digest": "changes with the source of the model, its readings and its parameters; null in old folders",
         **BOUNDS_FIELDS,
         "scenario": "the text of the scenario that the runs follow, or null",
-        "properties": "the names of the properties that are judged",
+        "properties": "the names of the properties that are checked",
         "to_the_end": "whether the search goes on when every property is decided",
     },
 )
@@ -30,12 +30,11 @@ LEVEL = Format(
         "states": "distinct global states",
         "transitions": "steps from the level before",
         "violations": 'by bit of "flags": the first violation found in the level before',
-        "violations.*": "the source state's name as two integers, and the action taken; action -1 means that the "
-        "state itself violates",
-        "digest": "a hash over the names of all local states and packets so far",
+        "violations.*": "the source state's fingerprint as two integers, and the action taken; action -1 means that "
+        "the state itself violates",
+        "digest": "a hash over the fingerprints of all local states and packets so far",
         "seconds": "from the start of the run that wrote it",
-        "written": "the number of states that Spark reported as written and precede found; null if they were not "
-        "compared",
+        "written": "the number of states that Spark reported as written and precede found; null if not compared",
     },
 )
 

@@ -21,8 +21,8 @@ SILENCE = Format(
         "rounds": "the longest silence with at most 0, 1, ... further sends of the others; null means for ever",
         "process": "the silent process in the run of `steps`; null if no process is ever silent",
         "begins": "the number of steps before that process wants to send",
-        "steps": "a run with the longest silence, a text for each step",
+        "steps": "a run with the longest silence, one string per step",
         "states": "states visited; one that occurs in several rounds counts in each",
-        "seconds": "of the search",
+        "seconds": "time of the search",
     },
 )

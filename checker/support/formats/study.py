@@ -1,5 +1,4 @@
-"""The schemas of the JSON output of simulations. A *study* repeats a paper's experiment; a *point* is one setting of
-it."""
+"""The JSON schemas of simulations. A *study* repeats a paper's experiment; a *point* is one setting of it."""
 
 from __future__ import annotations
 
@@ -27,15 +26,15 @@ STUDY_CLAIMS = Format(
         "missing": "points that are not finished",
         "base_only": "whether only the paper's own parameters were run, without variations",
         "limits": "the parts of the study that are smaller than scale and seeds say, and how large they are",
-        "claims": "the claims, judged on each group of points",
+        "claims": "the claims, checked on each group of points",
         "claims[].group": '"base", the parameter that is varied, or a variant of PRS',
         "claims[].claim": "its id",
-        "claims[].criterion": "how it is judged",
+        "claims[].criterion": "how it is checked",
         "claims[].verdict": "holds, fails, undecided or no data",
         "claims[].figures": "the figures that decide it, with 95 % confidence intervals over the seeds",
         "tables": "the answers to the questions of the study",
         "tables[].title": "the question",
-        "tables[].rows": "lists of texts; the first names the columns",
+        "tables[].rows": "lists of strings; the first names the columns",
         "exit_code": "0 when all points are there, 3 otherwise",
     },
 )
@@ -81,7 +80,7 @@ STUDY_COMPARISON = Format(
         "runs[].seed": "from 1",
         "runs[].warmup": "copies for each process before the measurement",
         "runs[].measured": "measured copies for each process",
-        "runs[].bytes_estimated": "whether the model tells no size, so that each number counts as 4 bytes",
+        "runs[].bytes_estimated": "whether the model reports no size, so that each number counts as 4 bytes",
         "runs[].bytes": "control bytes of all packets per copy, without --header",
         "runs[].packets": "packets per copy, the copy included",
         "runs[].latency": "mean seconds from the application's send to the delivery",

@@ -17,8 +17,7 @@ TLC = Format(
         "state_sets.only_tlc": "states that only TLC found",
         "state_sets.orbits": "the states up to the names of processes; null without symmetry",
         "state_sets.kept": "the states that TLC kept; null without symmetry",
-        "state_sets.run_precede": "a shortest run to a state that only precede found, a text for each step; null if "
-        "there is none",
+        "state_sets.run_precede": "the steps of a shortest run to a state that only precede found, or null",
         "state_sets.run_tlc": "the same for a state that only TLC found; steps that the Python model cannot take are "
         "names of actions",
         "states_left_out": "why the sets of states were not compared though it was asked for; null otherwise",
@@ -37,8 +36,8 @@ TLC = Format(
         "tlc.channel": "as in the bounds",
         "tlc.verdict": "holds, violated or incomplete",
         "tlc.exit_code": "the exit code for the verdict",
-        "tlc.invariants": "the invariants that were judged",
-        "tlc.temporal": "the temporal formulas that were judged",
+        "tlc.invariants": "the invariants that were checked",
+        "tlc.temporal": "the temporal formulas that were checked",
         "tlc.symmetry": "whether states that differ in the names of processes only were taken for one",
         "tlc.simulation": "the random walks instead of a search of everything, or null",
         "tlc.simulation.walks": "how many",
@@ -46,7 +45,7 @@ TLC = Format(
         "tlc.simulation.seed": "the seed that selects them",
         "tlc.violated_invariant": "the first that failed, or null",
         "tlc.violated_formula": "the temporal formula that failed, or null",
-        "tlc.violated_property": "the property that it judges, or null",
+        "tlc.violated_property": "the property that it checks, or null",
         "tlc.trace_length": "steps of the counterexample, or null",
         "tlc.loop": "null, or the number of steps before the part of the run that repeats for ever",
         "tlc.distinct_states": "global states",
@@ -55,8 +54,7 @@ TLC = Format(
         "tlc.queue": "states that were left unexpanded",
         "tlc.coverage": "the actions of the specification, or null if they were not counted",
         "tlc.coverage[].action": "its name",
-        "tlc.coverage[].taken": "how often it was taken; null under fairness, which makes TLC evaluate actions more "
-        "often",
+        "tlc.coverage[].taken": "how often it was taken; null under fairness, where TLC evaluates actions more often",
         "tlc.coverage[].states": "how many states it was the first to reach; null with a simulation",
         "tlc.coverage[].never": "whether it was never taken",
         "tlc.seconds": "time of the whole Java process",
@@ -94,7 +92,7 @@ RUNS = Format(
         "runs[].transitions": "states generated less the initial one, or null",
         "runs[].depth": "steps to the farthest state, or null",
         "runs[].seconds": "time of the whole Java process",
-        "runs[].differences": "where the manifest, TLC and precede differ, a text for each",
+        "runs[].differences": "where the manifest, TLC and precede differ, one string each",
         "runs[].tlc": "the version of TLC as it names itself",
     },
 )

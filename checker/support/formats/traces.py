@@ -44,7 +44,7 @@ TRACE = Format(
         "violation.step": "the number of the step that violates it, where the run goes on after it; null: the last one",
         "initial": "the initial state of every process",
         "initial[].process": "the process",
-        "initial[].state": "its state, encoded as `checker.trace.values` says",
+        "initial[].state": "its state, encoded as `checker.core.trace.values` says",
         "steps": "in order",
         "steps[].number": "from 1",
         "steps[].label": '"send 1.1 to 2,3", "receive 1.1 at 3", "receive signal from 2 at 3" and so on',

@@ -91,9 +91,7 @@ def _find_cache_folder() -> Path | None:
     """Return the first writable cache folder (NUMBA_CACHE_DIR, beside the sources, user's cache), or None."""
     own = os.environ.get("NUMBA_CACHE_DIR")
     places = [Path(own)] if own else [Path(__file__).parent / "__pycache__", user_cache()]
-    return next(
-        (place for place in (p / f"kernels-{_platform_digest()}" for p in places if p) if _is_writable(place)), None
-    )
+    return next(filter(_is_writable, (place / f"kernels-{_platform_digest()}" for place in places if place)), None)
 
 
 def _prune_old_caches(folder: Path) -> None:
@@ -143,9 +141,8 @@ def _wrap(function: Callable[..., Any], *, inline: bool) -> Kernel:
 
 def find_native_code(kernel: Kernel, name: str) -> CompiledKernel | None:
     """Return a kernel's native code from the package or the cache folder; None if there is none."""
-    if is_supported_platform() and (
-        found := read_prebuilt(Path(kernel.function.__code__.co_filename).parent).get(name)
-    ):
+    folder = Path(kernel.function.__code__.co_filename).parent
+    if is_supported_platform() and (found := read_prebuilt(folder).get(name)):
         return found.compiled
     return load_kernel(CACHE / f"{name}{SUFFIX}") if CACHE is not None else None
 
@@ -166,18 +163,18 @@ def _load_or_compile(kernel: Kernel, arguments: tuple[Any, ...], argument_types:
 def _compile_and_cache(kernel: Kernel, arguments: tuple[Any, ...], name: str) -> CompiledKernel:
     from . import compiler, prefetch_intrinsic  # noqa: F401 - imported late, because Numba loads slowly
 
-    made = compiler.compiled(kernel, arguments, name)
+    compiled = compiler.compiled(kernel, arguments, name)
     if CACHE is not None:
-        save_kernel(CACHE / f"{name}{SUFFIX}", made)
-    return made
+        save_kernel(CACHE / f"{name}{SUFFIX}", compiled)
+    return compiled
 
 
 def _compile_related(kernel: Kernel) -> None:
     """Compile all kernels that are used together with this one, and tell the user how long it will take."""
     from . import parallel_compiler
 
-    kernels = parallel_compiler.needed_with(kernel, find_native_code)
+    kernels = parallel_compiler.find_related(kernel, find_native_code)
     if len(kernels) > 1:
-        seconds = parallel_compiler.seconds_for(kernels)
+        seconds = parallel_compiler.estimate_seconds(kernels)
         notify(COMPILING_MESSAGE.format(len(kernels), seconds))
         parallel_compiler.compile_ahead(kernels)

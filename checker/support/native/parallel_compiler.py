@@ -11,6 +11,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from importlib import import_module
+from operator import attrgetter
 from pathlib import Path
 from tempfile import TemporaryFile
 from typing import Any
@@ -28,7 +29,7 @@ BYTES_PER_SECOND = 5_000
 STARTUP_SECONDS = 2
 """Seconds needed to import the compiler."""
 
-IN_HELPER = "PRECEDE_KERNEL_HELPER"
+SUBPROCESS_VARIABLE = "PRECEDE_KERNEL_HELPER"
 """Set in the environment of the compiling subprocesses, which must not start further ones."""
 
 Lookup = Callable[[Kernel, str], CompiledKernel | None]
@@ -38,17 +39,17 @@ CompileTask = tuple[str, list[Any]]
 """A kernel's qualified name, and its argument types as strings."""
 
 
-def needed_with(kernel: Kernel, lookup: Lookup) -> list[PrebuiltKernel]:
+def find_related(kernel: Kernel, lookup: Lookup) -> list[PrebuiltKernel]:
     """Return the kernels that share a build workload with this one and have no current native code."""
-    if IN_HELPER in os.environ:
+    if SUBPROCESS_VARIABLE in os.environ:
         return []
     files = Path(__file__).parents[2].rglob(KERNELS_FILE)
     listed = [each for file in files for each in read_prebuilt(file.parent).values()]
-    occasions = {each.workload for each in listed if each.kernel == kernel.name}
-    return [each for each in listed if each.workload in occasions and _needs_compiling(each, lookup)]
+    workloads = {each.workload for each in listed if each.kernel == kernel.name}
+    return [each for each in listed if each.workload in workloads and _needs_compiling(each, lookup)]
 
 
-def seconds_for(kernels: Sequence[PrebuiltKernel]) -> int:
+def estimate_seconds(kernels: Sequence[PrebuiltKernel]) -> int:
     """Estimate the seconds needed to compile these kernels."""
     sizes = [len(each.compiled.code) for each in kernels]
     return STARTUP_SECONDS + round(max(sum(sizes) / cpu_count(), *sizes, 0) / BYTES_PER_SECOND)
@@ -62,7 +63,7 @@ def compile_ahead(kernels: Sequence[PrebuiltKernel]) -> None:
         least = sizes.index(min(sizes))
         sizes[least] += len(each.compiled.code)
         batches[least].append((each.kernel, each.argument_types))
-    running = [_start_compiler_process(share) for share in batches if share]
+    running = [_start_compiler_process(batch) for batch in batches if batch]
     try:
         for process in running:
             process.wait()
@@ -78,7 +79,7 @@ def _start_compiler_process(batch: list[CompileTask]) -> subprocess.Popen[bytes]
         tasks.seek(0)
         return subprocess.Popen(
             [sys.executable, "-m", __name__], stdin=tasks, stdout=subprocess.DEVNULL,
-            stderr=subprocess.DEVNULL, env=os.environ | {IN_HELPER: "1"},
+            stderr=subprocess.DEVNULL, env=os.environ | {SUBPROCESS_VARIABLE: "1"},
         )  # fmt: skip
 
 
@@ -105,9 +106,7 @@ def build_example_arguments(argument_types: list[Any]) -> tuple[Any, ...]:
 
     Raises ImportError, AttributeError or TypeError if a class has since moved or changed.
     """
-    remaining = iter(
-        [_import_class(kind) if isinstance(kind, str) and ":" in kind else kind for kind in argument_types]
-    )
+    remaining = iter([_import_class(t) if isinstance(t, str) and ":" in t else t for t in argument_types])
     shape = _parse_nesting(next(remaining), remaining)
     arguments: tuple[Any, ...] = _build_example(shape, remaining)
     return arguments
@@ -115,17 +114,14 @@ def build_example_arguments(argument_types: list[Any]) -> tuple[Any, ...]:
 
 def _import_class(text: str) -> Any:
     module, _, name = text.partition(":")
-    found: Any = import_module(module)
-    for part in name.split("."):
-        found = getattr(found, part)
-    return found
+    return attrgetter(name)(import_module(module))
 
 
 def _parse_nesting(kind: Any, remaining: Iterator[Any]) -> Any:
     """Parse the nesting of one argument: None for an array or a number, else the tuple's class and its parts."""
-    return (
-        None if kind is None else (kind, [_parse_nesting(next(remaining), remaining) for _ in range(next(remaining))])
-    )
+    if kind is None:
+        return None
+    return kind, [_parse_nesting(next(remaining), remaining) for _ in range(next(remaining))]
 
 
 def _build_example(shape: Any, remaining: Iterator[Any]) -> Any:

@@ -27,8 +27,8 @@ GENERIC_CPU = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": ""}
 class PrebuiltKernel(NamedTuple):
     """A precompiled kernel with its argument types as strings.
 
-    `workload` numbers the first sample job in `building.occasions` that uses it. Kernels of one workload are needed
-    together.
+    `workload` numbers the first sample job of `cli.build_kernels.workloads` that uses it. Kernels of one workload
+    are needed together.
     """
 
     compiled: CompiledKernel
@@ -68,15 +68,8 @@ def write_prebuilt(folder: Path, kernels: Iterable[PrebuiltKernel]) -> None:
     """Write the kernels file of a folder."""
     ordered = sorted(kernels, key=lambda each: each.compiled.name)
     head = [
-        [
-            compiled.name,
-            compiled.results,
-            types,
-            workload,
-            len(compiled.code),
-            hashlib.sha256(compiled.code).hexdigest(),
-        ]
-        for compiled, types, workload in ordered
+        [name, results, types, workload, len(code), hashlib.sha256(code).hexdigest()]
+        for (name, results, code), types, workload in ordered
     ]
     lines = [json.dumps(head, separators=(",", ":")).encode(), b"".join(each.compiled.code for each in ordered)]
     (folder / KERNELS_FILE).write_bytes(b"\n".join(lines))

@@ -28,8 +28,8 @@ from precede.checker.output.interchange.from_itf import (
     read_itf,
     trace_from_precede_itf,
 )
-from precede.checker.output.interchange.from_spec import trace_from_states
 from precede.checker.output.interchange.itf import CUMULATIVE, MAX_STEPS_CUMULATIVE, VARIABLES, to_itf
+from precede.checker.output.interchange.trace_import import trace_from_states
 from precede.checker.support.errors import EnvironmentProblem, PrecedeError, UsageError
 from schedules import calls_of, random_schedule, triangle_trace, write_user_model
 
@@ -151,8 +151,8 @@ def test_the_commands_write_and_read(tmp_path, capsys):
     [
         ("{}", 153, "no list of states"),
         ('{"states": [{}]}', 2, "--model"),
-        ("hello", 153, "no output of TLC"),
-        ("[" * 100_000, 153, "no ITF trace"),
+        ("hello", 153, "nor TLC output"),
+        ("[" * 100_000, 153, "not an ITF trace"),
     ],
 )
 def test_a_file_that_is_not_a_trace_is_refused_in_one_line(text, code, said, tmp_path, capsys):

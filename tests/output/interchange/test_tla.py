@@ -17,8 +17,8 @@ from precede.checker.core.result import ReceiveEvent, SendEvent
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.core.trace import read_trace, record_trace, write_trace
 from precede.checker.core.trace.replay import load_trace_model
-from precede.checker.output.interchange.from_tlc import read_tlc
 from precede.checker.output.interchange.tla import to_tla
+from precede.checker.output.interchange.trace_import import read_tlc
 from precede.checker.support.errors import UsageError
 from precede.checker.support.java import find_jar, find_java
 from precede.checker.tlc.configuration import write_specification
@@ -106,7 +106,7 @@ def test_states_of_another_model_are_refused(tmp_path, capsys):
 
 
 def test_a_name_that_tla_does_not_allow_is_refused():
-    with pytest.raises(UsageError, match="no name of a TLA"):
+    with pytest.raises(UsageError, match="not a valid TLA"):
         to_tla(refutation_trace("KS-6c"), "my-run")
 
 

@@ -70,7 +70,7 @@ def test_the_script_of_a_scenario_is_followed():
 
 def test_a_model_of_the_users_own_is_run_only_when_the_user_names_it(tmp_path):
     trace = triangle_trace(tmp_path)
-    assert "none of precede's own" in document_of(trace)["notExecuted"]
+    assert "not of a built-in model" in document_of(trace)["notExecuted"]
     assert document_of(trace, model=write_user_model(tmp_path))["notExecuted"] is None
 
 
@@ -78,7 +78,7 @@ def test_a_trace_that_no_longer_replays_is_shown_as_recorded():
     bounds = Bounds(3, 3)
     trace = record_trace(calls_of("null", bounds), bounds, (*TRIANGLE, ReceiveEvent(3, (2, 1))))
     document = document_of(replace(trace, model="rst"))
-    assert "starts otherwise" in document["notExecuted"] and len(document["steps"]) == 5
+    assert "another initial state" in document["notExecuted"] and len(document["steps"]) == 5
 
 
 def test_a_hostile_trace_is_no_more_than_text(tmp_path):

@@ -12,9 +12,14 @@ from precede.checker.cli import run
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.properties import select_properties
 from precede.checker.core.trace import read_trace, write_trace
-from precede.checker.output.viewer.bundled_traces import bundled_exhibits, bundled_trace_files, find_registry_row
 from precede.checker.output.viewer.descriptions import non_default_readings
-from precede.checker.output.viewer.gallery import Exhibit, render_gallery
+from precede.checker.output.viewer.gallery import (
+    Exhibit,
+    bundled_exhibits,
+    bundled_trace_files,
+    find_registry_row,
+    render_gallery,
+)
 from precede.checker.search.explicit import explore
 from schedules import calls_of, hostile_trace, random_trace
 

@@ -17,9 +17,9 @@ from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import DisplayNames
 from precede.checker.core.trace import read_trace, record_trace, write_trace
 from precede.checker.output.viewer import build_document
-from precede.checker.output.viewer.bundled_traces import bundled_trace_files
 from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.enabled import enabled_steps
+from precede.checker.output.viewer.gallery import bundled_trace_files
 from precede.checker.output.viewer.html_builder import bundle_script, embed_json
 from schedules import TRIANGLE, calls_of, random_trace, start_scenario
 
