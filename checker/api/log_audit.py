@@ -18,7 +18,7 @@ from .validation import Duration, Integer, Rule, as_settings, several, validate
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.report import AuditResult
     from precede.checker.audit.sources import ReadOptions
 
 LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry"]
@@ -114,7 +114,7 @@ def run_audit(
     The result has up to `runs` traces of violations; with `html`, all that the page shows.
     """
     from precede.checker.audit.conformance import ModelChoice
-    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.report import AuditResult
     from precede.checker.audit.runner import MAX_TRACES, AuditRequest, run_audit
     from precede.checker.audit.sources import local_copies
     from precede.checker.spark.storage import parse_storage_path
@@ -139,7 +139,7 @@ def run_audit(
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
-    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.report import AuditResult
     from precede.checker.audit.stream import follow, stream_file, stream_stdin
     from precede.checker.core.trace.values import printable
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     import pyarrow as pa
     from pyspark.sql import SparkSession
 
-    from precede.checker.spark.explore.query_result import QueryResult
+    from precede.checker.spark.explore.queries import QueryResult
 
 QueryEngine = Literal["auto", "spark"]
 
@@ -41,8 +41,7 @@ class QueryOptions(SparkOptions):
 
 def run_query(options: QueryOptions, progress: ProgressLine | None = None) -> QueryResult:
     """Run a query, and write the files `csv` and `parquet`. Raises UsageError or EnvironmentProblem."""
-    from precede.checker.spark.explore.queries import write_parquet
-    from precede.checker.spark.explore.query_result import QueryResult
+    from precede.checker.spark.explore.queries import QueryResult, write_parquet
 
     for target, flag in ((options.csv, "--csv"), (options.parquet, "--parquet")):
         if target is not None:

@@ -4,6 +4,6 @@
 - Messages: `message_ids`, or `clock_inference` for logs without ids, builds an `execution` (one recorded run).
 - Verdict: `execution_analysis` uses `message_pairs`, `early_deliveries`, `crowns` and `causal_chains`.
 - Algorithms: `conformance` replays the log through a model; `costs` computes each algorithm's overhead.
-- Output: `documents`, `report`, `diagrams`, `shiviz_export` and `store`.
+- Output: `execution_audit`, `documents`, `report`, `diagrams`, `shiviz_export` and `store`.
 - Entry points: `runner` and `on_spark` (whole logs), `stream` and `monitor` (growing logs), `log_generator` (tests).
 """

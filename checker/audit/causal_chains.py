@@ -79,10 +79,15 @@ def find_smallest_causal_pair(execution: Execution, paired: Pairing, order: Even
         MAX_STEPS, np.zeros(len(execution.processes), np.int64), np.full(len(paired.send), UNREACHED, np.int32),
         np.full(len(paired.send), -1, np.int32),
     )  # fmt: skip
-    between = find_chain(
-        execution, order, paired.role, int(paired.send[late]), int(paired.send[paired.message_of[copy]])
-    )
-    return ViolatingPair(int(copy), int(late), between or (), bool(is_exact))
+    return link_pair(execution, paired, order, int(copy), int(late), bool(is_exact))
+
+
+def link_pair(
+    execution: Execution, paired: Pairing, order: EventOrder, early: int, late: int, exact: bool
+) -> ViolatingPair:
+    """Return the pair of copy `early` and message `late`, with a shortest chain between their sends."""
+    first, last = int(paired.send[late]), int(paired.send[paired.message_of[early]])
+    return ViolatingPair(early, late, find_chain(execution, order, paired.role, first, last) or (), exact)
 
 
 def _oldest_overtaken_send(execution: Execution, paired: Pairing, order: EventOrder, early: Array) -> Array:

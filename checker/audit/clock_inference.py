@@ -64,12 +64,8 @@ def add_ids_from_texts(table: pa.Table, words: Vocabulary, receiving: Sequence[i
     kinds = [words.kind(record.get("kind", "")) or OTHER for record in records]
     ids = [record["message"] if kind else None for record, kind in zip(records, kinds, strict=True)]
     sent = [id for id, kind in zip(ids, kinds, strict=True) if kind == SEND]
-    if (
-        not sent
-        or len(set(sent)) < len(sent)
-        or not set(ids) <= {*sent, None}
-        or any(kinds[row] <= SEND for row in receiving)
-    ):
+    are_ids_valid = sent and len(set(sent)) == len(sent) and set(ids) <= {*sent, None}
+    if not are_ids_valid or any(kinds[row] <= SEND for row in receiving):
         return None
     hosts = set(table["process"].to_pylist())
     named = (parse_process_list(record.get("destinations")) for record in records)
@@ -101,14 +97,22 @@ class ClockEvent(NamedTuple):
 
 @dataclass
 class Inference:
-    """The results of the inference so far: the sources of each receipt, problems, and counts of ambiguities."""
+    """The state of an inference: the log's usable events, the sources of receipts, problems, and ambiguities."""
 
+    hosts: dict[str, list[ClockEvent]] = field(default_factory=dict)
+    """The events of each host, sorted by the host's own clock entry."""
+    by_own: dict[tuple[str, int], ClockEvent] = field(default_factory=dict)
+    """The first event for each host and value of its own clock entry."""
     sources: dict[int, list[ClockEvent]] = field(default_factory=dict)
     """For the row of each receiving event, the events that it received from."""
     without_news: list[ClockEvent] = field(default_factory=list)
     """The events whose clocks learn nothing new, at hosts that have already heard from others."""
     problems: list[LogProblem] = field(default_factory=list)
     counts: Counter[str] = field(default_factory=Counter)
+
+    def report(self, event: ClockEvent, code: str, text: str) -> None:
+        """Record a problem in the line of `event`."""
+        self.problems.append(LogProblem(event.file, event.line, code, text))
 
 
 def infer_execution(table: pa.Table, words: Vocabulary) -> tuple[Execution | None, list[LogProblem], Counter[str]]:
@@ -117,17 +121,11 @@ def infer_execution(table: pa.Table, words: Vocabulary) -> tuple[Execution | Non
     The execution is None if no event has a usable clock.
     """
     inference = Inference()
-    hosts = _events_by_host(table, inference)
-    by_own: dict[tuple[str, int], ClockEvent] = {}
-    for events in hosts.values():
-        for event in events:
-            by_own.setdefault((event.host, event.own), event)
-    for events in hosts.values():
-        _infer_host_receipts(events, hosts, by_own, inference)
+    _collect_events(table, inference)
+    for events in inference.hosts.values():
+        _infer_host_receipts(events, inference)
     _report_possibly_overtaken(table, words, inference)
-    if not hosts:
-        return None, inference.problems, inference.counts
-    return _build_execution(table, hosts, inference), inference.problems, inference.counts
+    return _build_execution(table, inference) if inference.hosts else None, inference.problems, inference.counts
 
 
 def _parse_clocks(table: pa.Table) -> list[dict[str, int] | str]:
@@ -150,9 +148,8 @@ def _parse_clocks(table: pa.Table) -> list[dict[str, int] | str]:
 def _spelling_hint(name: str, others: Iterable[str], inference: Inference) -> str:
     """Suggest a similar name from `others`, but only for the first 100 problems of a log."""
     spelt = {shorten(other).lower(): shorten(other) for other in others} if len(inference.problems) < 100 else {}
-    return "".join(
-        f"; is it a misspelling of {spelt[one]}?" for one in get_close_matches(shorten(name).lower(), spelt, 1, 0.7)
-    )
+    similar = get_close_matches(shorten(name).lower(), spelt, 1, 0.7)
+    return f"; is it a misspelling of {spelt[similar[0]]}?" if similar else ""
 
 
 def _report_possibly_overtaken(table: pa.Table, words: Vocabulary, inference: Inference) -> None:
@@ -163,12 +160,12 @@ def _report_possibly_overtaken(table: pa.Table, words: Vocabulary, inference: In
     for event in inference.without_news if receipts else ():
         if words.find_verb(texts[event.row]) in receipts:
             text = f"`{shorten(texts[event.row])}` brings {shorten(event.host)} nothing new: was it overtaken?"
-            inference.problems.append(LogProblem(event.file, event.line, "nothing-new", text))
+            inference.report(event, "nothing-new", text)
 
 
-def _events_by_host(table: pa.Table, inference: Inference) -> dict[str, list[ClockEvent]]:
-    """Return the usable events of each host, sorted by the host's own clock entry."""
-    hosts: dict[str, list[ClockEvent]] = {}
+def _collect_events(table: pa.Table, inference: Inference) -> None:
+    """Fill `inference.hosts` and `inference.by_own`, and report the rows without a usable clock."""
+    hosts = inference.hosts
     columns = (table[name].to_pylist() for name in ("process", "file", "line"))
     for row, (clock, host, file, line) in enumerate(zip(_parse_clocks(table), *columns, strict=True)):
         if isinstance(clock, str):
@@ -179,19 +176,13 @@ def _events_by_host(table: pa.Table, inference: Inference) -> dict[str, list[Clo
         else:
             hosts.setdefault(host, []).append(ClockEvent(host, clock[host], clock, file, line, row))
     for events in hosts.values():
-        owns = [event.own for event in events]
-        if any(b < a for a, b in pairwise(owns)):
+        if any(b.own < a.own for a, b in pairwise(events)):
             inference.counts["out of order in the log"] += 1
             events.sort(key=lambda event: event.own)
-    return hosts
+        inference.by_own |= {(event.host, event.own): event for event in reversed(events)}
 
 
-def _infer_host_receipts(
-    events: list[ClockEvent],
-    hosts: dict[str, list[ClockEvent]],
-    by_own: dict[tuple[str, int], ClockEvent],
-    inference: Inference,
-) -> None:
+def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None:
     before: ClockEvent | None = None
     for event in events:
         known = before.clock if before else {}
@@ -202,8 +193,7 @@ def _infer_host_receipts(
         elif news:
             if before and event.own > before.own + 1:
                 inference.counts["perhaps received in events that the log lacks"] += 1
-            sources = _find_sources(event, news, hosts, by_own, inference)
-            if sources:
+            if sources := _find_sources(event, news, inference):
                 inference.sources[event.row] = sources
                 if len(sources) > 1:
                     inference.counts["several messages received in one event"] += 1
@@ -214,9 +204,6 @@ def _infer_host_receipts(
 
 
 def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: Inference) -> None:
-    def report(code: str, text: str) -> None:
-        inference.problems.append(LogProblem(event.file, event.line, code, text))
-
     if before is None:
         if event.own > 1:
             inference.counts["first events missing"] += 1
@@ -227,40 +214,30 @@ def _check_clock_step(event: ClockEvent, before: ClockEvent | None, inference: I
         if event.clock == before.clock:
             inference.counts["equal clocks"] += 1
     elif step > 1:
-        report("gap", f"the log lacks {step - 1:,} events of {host} before this one, its {event.own:,}th")
+        text = f"the log lacks {step - 1:,} events of {host} before this one, its {event.own:,}th"
+        inference.report(event, "gap", text)
     if lost := [q for q, k in before.clock.items() if event.clock.get(q, 0) < k]:
         knew = f"{host} knew event {before.clock[lost[0]]:,} of {shorten(lost[0])} in line {before.line:,}"
-        report("clock-decreases", f"{knew} and now {event.clock.get(lost[0], 0):,}")
+        inference.report(event, "clock-decreases", f"{knew} and now {event.clock.get(lost[0], 0):,}")
 
 
-def _find_sources(
-    event: ClockEvent,
-    news: dict[str, int],
-    hosts: dict[str, list[ClockEvent]],
-    by_own: dict[tuple[str, int], ClockEvent],
-    inference: Inference,
-) -> list[ClockEvent]:
+def _find_sources(event: ClockEvent, news: dict[str, int], inference: Inference) -> list[ClockEvent]:
     """Return the events that `event` received from: the newly known events that no other of them already knew."""
-    events = {q: by_own.get((q, k)) for q, k in news.items()}
+    hosts, events = inference.hosts, {q: inference.by_own.get((q, k)) for q, k in news.items()}
     known = {q: source.clock for q, source in events.items() if source is not None}
     direct = []
     for q, k in news.items():
         if any(r != q and clock.get(q, 0) >= k and known.get(q, {}).get(r, 0) < news[r] for r, clock in known.items()):
             continue
-        source = events[q]
-        if source is not None:
+        if (source := events[q]) is not None:
             direct.append(source)
-            continue
-        last = hosts[q][-1].own if q in hosts else 0
-        if q not in hosts:
+        elif q not in hosts:
             inference.counts["received from processes that have no events in the log"] += 1
             text = f"the clock has heard of {shorten(q)}, which has no events here{_spelling_hint(q, hosts, inference)}"
-            inference.problems.append(LogProblem(event.file, event.line, "unknown-process", text))
-        elif k > last:
-            inference.problems.append(
-                LogProblem(event.file, event.line, "ahead-of-owner",
-                        f"the clock knows event {k:,} of {shorten(q)}, whose last one in the log is {last:,}")
-            )  # fmt: skip
+            inference.report(event, "unknown-process", text)
+        elif k > (last := hosts[q][-1].own):
+            text = f"the clock knows event {k:,} of {shorten(q)}, whose last one in the log is {last:,}"
+            inference.report(event, "ahead-of-owner", text)
         else:
             inference.counts["received from events that the log lacks"] += 1
     for source in direct:
@@ -277,11 +254,12 @@ def _check_dominates_source(event: ClockEvent, source: ClockEvent, inference: In
         text += f", which knows event {source.clock[unknown]:,} of {shorten(unknown)}, after this one"
     else:
         text += f" but not event {source.clock[unknown]:,} of {shorten(unknown)}, which that one knew"
-    inference.problems.append(LogProblem(event.file, event.line, "clocks-disagree", text))
+    inference.report(event, "clocks-disagree", text)
 
 
-def _build_execution(table: pa.Table, hosts: dict[str, list[ClockEvent]], inference: Inference) -> Execution:
+def _build_execution(table: pa.Table, inference: Inference) -> Execution:
     """Build the execution. Each log event becomes its deliveries and then its send, or else one local event."""
+    hosts = inference.hosts
     receivers: dict[int, list[str]] = {}
     sent: dict[int, ClockEvent] = {}
     for events in hosts.values():
@@ -298,10 +276,9 @@ def _build_execution(table: pa.Table, hosts: dict[str, list[ClockEvent]], infere
     numbers = {name: i for i, name in enumerate(sorted(hosts))}
     ids = {row: i for i, row in enumerate(sorted(receivers))}
     atoms: list[tuple[int, int, int, int]] = []  # row, process, kind, message
-    ordered = sorted((e.row, rank, e) for events in hosts.values() for rank, e in enumerate(events))
     delivered: set[tuple[int, int]] = set()
-    for row, _, event in _in_host_order(hosts, ordered):
-        parts = []
+    for event in _in_host_order(hosts):
+        row, parts = event.row, []
         for source in inference.sources.get(row, ()):
             if (source.row, numbers[event.host]) not in delivered:
                 delivered.add((source.row, numbers[event.host]))
@@ -311,14 +288,11 @@ def _build_execution(table: pa.Table, hosts: dict[str, list[ClockEvent]], infere
     return _pack_execution(table, atoms, numbers, [f"{e.host}:{e.own}" for _, e in sorted(sent.items())], receivers)
 
 
-def _in_host_order(
-    hosts: dict[str, list[ClockEvent]], ordered: list[tuple[int, int, ClockEvent]]
-) -> Iterable[tuple[int, int, ClockEvent]]:
+def _in_host_order(hosts: dict[str, list[ClockEvent]]) -> Iterable[ClockEvent]:
     """Yield the events in log order, but reorder each host's own events by its clock."""
     next_of = {host: iter(events) for host, events in hosts.items()}
-    for _, rank, event in ordered:
-        found = next(next_of[event.host])
-        yield found.row, rank, found
+    for _, host in sorted((event.row, host) for host, events in hosts.items() for event in events):
+        yield next(next_of[host])
 
 
 def _pack_execution(
@@ -329,7 +303,6 @@ def _pack_execution(
     dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in atoms]
     starts = np.zeros(len(atoms) + 1, np.int64)
     np.cumsum([len(d) for d in dests], out=starts[1:])
-    times = table["time"].to_numpy()
     return Execution(
         name="",
         processes=pa.array(list(numbers)),
@@ -340,7 +313,7 @@ def _pack_execution(
         dest_start=starts,
         dest=np.array([d for part in dests for d in part], np.int32),
         known=(kind == SEND).astype(np.uint8),
-        time=times[rows],
+        time=table["time"].to_numpy()[rows],
         file=table["file"].to_numpy()[rows],
         line=table["line"].to_numpy()[rows],
         text=table["text"],

@@ -72,15 +72,13 @@ def check_conformance(analysis: Analysis, algorithm: ModelChoice, files: Sequenc
             replay.replay_event(int(event))
         for process in replay.ready:
             replay.check_held(process, execution.events, None)
-    except _Deviation as difference:
-        verdict, event, explanation = difference.args
+    except _Deviation as deviation:
+        verdict, event, explanation = deviation.args
         location = {"file": files[int(execution.file[event])], "line": int(execution.line[event])}
         return result | location | {"verdict": verdict, "explanation": explanation}
-    waits = (
-        "no message was held without need"
-        if (paired.arrived >= 0).any()
-        else "the log has no arrivals, so needless waits cannot show"
-    )
+    waits = "the log has no arrivals, so needless waits cannot show"
+    if (paired.arrived >= 0).any():
+        waits = "no message was held without need"
     return result | {"verdict": FOLLOWS, "explanation": f"the model allows every delivery; {waits}"}
 
 
@@ -123,7 +121,7 @@ class _Replay:
     def _send(self, event: int, p: int, m: int) -> None:
         me, load = self.number[p], self.model.model.load
         others = frozenset(self.number.values()) - {me}
-        dests = others & {self.number[d] for d in self.paired.to[self.paired.copy_start[m] : self.paired.copy_end[m]]}
+        dests = others & {self.number[d] for d in self.paired.destinations(m)}
         if load == "broadcast" and not self.execution.known[event]:
             dests = others
         if not dests:
@@ -134,11 +132,8 @@ class _Replay:
         self.sent[p] += 1
         steps = self.calls.send(self.states[p], Message(me, self.sent[p], dests))
         if not steps:
-            raise _Deviation(
-                "sent too early",
-                event,
-                f"{self._process_name(p)} sent {self._message_name(m)}, but the model would wait",
-            )
+            text = f"{self._process_name(p)} sent {self._message_name(m)}, but the model would wait"
+            raise _Deviation("sent too early", event, text)
         for packet in self._apply(event, p, steps).packets:
             assert isinstance(packet, Packet)
             self.packets[m, packet.to] = packet
@@ -156,9 +151,8 @@ class _Replay:
         packet = self.packets.pop((m, self.number[p]))
         if self.channels:
             self.channels[packet.sender, packet.to].popleft()
-        self.ready[p] |= {
-            held: event for held in self.arrived[p] if held not in self.ready[p] and self._delivery_steps(p, held)
-        }
+        blocked = [held for held in self.arrived[p] if held not in self.ready[p]]
+        self.ready[p] |= {held: event for held in blocked if self._delivery_steps(p, held)}
 
     def _apply(self, event: int, p: int, steps: Sequence[Step]) -> Step:
         if len(steps) > 1:
@@ -176,14 +170,9 @@ class _Replay:
                 if event is not None:
                     verb = "sent" if self.paired.role[event] == SEND else "delivered"
                     instead = f"first {verb} {self._message_name(int(self.execution.message[event]))}"
-                could = (
-                    f"the model would deliver {self._message_name(m)} from line {int(self.execution.line[since]):,} on"
-                )
-                raise _Deviation(
-                    "held without need",
-                    since if event is None else event,
-                    f"{could}, but {self._process_name(p)} {instead}",
-                )
+                name, line = self._message_name(m), int(self.execution.line[since])
+                text = f"the model would deliver {name} from line {line:,} on, but {self._process_name(p)} {instead}"
+                raise _Deviation("held without need", since if event is None else event, text)
 
     def _message_name(self, m: int) -> str:
         return shorten(self.execution.message_name(m))

@@ -57,22 +57,21 @@ def _kernel_cost(name: str, schedule: Any, is_delivered: Any) -> dict[str, Any] 
         outcome = simulate(name, schedule)
     except (PrecedeError, MemoryError):
         return None
-    units, sizes = outcome.units.astype(np.int64), outcome.bytes.astype(np.int64)
-    return {
-        "copies": len(units),
-        "units_total": int(units.sum()),
-        "units_mean": float(units.mean()) if len(units) else 0.0,
-        "units_most": int(units.max(initial=0)),
-        "bytes_total": int(sizes.sum()),
-        "bytes_mean": float(sizes.mean()) if len(sizes) else 0.0,
-        "bytes_most": int(sizes.max(initial=0)),
-        "held": int(outcome.buffered[is_delivered].sum()),
-    }
+    return _summarise_costs(outcome.units, outcome.bytes, int(outcome.buffered[is_delivered].sum()))
+
+
+def _summarise_costs(units: Any, sizes: Any, held: int) -> dict[str, Any]:
+    """Return an algorithm's costs from the units and bytes of each copy, and the number of copies held back."""
+    costs: dict[str, Any] = {"copies": len(sizes)}
+    for name, values in (("units", units), ("bytes", sizes)):
+        total, largest = int(np.sum(values, dtype=np.int64)), int(np.max(values, initial=0))
+        costs |= {f"{name}_total": total, f"{name}_mean": total / max(1, len(sizes)), f"{name}_most": largest}
+    return costs | {"held": held}
 
 
 def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Any, Any]:
     """Return the log as a simulation schedule, with event ranks as times, and a mask of the copies it delivers."""
-    from precede.checker.simulation.workload import Schedule
+    from precede.checker.simulation.workload import Schedule, index_within_group
 
     n = len(execution.processes)
     p, rank = paired, order.rank
@@ -84,10 +83,6 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
     messages, first = np.unique(sent[p.message_of[copies]], return_index=True)
     events = order.events[messages]
     senders = execution.process[events].astype(np.int32)
-    numbers = np.empty(len(events), np.int32)
-    by_sender = np.argsort(senders, kind="stable")
-    starts = np.searchsorted(senders[by_sender], np.arange(n))
-    numbers[by_sender] = np.arange(len(events)) - starts[senders[by_sender]] + 1
     first = np.append(first, len(copies)).astype(np.int64)
     message = np.repeat(np.arange(len(messages)), np.diff(first)).astype(np.int32)
     dest = p.to[copies].astype(np.int32)
@@ -101,7 +96,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
     times = np.concatenate([messages.astype(np.float64), arrived])
     schedule = Schedule(
         sender=senders,
-        number=numbers,
+        number=(index_within_group(senders.astype(np.int64), n) + 1).astype(np.int32),
         sent=messages.astype(np.float64),
         first=first,
         mask=mask,
@@ -161,7 +156,7 @@ def _extract_traffic(execution: Execution, paired: Pairing, order: EventOrder) -
     for e in order.events.tolist():
         p, m = int(execution.process[e]) + 1, int(execution.message[e])
         if paired.role[e] == SEND:
-            dests = frozenset(int(d) + 1 for d in paired.to[paired.copy_start[m] : paired.copy_end[m]]) - {p}
+            dests = frozenset(d + 1 for d in paired.destinations(m)) - {p}
             if dests:
                 counts[p] = counts.get(p, 0) + 1
                 messages[m] = Message(p, counts[p], dests)
@@ -189,17 +184,7 @@ def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
         before = len(arrived[p])
         states[p] = _deliver_ready(model, states[p], arrived[p])
         held += len(arrived[p]) >= before
-    count = max(1, len(sizes))
-    return {
-        "copies": len(sizes),
-        "units_total": sum(units),
-        "units_mean": sum(units) / count,
-        "units_most": max(units, default=0),
-        "bytes_total": sum(sizes),
-        "bytes_mean": sum(sizes) / count,
-        "bytes_most": max(sizes, default=0),
-        "held": held,
-    }
+    return _summarise_costs(units, sizes, held)
 
 
 def _deliver_ready(model: Model, state: Any, arrived: deque[Packet]) -> Any:

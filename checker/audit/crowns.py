@@ -130,10 +130,8 @@ def find_smallest_crown(execution: Execution, paired: Pairing, order: EventOrder
         messages, is_exact = _find_longer_crown(execution, paired, order, removed)
     if not messages:
         messages, is_exact = _find_any_crown(execution, paired, order, stuck_at, removed), False
-    links = [
-        _chain_to_delivery(execution, paired, order, m, messages[(i + 1) % len(messages)])
-        for i, m in enumerate(messages)
-    ]
+    following = (*messages[1:], messages[0])
+    links = [_chain_to_delivery(execution, paired, order, *pair) for pair in zip(messages, following, strict=True)]
     return Crown(messages, tuple(found for found, _ in links), tuple(event for _, event in links), is_exact)
 
 
@@ -142,7 +140,7 @@ def _chain_to_delivery(
 ) -> tuple[tuple[int, ...], int]:
     """Return a shortest chain from the send of message `one` to a delivery of `other`, and that delivery."""
     best: tuple[tuple[int, ...], int] = ((), -1)
-    for c in range(paired.copy_start[other], paired.copy_end[other]):
+    for c in paired.copies(other):
         event = int(paired.delivered[c])
         found = find_chain(execution, order, paired.role, int(paired.send[one]), event) if event >= 0 else None
         if found is not None and (best[1] < 0 or len(found) < len(best[0])):
@@ -294,12 +292,8 @@ def _find_any_crown(
     path: list[int] = []
     while current not in path:
         path.append(current)
-        events = [int(paired.send[current])]
-        events += [
-            int(paired.delivered[c])
-            for c in range(paired.copy_start[current], paired.copy_end[current])
-            if paired.delivered[c] >= 0 and order.rank[paired.delivered[c]] >= 0
-        ]
+        deliveries = (int(paired.delivered[c]) for c in paired.copies(current))
+        events = [int(paired.send[current]), *(e for e in deliveries if e >= 0 and order.rank[e] >= 0)]
         before = [int(stuck_at[execution.process[e]]) for e in events]
         others = [int(execution.message[b]) for b in before if b >= 0 and execution.message[b] != current]
         if not others:

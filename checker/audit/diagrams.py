@@ -1,6 +1,6 @@
 """Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
 
-An excerpt of the log becomes a trace that keeps the log's names, and `checker.diagram` draws it.
+An excerpt of the log becomes a trace that keeps the log's names, and `core.diagram` draws it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from precede.checker.core.trace.file import serialize_trace
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.version import TOOL
 from precede.models import Message
-from .causal_chains import ViolatingPair, find_chain, find_smallest_causal_pair
+from .causal_chains import find_smallest_causal_pair, link_pair
 from .documents import DocumentBuilder, format_violation
 from .execution import Execution
 from .message_pairs import EventOrder, Pairing
@@ -70,24 +70,17 @@ def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
         if copy not in pairs and until < 0:
             pairs[copy] = find_smallest_causal_pair(execution, paired, order, analysis.early[i : i + 1])
         elif copy not in pairs:
-            late = int(execution.message[until])
-            between = find_chain(
-                execution, order, paired.role, int(paired.send[late]), int(paired.send[paired.message_of[copy]])
-            )
-            pairs[copy] = ViolatingPair(copy, late, between or (), False)
+            pairs[copy] = link_pair(execution, paired, order, copy, int(execution.message[until]), False)
     for copy, pair in pairs.items():
         early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
-        scenes.append(
-            Scene("CausalOrder", text, (pair.late, early, *pair.chain), early, pair.late, int(paired.to[copy]))
-        )
+        involved = (pair.late, early, *pair.chain)
+        scenes.append(Scene("CausalOrder", text, involved, early, pair.late, int(paired.to[copy])))
     if analysis.crown and len(scenes) < limit + 1:
         crown = analysis.crown
         names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
         text = f"a crown of {len(crown.messages)}: {names}: the send of each comes before a delivery of the next"
         involved = tuple(dict.fromkeys([*crown.messages, *(m for part in crown.chains for m in part)]))
-        scenes.insert(
-            min(len(scenes), 2), Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], -1)
-        )
+        scenes.insert(2, Scene("Synchronous", text, involved, crown.messages[0], crown.messages[1], -1))
     return scenes
 
 
@@ -101,7 +94,7 @@ def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
         return None
     numbers = {p: i for i, p in enumerate(involved, 1)}
     try:
-        trace = _build_trace(builder, execution, paired, numbers, events, scene)
+        trace = _build_trace(builder, numbers, events, scene)
         svg = draw_diagram(trace)
     except PrecedeError:
         return None
@@ -112,7 +105,7 @@ def _select_excerpt(
     execution: Execution, paired: Pairing, order: EventOrder, scene: Scene
 ) -> tuple[list[int], list[int]]:
     """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
-    copies = {m: range(paired.copy_start[m], paired.copy_end[m]) for m in scene.messages}
+    copies = {m: paired.copies(m) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     crowned = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
     involved = sorted(senders | crowned if len(senders | crowned) <= MAX_PROCESSES else senders)
@@ -125,9 +118,7 @@ def _select_excerpt(
         m, p = int(execution.message[e]), int(execution.process[e])
         if rank in chosen or count >= MAX_CONTEXT_EVENTS or p not in involved:
             continue
-        if paired.role[e] == SEND and any(
-            int(d) in involved for d in paired.to[paired.copy_start[m] : paired.copy_end[m]]
-        ):
+        if paired.role[e] == SEND and any(d in involved for d in paired.destinations(m)):
             sent.add(m)
         elif paired.role[e] != DELIVER or m not in sent:
             continue
@@ -136,14 +127,10 @@ def _select_excerpt(
     return involved, [int(order.events[rank]) for rank in sorted(chosen)]
 
 
-def _build_trace(
-    builder: DocumentBuilder,
-    execution: Execution,
-    paired: Pairing,
-    numbers: dict[int, int],
-    events: Sequence[int],
-    scene: Scene,
-) -> Trace:
+def _build_trace(builder: DocumentBuilder, numbers: dict[int, int], events: Sequence[int], scene: Scene) -> Trace:
+    """Convert an excerpt to a trace. `numbers` maps the processes that it shows to their numbers in the trace."""
+    execution, paired = builder.analysis.execution, builder.analysis.paired
+    assert execution is not None and paired is not None
     ids: dict[int, MessageId] = {}
     messages: dict[int, Message] = {}
     packets: dict[tuple[int, int], int] = {}
@@ -154,7 +141,7 @@ def _build_trace(
         location, text = f"{builder.files[int(execution.file[e])]}:{execution.line[e]}", execution.event_text(e)
         here = (TraceState(p, {"log": location} | ({"says": text} if text else {})),)
         if paired.role[e] == SEND:
-            dests = [numbers[int(d)] for d in paired.to[paired.copy_start[m] : paired.copy_end[m]] if int(d) in numbers]
+            dests = [numbers[d] for d in paired.destinations(m) if d in numbers]
             ids[m] = (p, 1 + sum(sender == p for sender, _ in ids.values()))
             messages[m] = Message(*ids[m], frozenset(dests))
             sent = []
@@ -172,6 +159,8 @@ def _build_trace(
         tuple(shorten(execution.process_name(p)) for p in numbers),
         {id: shorten(execution.message_name(m)) for m, id in ids.items()},
     )
+    subject = numbers.get(scene.process), ids.get(scene.message), ids.get(scene.before)
+    last = violated if violated < len(steps) else None
     return Trace(
         tool=TOOL,
         source=LOG_SOURCE,
@@ -180,14 +169,7 @@ def _build_trace(
         readings={},
         bounds=Bounds(processes=len(numbers), sends=max(1, len(ids)), dests="multicast"),
         scenario=None,
-        violation=Violation(
-            scene.property,
-            scene.explanation,
-            numbers.get(scene.process),
-            ids.get(scene.message),
-            ids.get(scene.before),
-            step=violated if violated < len(steps) else None,
-        ),
+        violation=Violation(scene.property, scene.explanation, *subject, step=last),
         initial=(None,) * len(numbers),
         steps=tuple(steps),
         names=names,

@@ -12,7 +12,6 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from .causal_chains import ViolatingPair
-from .clock_inference import LogProblem
 from .costs import TOO_LARGE_NOTE, compute_costs
 from .crowns import Crown
 from .execution import Array, Execution
@@ -76,7 +75,7 @@ class DocumentBuilder:
         self.delays: Delays = compute_delays(analysis)
 
     def document(self, is_long: bool = False) -> dict[str, Any]:
-        """Return one entry of `executions` in the precede-audit JSON format (`checker.formats.audit`)."""
+        """Return one entry of `executions` in the precede-audit JSON format (`support.formats.audit`)."""
         analysis = self.analysis
         costs = compute_costs(analysis, is_long)
         notes = [CLOCKS_ONLY_NOTE] if analysis.by_clocks else list(analysis.notes)
@@ -89,7 +88,7 @@ class DocumentBuilder:
             "messages_from": "vector clocks" if analysis.by_clocks else "ids",
             **self._sizes(),
             "problem_counts": dict(sorted(analysis.problem_counts.items())),
-            "problems": [self._describe_problem(problem) for problem in analysis.problems],
+            "problems": self.problem_rows(),
             "not_told": dict(sorted(analysis.ambiguities.items())),
             "early_deliveries": len(analysis.early),
             "early_before_undelivered": analysis.overtook_undelivered,
@@ -118,17 +117,9 @@ class DocumentBuilder:
             "undelivered": copies - int(paired.deliveries.sum()),
         }
 
-    def _describe_problem(self, problem: LogProblem) -> dict[str, Any]:
-        return {
-            "file": self.files[problem.file],
-            "line": problem.line,
-            "code": problem.code,
-            "text": problem.text,
-        }
-
     def problem_rows(self) -> list[dict[str, Any]]:
         """Return the rows of the `PROBLEMS` table, without the execution's name."""
-        return [self._describe_problem(problem) for problem in self.analysis.problems]
+        return [problem._asdict() | {"file": self.files[problem.file]} for problem in self.analysis.problems]
 
     def violation_rows(self, limit: int = MAX_VIOLATIONS) -> list[dict[str, Any]]:
         """Return at most `limit` rows of the `VIOLATIONS` table, without the execution's name."""
@@ -175,11 +166,7 @@ class DocumentBuilder:
         if pair is None or execution is None or paired is None:
             return None
         early = int(paired.message_of[pair.early])
-        late_copy = next(
-            c
-            for c in range(paired.copy_start[pair.late], paired.copy_end[pair.late])
-            if paired.to[c] == paired.to[pair.early]
-        )
+        late_copy = next(c for c in paired.copies(pair.late) if paired.to[c] == paired.to[pair.early])
         return {
             "late": execution.message_name(pair.late),
             "early": execution.message_name(early),
@@ -200,31 +187,23 @@ class DocumentBuilder:
         passed_on = [int(paired.send[m]) for m in messages[1:]] + [last]
         for m, following in zip(messages, passed_on, strict=False):
             target = execution.process[following]
-            copies = range(paired.copy_start[m], paired.copy_end[m])
-            delivered = next((int(paired.delivered[c]) for c in copies if paired.to[c] == target), -1)
-            found.append(
-                {
-                    "message": execution.message_name(m),
-                    "sent": self._describe_event(int(paired.send[m])),
-                    "delivered": self._describe_event(delivered),
-                }
-            )
+            delivered = next((int(paired.delivered[c]) for c in paired.copies(m) if paired.to[c] == target), -1)
+            found.append(self._describe_send(m) | {"delivered": self._describe_event(delivered)})
         return found
 
-    def _describe_crown(self, crown: Crown | None) -> dict[str, Any] | None:
+    def _describe_send(self, m: int) -> dict[str, Any]:
         execution, paired = self.analysis.execution, self.analysis.paired
-        if crown is None or execution is None or paired is None:
+        assert execution is not None and paired is not None
+        return {"message": execution.message_name(m), "sent": self._describe_event(int(paired.send[m]))}
+
+    def _describe_crown(self, crown: Crown | None) -> dict[str, Any] | None:
+        if crown is None:
             return None
-        links = []
-        for m, chain, delivered in zip(crown.messages, crown.chains, crown.reached, strict=True):
-            links.append(
-                {
-                    "message": execution.message_name(m),
-                    "sent": self._describe_event(int(paired.send[m])),
-                    "chain": self._describe_chain(chain, delivered),
-                    "next_delivered": self._describe_event(delivered),
-                }
-            )
+        links = [
+            self._describe_send(m)
+            | {"chain": self._describe_chain(chain, e), "next_delivered": self._describe_event(e)}
+            for m, chain, e in zip(crown.messages, crown.chains, crown.reached, strict=True)
+        ]
         return {"size": len(crown.messages), "messages": links, "smallest": crown.exact}
 
 
@@ -252,6 +231,4 @@ def _display_name(noun: str, name: str) -> str:
 
 def count_log_events(execution: Execution) -> int:
     """Count the events as the log has them: an event that both delivers and sends counts once."""
-    if execution.source is None:
-        return execution.events
-    return len(set(execution.source.tolist()))
+    return execution.events if execution.source is None else len(set(execution.source.tolist()))

@@ -32,8 +32,7 @@ class HoldBack(NamedTuple):
 def find_early_deliveries(
     execution: Execution, paired: Pairing, order: EventOrder, undelivered: bool = False
 ) -> HoldBack | None:
-    """Check every delivered copy. With `undelivered`, find instead those that overtook a copy never delivered
-    (`NEVER`).
+    """Check every delivered copy. With `undelivered`, find those that overtook an undelivered copy (`NEVER`) instead.
 
     Return None if the vectors of the messages in transit would need more than `MAX_BYTES`.
     """

@@ -61,8 +61,7 @@ class Execution:
 
 def execution_from_table(name: str, table: pa.Table) -> Execution:
     """Build an execution from an `EVENTS` table with message ids, keeping the order of the rows."""
-    lists = table["destinations"].combine_chunks()
-    lists = pa.concat_arrays(lists.chunks) if isinstance(lists, pa.ChunkedArray) else lists
+    lists = _combine_chunks(table["destinations"])
     lengths = pc.fill_null(pc.list_value_length(lists), 0).to_numpy(zero_copy_only=False)
     known = (lengths > 0).astype(np.uint8)
     starts = np.zeros(table.num_rows + 1, np.int64)
@@ -75,9 +74,7 @@ def execution_from_table(name: str, table: pa.Table) -> Execution:
         processes=names,
         messages=ids,
         process=numbers[: table.num_rows],
-        kind=np.array(
-            _combine_chunks(table["kind"]).to_numpy(zero_copy_only=False)
-        ),  # a copy, because kernels need writable arrays
+        kind=np.array(_combine_chunks(table["kind"])),  # a copy, because kernels need writable arrays
         message=message,
         dest_start=starts,
         dest=numbers[table.num_rows :],

@@ -15,26 +15,14 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from . import clock_inference
+from . import message_pairs
 from .causal_chains import ViolatingPair, find_smallest_causal_pair, find_smallest_fifo_pair
-from .clock_inference import LogProblem, add_ids_from_texts
+from .clock_inference import LogProblem, add_ids_from_texts, infer_execution
 from .crowns import Crown, find_smallest_crown
 from .early_deliveries import NEVER, HoldBack, find_early_deliveries
 from .execution import Array, Execution
 from .message_ids import build_execution, replace_column
-from .message_pairs import (  # fmt: skip
-    DELIVERED_TWICE,
-    NEVER_SENT,
-    NOT_ADDRESSED,
-    RECEIVED_TWICE,
-    SENT_TWICE,
-    EventOrder,
-    Pairing,
-    find_causal_cycle,
-    group_by_process,
-    order_events,
-    pair_messages,
-)
+from .message_pairs import EventOrder, Pairing, find_causal_cycle, group_by_process, order_events, pair_messages
 from .readers.vocabulary import Vocabulary
 from .tables import BROKEN, DELIVER, OTHER, SEND, UNCLEAR, shorten
 
@@ -65,11 +53,11 @@ PROBLEM_CODES = {
 }
 """The explanation and remedy for each problem code. Causes are listed before their usual consequences."""
 FAULT_MESSAGES = {
-    SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
-    NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
-    DELIVERED_TWICE: ("delivered-twice", "message {} is delivered again at {}"),
-    NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
-    RECEIVED_TWICE: ("received-twice", "message {} arrives again at {}"),
+    message_pairs.SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
+    message_pairs.NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
+    message_pairs.DELIVERED_TWICE: ("delivered-twice", "message {} is delivered again at {}"),
+    message_pairs.NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
+    message_pairs.RECEIVED_TWICE: ("received-twice", "message {} arrives again at {}"),
 }
 MAX_PROCESSES = 4096
 MAX_LISTED = 100
@@ -107,6 +95,10 @@ class Analysis:
             if self.problem_counts[problem.code] <= MAX_LISTED:
                 self.problems.append(problem)
 
+    def report_at(self, execution: Execution, event: int, code: str, text: str) -> None:
+        """Report one problem in the line of an event."""
+        self.report([LogProblem(int(execution.file[event]), int(execution.line[event]), code, text)])
+
 
 def analyse_execution(
     name: str, table: pa.Table, words: Vocabulary | None = None, order: str | None = None
@@ -133,7 +125,7 @@ def analyse_execution(
     analysis.execution = execution
     if len(execution.processes) > MAX_PROCESSES:
         text = f"{len(execution.processes):,} processes, of which at most {MAX_PROCESSES:,} are judged"
-        analysis.report([LogProblem(int(execution.file[0]), int(execution.line[0]), "too-large", text)])
+        analysis.report_at(execution, 0, "too-large", text)
         return analysis
     _classify(analysis, execution)
     _report_case_variants(analysis, execution)
@@ -147,7 +139,7 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> Ex
     if table["clock"].null_count < table.num_rows:
         has_ids = table["message"].null_count < table.num_rows
         clocked = table.filter(pc.is_valid(table["clock"]))
-        execution, problems, ambiguities = clock_inference.infer_execution(clocked, words)
+        execution, problems, ambiguities = infer_execution(clocked, words)
         others = [problem for problem in problems if problem.code != "nothing-new"]
         if not has_ids and execution and execution.source is not None:
             named = add_ids_from_texts(clocked, words, execution.source[execution.kind == DELIVER].tolist())
@@ -209,15 +201,12 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     order = order_events(other, paired)
     helds = (find_early_deliveries(other, paired, order, undelivered) for undelivered in (False, True))
     is_violated = any(held is not None and (held.causal >= 0).any() for held in helds)
-    if len(order.events) == other.events and (
-        is_violated != bool(len(analysis.early)) or analysis.problem_counts["cycle"]
-    ):
-        e = int(back.min())
-        text = (
-            f"the time of {shorten(execution.process_name(int(execution.process[e])))} goes backwards; by the times, "
-            f"causal order {'is violated' if is_violated else 'holds'}"
-        )
-        analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), "time-order", text)])
+    is_different = is_violated != bool(len(analysis.early)) or analysis.problem_counts["cycle"]
+    if len(order.events) == other.events and is_different:
+        e, verdict = int(back.min()), "is violated" if is_violated else "holds"
+        process = shorten(execution.process_name(int(execution.process[e])))
+        text = f"the time of {process} goes backwards; by the times, causal order {verdict}"
+        analysis.report_at(execution, e, "time-order", text)
 
 
 def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
@@ -227,7 +216,7 @@ def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
         if (first := spelt.setdefault(name.lower(), name)) != name:
             e = int(np.argmax(execution.process == p))
             text = f"{shorten(name)} and {shorten(first)} were taken as two processes"
-            analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), "two-spellings", text)])
+            analysis.report_at(execution, e, "two-spellings", text)
 
 
 def _classify(analysis: Analysis, execution: Execution) -> None:
@@ -237,14 +226,10 @@ def _classify(analysis: Analysis, execution: Execution) -> None:
     _report_faults(analysis, execution, paired)
     _report_cycle(analysis, execution, paired, order)
     held = analysis.held = find_early_deliveries(execution, paired, order)
-    is_early = np.zeros(len(paired.to), bool)
-    is_early_fifo = np.zeros(len(paired.to), bool)
     if held is None:
-        analysis.report([LogProblem(int(execution.file[0]), int(execution.line[0]), "too-large",
-                               "too many messages are in transit at once to be judged")])  # fmt: skip
+        analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be judged")
         return
-    is_early |= held.causal >= 0
-    is_early_fifo |= held.fifo >= 0
+    is_early, is_early_fifo = held.causal >= 0, held.fifo >= 0
     used = paired.send[paired.message_of] >= 0
     used &= np.arange(len(paired.to)) < paired.copy_end[paired.message_of]
     if (used & (paired.delivered < 0)).any():
@@ -256,14 +241,12 @@ def _classify(analysis: Analysis, execution: Execution) -> None:
     analysis.early = _sort_by_delivery(np.nonzero(is_early)[0], paired, order)
     analysis.early_fifo = _sort_by_delivery(np.nonzero(is_early_fifo)[0], paired, order)
     analysis.crown = find_smallest_crown(execution, paired, order)
+    analysis.verdict = "causal" if analysis.crown else "synchronous"
     if len(analysis.early):
         analysis.causal_pair = find_smallest_causal_pair(execution, paired, order, analysis.early)
+        analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
     if len(analysis.early_fifo):
         analysis.fifo_pair = find_smallest_fifo_pair(execution, paired, analysis.early_fifo)
-    if len(analysis.early):
-        analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
-    else:
-        analysis.verdict = "causal" if analysis.crown else "synchronous"
 
 
 def _sort_by_delivery(copies: Array, paired: Pairing, order: EventOrder) -> Array:
@@ -278,10 +261,10 @@ def _report_faults(analysis: Analysis, execution: Execution, paired: Pairing) ->
             continue
         for e in events[:MAX_LISTED]:
             m = int(execution.message[e])
-            first = int(execution.line[paired.send[m]]) if fault == SENT_TWICE else 0
+            first = int(execution.line[paired.send[m]]) if fault == message_pairs.SENT_TWICE else 0
             other = f"{first:,}" if first else shorten(execution.process_name(int(execution.process[e])))
             text = words.format(shorten(execution.message_name(m)), other)
-            analysis.report([LogProblem(int(execution.file[e]), int(execution.line[e]), code, text)])
+            analysis.report_at(execution, e, code, text)
         analysis.problem_counts[code] = len(events)
 
 
@@ -300,4 +283,4 @@ def _report_cycle(analysis: Analysis, execution: Execution, paired: Pairing, ord
         f"the deliveries of {', '.join(parts)}{more} wait for each other's sends: {left_out:,} events on or behind "
         "this cycle are not judged"
     )
-    analysis.report([LogProblem(int(execution.file[events[0]]), int(execution.line[events[0]]), "cycle", text)])
+    analysis.report_at(execution, events[0], "cycle", text)

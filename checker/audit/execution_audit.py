@@ -69,23 +69,20 @@ class AuditOptions(NamedTuple):
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
     analysis = analyse_execution(name, table, options.words, options.order)
-    describer = DocumentBuilder(analysis, options.files)
-    drawn = (
-        draw_diagrams(describer, options.diagrams)
-        if options.diagrams and (options.is_stored or len(analysis.early))
-        else []
-    )
-    document = describer.document(options.is_long)
+    builder = DocumentBuilder(analysis, options.files)
+    needs_diagrams = options.diagrams and (options.is_stored or len(analysis.early))
+    drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
+    document = builder.document(options.is_long)
     document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
-    is_doubted = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
+    is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
     is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
-    if not len(analysis.early) and (is_doubted or analysis.problem_counts or is_empty):
+    if not len(analysis.early) and (is_partly_read or analysis.problem_counts or is_empty):
         document["verdict"] = "incomplete"
     return {
         "execution": name,
         "document": json.dumps(document),
-        "problems": describer.problem_rows(),
-        "violations": describer.violation_rows() if options.is_stored else [],
+        "problems": builder.problem_rows(),
+        "violations": builder.violation_rows() if options.is_stored else [],
         "diagrams": [picture.svg for picture in drawn],
         "traces": [picture.trace for picture in drawn],
         "shiviz": format_shiviz_log(analysis) if options.is_stored else None,

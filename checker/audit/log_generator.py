@@ -71,9 +71,8 @@ def generate_traffic(events: int, processes: int, max_dests: int, violations: in
 def _draw_destinations(random: np.random.Generator, sender: Array, processes: int, max_dests: int) -> Array:
     """Draw 1 to `max_dests` distinct destinations for each message, as non-zero offsets from its sender."""
     max_dests = min(max_dests, processes - 1)
-    steps = np.sort(random.integers(1, processes - max_dests + 1, (len(sender), max_dests)), axis=1) + np.arange(
-        max_dests
-    )
+    drawn = random.integers(1, processes - max_dests + 1, (len(sender), max_dests))
+    steps = np.sort(drawn, axis=1) + np.arange(max_dests)
     dests = (sender[:, None] + steps) % processes
     wanted = random.integers(1, max_dests + 1, len(sender))
     return np.where(np.arange(max_dests) < wanted[:, None], dests, -1).astype(np.int32)
@@ -99,9 +98,8 @@ def _plant_violations(
     first, second = message[one], message[two]
     fits = (process[one] == process[two]) & (sent[second] < time[one])
     same = sender[first] == sender[second]
-    passed = (dests[first] == sender[second][:, None]).any(axis=1) & (
-        sent[first] + delay[sender[second]] < sent[second]
-    )
+    is_addressed = (dests[first] == sender[second][:, None]).any(axis=1)
+    passed = is_addressed & (sent[first] + delay[sender[second]] < sent[second])
     kinds = [np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same, ~same & passed)]
     planted: list[PlantedViolation] = []
     used: set[int] = set()
@@ -123,9 +121,8 @@ def _plant_violations(
 
 def to_table(generated: Traffic, execution: str | None) -> pa.Table:
     """Convert the traffic to an Arrow table with the fields of a log."""
-    ids = pc.binary_join_element_wise(
-        pa.array(generated.sender).cast(pa.string()), pa.array(generated.number).cast(pa.string()), "."
-    )
+    senders, numbers = (pa.array(column).cast(pa.string()) for column in (generated.sender, generated.number))
+    ids = pc.binary_join_element_wise(senders, numbers, ".")
     is_send = generated.kind == SEND
     sizes = np.where(is_send, (generated.dests[np.maximum(generated.message, 0)] >= 0).sum(axis=1), 0)
     offsets = np.concatenate([[0], np.cumsum(sizes)]).astype(np.int32)
@@ -176,23 +173,18 @@ def write_log(path: Path, generated: Traffic, execution: str | None = None, appe
         with path.open("ab" if append else "wb") as file:
             for begin in range(0, table.num_rows, 1_000_000):
                 file.write(to_ndjson(table.slice(begin, 1_000_000).combine_chunks()))
-    names = (
-        [f"{s}.{k}" for s, k in zip(generated.sender.tolist(), generated.number.tolist(), strict=True)]
-        if generated.planted
-        else []
-    )
     with path.with_name(path.name + ".planted").open("a" if append else "w", encoding="utf-8") as file:
         for early, late, process, fifo, event in generated.planted:
-            found = {"early": names[early], "late": names[late], "process": str(process), "fifo": fifo,
-                     "line": lines_before + event + 1, "execution": execution}  # fmt: skip
-            file.write(json.dumps(found) + "\n")
+            first, second = (f"{generated.sender[m]}.{generated.number[m]}" for m in (early, late))
+            found = {"early": first, "late": second, "process": str(process), "fifo": fifo}
+            file.write(json.dumps(found | {"line": lines_before + event + 1, "execution": execution}) + "\n")
 
 
 def main() -> None:
-    """Write a log whose violations are known, and what is planted to FILE.planted."""
+    """Write a log with planted violations, and list them in FILE.planted."""
     parser = argparse.ArgumentParser(description=main.__doc__, formatter_class=argparse.ArgumentDefaultsHelpFormatter)
     parser.add_argument("file", type=Path, metavar="FILE")
-    parser.add_argument("--events", type=int, default=100_000, help="Of each execution, about.")
+    parser.add_argument("--events", type=int, default=100_000, help="Approximate events per execution.")
     parser.add_argument("--executions", type=int, default=0, help="Named executions; 0: one without a name.")
     parser.add_argument("--processes", type=int, default=16, help="Number of processes.")
     parser.add_argument("--most-dests", type=int, default=3, help="Destinations of a message, at most.")

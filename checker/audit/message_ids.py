@@ -28,9 +28,8 @@ def build_execution(name: str, table: pa.Table, notes: list[str]) -> Execution:
     if table["name"].null_count < table.num_rows:
         rows = np.flatnonzero(np.asarray(pc.is_valid(table["name"])))
         named = table["name"].take(rows).combine_chunks()
-        indices = pc.index_in(
-            pa.array(np.arange(len(execution.messages), dtype=np.int32)), pa.array(execution.message[rows])
-        )
+        messages = pa.array(np.arange(len(execution.messages), dtype=np.int32))
+        indices = pc.index_in(messages, pa.array(execution.message[rows]))
         execution = replace(execution, messages=pc.coalesce(named.take(indices), execution.messages))
     return execution
 
@@ -87,14 +86,11 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     paired = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (bare, full)]
     distinct = [pc.count_distinct(ids.filter(is_send)).as_py() for ids in (bare, full)]
     are_numbers = pc.all(pc.utf8_is_digit(bare)).as_py() and paired[1] > pc.sum(is_send).as_py()
-    is_better = paired[1] == paired[0] or (
-        (distinct[1] > distinct[0] or are_numbers) and _all_messages_have(table, "channel")
-    )
-    return replace_column(table, "message", full) if is_better else table
-
-
-def _all_messages_have(table: pa.Table, name: str) -> bool:
-    return not table[name].filter(pc.is_valid(table["message"])).null_count
+    if paired[1] != paired[0]:
+        all_have_topics = not table["channel"].filter(pc.is_valid(bare)).null_count
+        if not (all_have_topics and (distinct[1] > distinct[0] or are_numbers)):
+            return table
+    return replace_column(table, "message", full)
 
 
 def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:
@@ -103,9 +99,8 @@ def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:
     names = execution.processes.take(pa.array(process, mask=process < 0))
     parts = (names, ids, "#") if form == "from" else (ids, names, " to ")
     encoded = pc.coalesce(pc.binary_join_element_wise(*parts), ids).dictionary_encode()
-    return replace(
-        execution, messages=encoded.dictionary, message=np.array(pc.fill_null(encoded.indices, -1), np.int32)
-    )
+    message = np.array(pc.fill_null(encoded.indices, -1), np.int32)
+    return replace(execution, messages=encoded.dictionary, message=message)
 
 
 def _split_ids_by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str]) -> Execution:
@@ -118,16 +113,14 @@ def _split_ids_by_sender(e: Execution, senders: pa.ChunkedArray, notes: list[str
     if not is_shared.any() or len(distinct) * len(e.processes) > 20 * MAX_NAME_COMPARISONS:
         return e
     numbers = {name: number for number, name in enumerate(e.processes.to_pylist())}
-    known = [
-        numbers.get((resolve_process_name(name, numbers) or [""])[0], -1) if name else -1
-        for name in distinct.to_pylist()
-    ]
+    names = distinct.to_pylist()
+    known = [numbers.get((resolve_process_name(name, numbers) or [""])[0], -1) if name else -1 for name in names]
     sender = np.where(is_send, e.process, np.array(known)[np.asarray(pc.index_in(senders, distinct))])
     if (sender[~is_send] < 0).all():
         return e
     notes.append("ids are unique only for each sender, so a message is called SENDER#ID")
-    is_unsaid = np.asarray(pc.is_null(senders)) & ~is_shared
-    return _qualify_ids(e, "from", np.where(is_unsaid, one_sender[e.message], sender))
+    is_unnamed = np.asarray(pc.is_null(senders)) & ~is_shared
+    return _qualify_ids(e, "from", np.where(is_unnamed, one_sender[e.message], sender))
 
 
 def _split_ids_by_destination(e: Execution, notes: list[str]) -> Execution:
@@ -152,9 +145,9 @@ def _split_ids_by_destination(e: Execution, notes: list[str]) -> Execution:
 def _merge_multicast_lines(e: Execution, notes: list[str]) -> Execution:
     """Merge the lines in which one process sends the same id to several destinations into a single send."""
     sends = np.flatnonzero(e.kind == SEND)
-    _, places, inverse = np.unique(e.message[sends], return_index=True, return_inverse=True)
+    _, firsts, inverse = np.unique(e.message[sends], return_index=True, return_inverse=True)
     first = np.arange(e.events)
-    first[sends] = sends[places[inverse]]
+    first[sends] = sends[firsts[inverse]]
     owner = np.repeat(np.arange(e.events), np.diff(e.dest_start))
     is_further = np.zeros(e.events, bool)
     is_further[owner[np.unique(first[owner] * len(e.processes) + e.dest, return_index=True)[1]]] = True

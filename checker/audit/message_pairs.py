@@ -36,6 +36,14 @@ class Pairing(NamedTuple):
     arrived: Array
     message_of: Array
 
+    def copies(self, m: int) -> range:
+        """Return the copies of message `m`."""
+        return range(self.copy_start[m], self.copy_end[m])
+
+    def destinations(self, m: int) -> list[int]:
+        """Return the processes to which message `m` is addressed."""
+        return list(map(int, self.to[self.copy_start[m] : self.copy_end[m]]))
+
 
 def pair_messages(execution: Execution) -> Pairing:
     """Match every delivery with its send."""
@@ -52,9 +60,8 @@ def pair_messages(execution: Execution) -> Pairing:
         e.kind, e.process, e.message, e.known, e.dest_start, _sort_destinations(e.dest_start, e.dest), role, copy,
         fault, send, start, end, deliveries, to, delivered, arrived, message_of,
     )  # fmt: skip
-    paired = Pairing(
-        role, copy, fault, position, send, start[:messages], end, deliveries, to, delivered, arrived, message_of
-    )
+    start = start[:messages]
+    paired = Pairing(role, copy, fault, position, send, start, end, deliveries, to, delivered, arrived, message_of)
     _mark_arrivals_only(execution, paired)
     return paired
 

@@ -83,7 +83,7 @@ class Monitor:
         """Check the next event of its process and yield findings. Raises EnvironmentProblem beyond `MAX_PROCESSES`."""
         if event.process not in self.processes:
             if len(self.processes) == MAX_PROCESSES:
-                raise EnvironmentProblem(f"line {event.line:,}: --follow judges at most {MAX_PROCESSES} processes")
+                raise EnvironmentProblem(f"line {event.line:,}: --follow checks at most {MAX_PROCESSES} processes")
             for other in self.processes.values():
                 other.past.append(0)
             count = len(self.processes)
@@ -113,9 +113,8 @@ class Monitor:
                 self.waiting -= 1
                 yield from self._send(process, event) if event.kind == SEND else self._deliver(process, event)
                 if event.kind == SEND and self.waiting:
-                    processes += [
-                        p for p in self.processes.values() if p.waiting and p.waiting[0].message == event.message
-                    ]
+                    blocked = (p for p in self.processes.values() if p.waiting)
+                    processes += [p for p in blocked if p.waiting[0].message == event.message]
 
     def _matching_sends(self, event: Event) -> list[_SentMessage]:
         """Return the sends that a delivery may belong to."""
@@ -123,9 +122,8 @@ class Monitor:
         if event.channel and (len(found) > 1 or event.message.isdigit()):
             found = [sent for sent in found if sent.event.channel in (event.channel, None)]
         if event.sender and (len(found) > 1 or event.message.isdigit()):
-            found = [
-                sent for sent in found if [sent.event.process] == resolve_process_name(event.sender, self.processes)
-            ]
+            senders = resolve_process_name(event.sender, self.processes)
+            found = [sent for sent in found if [sent.event.process] == senders]
         return [sent for sent in found if not sent.dests or self._destination_name(sent, event.process)]
 
     def _destination_name(self, sent: _SentMessage, process: str) -> str | None:
@@ -135,11 +133,8 @@ class Monitor:
 
     def _send(self, process: _Process, event: Event) -> Iterator[Finding]:
         dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
-        same = [
-            s
-            for s in self.by_id.get(event.message, ())
-            if (s.event.process, s.event.channel) == (event.process, event.channel)
-        ]
+        origin = event.process, event.channel
+        same = [s for s in self.by_id.get(event.message, ()) if (s.event.process, s.event.channel) == origin]
         dests = [name for name in dests if not any(name in sent.dests for sent in same)]
         if same and not dests:
             yield Finding(False, event.line, f"{event.name} is sent again (first in line {same[0].event.line:,})")
@@ -166,9 +161,8 @@ class Monitor:
         if not self.by_id[sent.event.message]:
             del self.by_id[sent.event.message]
         if left := [name for name in sent.dests if self._remove_undelivered(sent, name)]:
-            yield Finding(
-                False, sent.event.line, f"{sent.event.name} has not reached {shorten(left[0])} within --window"
-            )
+            text = f"{sent.event.name} has not reached {shorten(left[0])} within --window"
+            yield Finding(False, sent.event.line, text)
 
     def _remove_undelivered(self, sent: _SentMessage, name: str) -> bool:
         """Remove a message from the undelivered messages of destination `name`; return whether it was among them."""
@@ -195,9 +189,8 @@ class Monitor:
         if address := self._destination_name(sent, event.process):
             process.addressed_as.add(address)
             self._remove_undelivered(sent, address)
-        oldest = (
-            (q, next(iter(due))) for name in process.addressed_as for q, due in self.undelivered.get(name, {}).items()
-        )
+        queues = (self.undelivered.get(name, {}) for name in process.addressed_as)
+        oldest = ((q, next(iter(due))) for by_sender in queues for q, due in by_sender.items())
         late = next((old for q, old in oldest if q < len(sent.past) and old.number <= sent.past[q]), None)
         if late:
             yield self._describe_violation(sent, late, event.process, event.line)

@@ -1,18 +1,23 @@
 """Run an audit on Spark: the workers read NDJSON and Parquet logs, group the events by execution and audit each group.
 
-An execution of more than `LARGEST` events would not fit in a worker, so the driver extracts each such execution from
-the normalised events and audits it locally. The driver also reads logs of other formats and encodings, and passes their
-events to Spark.
+Workers read independent parts of a log (*splits*) with the readers of a local audit. Spark's own readers skip, expand
+or decompress files according to their names, and reject some Parquet types.
+
+An execution of more than `MAX_WORKER_EVENTS` would not fit in a worker, so the driver extracts it from the normalised
+events and audits it locally. The driver also reads logs of other formats and encodings, and passes them to Spark.
 """
 
 from __future__ import annotations
 
+import codecs
+import io
 import tempfile
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import pyarrow as pa
@@ -23,21 +28,24 @@ from precede.checker.spark.cluster_diagnostics import check_version, summarise_s
 from precede.checker.spark.session import spark_session
 from precede.checker.spark.storage import SHARED_FOLDER_HINT, StoragePath, arrow_source, list_entries, remove
 from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import CP1252_FALLBACK
 from precede.checker.support.version import TOOL
 from .execution_audit import LONG_LOG_EVENTS, AuditOptions, audit
 from .read_stats import STATS_COLUMNS, LogSurvey
-from .readers.detection import NDJSON
+from .readers import encodings, ndjson, parquet_logs
+from .readers.detection import NDJSON, PARQUET
 from .sources import Log, ReadOptions, no_logs_error, read_log_or_skip
-from .splits import Split, count_lines, group_by_size, number_lines, read_split, split_log
 from .store import SCRATCH_PREFIX
 from .tables import EVENTS, IGNORED, PARTS
 
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-LARGEST = 2_000_000
+    from .runner import AuditRequest
+
+MAX_WORKER_EVENTS = 2_000_000
 MAX_BATCH_EVENTS = 8_000_000
-BATCH = 5000
+MAX_BATCH_EXECUTIONS = 5000
 SPARK_SETTINGS = {
     "spark.sql.execution.arrow.maxRecordsPerBatch": "100000",
     "spark.sql.shuffle.partitions": "16",
@@ -47,29 +55,21 @@ SPARK_SETTINGS = {
 
 
 def audit_on_spark(
-    survey: LogSurvey,
-    options: AuditOptions,
-    done: set[str],
-    master: str | None,
-    memory: int,
-    scratch: StoragePath | None,
-    progress: Callable[[str], None],
-    host: SparkSession | None = None,
+    survey: LogSurvey, options: AuditOptions, done: set[str], request: AuditRequest, progress: Callable[[str], None]
 ) -> Iterator[list[dict[str, Any]]]:
-    """Audit the executions not in `done`, and yield batches of `PARTS` rows. Spark stores the parsed events in a folder
-    under `scratch` (None: a temporary folder), which all workers of a cluster must share. Raises EnvironmentProblem or
-    UsageError."""
+    """Audit the executions not in `done`, and yield batches of `PARTS` rows. Raises EnvironmentProblem or UsageError.
+
+    Spark stores the parsed events under `request.out` (None: a temporary folder), which all workers must share.
+    """
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
 
     progress("starting Spark")
     with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
-        folder = (scratch or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
+        folder = (request.out or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
         try:
-            with (
-                spark_session("audit", master, memory, SPARK_SETTINGS, host) as spark,
-                warn_if_no_workers(spark.sparkContext),
-            ):
+            session = spark_session("audit", request.master, request.memory, SPARK_SETTINGS, request.spark)
+            with session as spark, warn_if_no_workers(spark.sparkContext):
                 try:
                     yield from _audit_in_session(spark, survey, options, done, folder, progress)
                 except (PySparkException, Py4JError) as error:
@@ -125,7 +125,7 @@ def _audit_in_session(
         yield _audit_in_workers(spark, events, names, options)
         finished += len(names)
     for name, count in left:
-        if count > LARGEST:
+        if count > MAX_WORKER_EVENTS:
             progress(f"{finished:,} of {len(counts):,} executions, now one of {count:,} events")
             parts = [name, *(old for old, new in survey.joined.items() if new == name)]
             batches = _read_batches(stored, EVENTS.names)
@@ -139,9 +139,9 @@ def _batch_executions(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
     names: list[str] = []
     events = 0
     for name, count in left:
-        if count > LARGEST:
+        if count > MAX_WORKER_EVENTS:
             continue
-        if names and (events + count > MAX_BATCH_EVENTS or len(names) >= BATCH):
+        if names and (events + count > MAX_BATCH_EVENTS or len(names) >= MAX_BATCH_EXECUTIONS):
             yield names
             names, events = [], 0
         names.append(name)
@@ -208,3 +208,88 @@ def _read_splits(spark: SparkSession, splits: list[Split]) -> DataFrame:
 def _to_uri(path: StoragePath) -> str:
     """Return the path as a URI with its scheme, since a cluster may have a different default file system."""
     return f"file://{path.absolute()}" if isinstance(path, Path) else str(path)
+
+
+SPLIT_BYTES = 32 * 2**20
+
+
+class Split(NamedTuple):
+    """A part of a log. `extent` counts bytes of NDJSON, or row groups of Parquet; `size` is in bytes."""
+
+    log: Log
+    source: StoragePath
+    """The absolute location, since workers have another working directory."""
+    extent: range
+    size: int
+    first_line: int = 1
+
+
+def split_log(log: Log) -> list[Split]:
+    """Return the splits of a log; none if it can only be read as a whole. Raises EnvironmentProblem, OSError."""
+    source = log.place.absolute()
+    if log.format == PARQUET:
+        sizes = parquet_logs.row_group_sizes(log.path)
+        return [Split(log, source, groups, sum(sizes[group] for group in groups)) for groups in group_by_size(sizes)]
+    if log.format == NDJSON and encodings.is_splittable(log.path):
+        return [Split(log, source, range(start, end), end - start) for start, end in pairwise(_split_offsets(log.path))]
+    return []
+
+
+def group_by_size(sizes: list[int]) -> Iterator[range]:
+    """Group consecutive indices until their sizes add up to `SPLIT_BYTES`."""
+    start = total = 0
+    for end, size in enumerate(sizes, 1):
+        total += size
+        if total >= SPLIT_BYTES or end == len(sizes):
+            yield range(start, end)
+            start, total = end, 0
+
+
+def _split_offsets(path: Path) -> Iterator[int]:
+    """Yield offsets of line starts that are about `SPLIT_BYTES` apart, and then the size of the file."""
+    size = path.stat().st_size
+    with path.open("rb") as file:
+        while file.tell() < size:
+            yield file.tell()
+            file.seek(SPLIT_BYTES, io.SEEK_CUR)
+            while file.readline(encodings.BLOCK_SIZE)[-1:] not in (b"", b"\n"):
+                pass
+    yield size
+
+
+def count_lines(split: Split) -> int:
+    """Return the number of line ends in a split; 0 for Parquet, whose reader numbers the rows itself."""
+    return 0 if split.log.format == PARQUET else sum(piece.count("\n") for piece in _decode(split))
+
+
+def number_lines(splits: Iterable[Split], counts: Iterable[int]) -> Iterator[Split]:
+    """Set `first_line` of consecutive splits from the results of `count_lines`."""
+    line = 1
+    for split, count in zip(splits, counts, strict=True):
+        line = line if split.extent.start else 1
+        yield split._replace(first_line=line)
+        line += count
+
+
+def read_split(split: Split) -> Iterator[pa.Table]:
+    """Yield the EVENTS of a split. Raises EnvironmentProblem, OSError."""
+    log = split.log
+    if log.format == PARQUET:
+        yield from parquet_logs.read_row_groups(split.source, split.extent, log.form.layout, log.number, log.default)
+    else:
+        for first, block in encodings.cut_into_blocks(_decode(split), split.first_line):
+            yield ndjson.parse_block(block, first, log.form.layout, log.number, log.default)
+
+
+def _decode(split: Split) -> Iterator[str]:
+    """Yield the text of a split in pieces, with line feeds as line ends."""
+    decoder = io.IncrementalNewlineDecoder(codecs.getincrementaldecoder("utf-8-sig")(CP1252_FALLBACK), translate=True)
+    with split.source.open("rb") if isinstance(split.source, Path) else split.source.reader() as file:
+        file.seek(split.extent.start)
+        left = split.size
+        while left:
+            data = bytes(file.read(min(left, encodings.BLOCK_SIZE)))
+            if not data:
+                raise EnvironmentProblem(f"{split.source}: the log became shorter while it was read")
+            left -= len(data)
+            yield decoder.decode(data, final=not left)

@@ -93,9 +93,8 @@ class ReadStats:
         """Whether at least half of the lines were skipped or have no event kind."""
         form = self.log.form
         each = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
-        return self.skipped.count + self.without_kind.count >= max(
-            1, each * (self.events + self.broken - self.without_kind.count)
-        )
+        understood = each * (self.events + self.broken - self.without_kind.count)
+        return self.skipped.count + self.without_kind.count >= max(1, understood)
 
     def doubts(self) -> Iterator[str]:
         """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
@@ -103,15 +102,11 @@ class ReadStats:
         if layout.examples and layout.missing and not self.messages:
             options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
             fields = ", ".join(map(shorten, list(layout.examples)[:12]))
-            yield (
-                f"{name}: no field was recognised as {' or '.join(layout.missing)}; "
-                f"give {options} (it has {fields}), or --parser"
-            )
+            missing = " or ".join(layout.missing)
+            yield f"{name}: no field was recognised as {missing}; give {options} (it has {fields}), or --parser"
         elif self.is_mostly_unread:
-            yield (
-                f"{name}: half of the lines or more were passed over; describe their events with --field or --parser, "
-                "or remove them if they are none"
-            )
+            advice = "describe their events with --field or --parser, or remove them if they are none"
+            yield f"{name}: half of the lines or more were passed over; {advice}"
         elif not self.events + self.broken:
             yield f"{name}: no event was read from this file; leave it out if it is no log"
         if self.unknown:
@@ -126,9 +121,7 @@ class ReadStats:
             "file": file,
             "format": self.log.format,
             "events": self.events,
-            "fields": {
-                meaning: layout.sampled_fields(meaning) for meaning in layout.fields if layout.sampled_fields(meaning)
-            },
+            "fields": {meaning: names for meaning in layout.fields if (names := layout.sampled_fields(meaning))},
             "ignored_fields": list(layout.ignored),
             "passed_over": vars(self.skipped),
             "without_kind": vars(self.without_kind),
@@ -145,28 +138,28 @@ def format_word_lines(words: dict[str, LineTally]) -> str:
 
 def collect_read_stats(logs: Sequence[Log], batches: Iterable[pa.RecordBatch]) -> list[ReadStats]:
     """Return the statistics of each log. `batches` hold the `STATS_COLUMNS` of all `EVENTS` rows, in any order."""
-    accounts = [ReadStats(log) for log in logs]
+    all_stats = [ReadStats(log) for log in logs]
     for batch in batches:
         files = pc.unique(batch["file"]).to_pylist()
         for file in files:
-            accounts[file].add(batch if len(files) == 1 else batch.filter(pc.equal(batch["file"], file)))
-    return accounts
+            all_stats[file].add(batch if len(files) == 1 else batch.filter(pc.equal(batch["file"], file)))
+    return all_stats
 
 
-def join_per_process_logs(accounts: Sequence[ReadStats]) -> dict[str, str]:
+def join_per_process_logs(all_stats: Sequence[ReadStats]) -> dict[str, str]:
     """Map execution names to a shared name where several files each hold one process and their paths differ only in
     that process's name. For example, gov/a-Log.txt and gov/b-Log.txt become gov/*-Log.txt."""
     groups: dict[str, list[ReadStats]] = {}
-    for account in accounts:
-        if len(account.processes) == 1:
-            for pattern in _path_patterns(account.log.place, next(iter(account.processes))):
-                groups.setdefault(pattern, []).append(account)
+    for stats in all_stats:
+        if len(stats.processes) == 1:
+            for pattern in _path_patterns(stats.log.place, next(iter(stats.processes))):
+                groups.setdefault(pattern, []).append(stats)
     names: dict[str, str] = {}
     for pattern, group in sorted(groups.items(), key=lambda item: -len(item[1])):
-        if 1 < len(group) == len({process for account in group for process in account.processes}):
-            for account in group:
-                default = account.log.default
-                for name in (name for name in account.executions if f"{name}: ".startswith(f"{default}: ")):
+        if 1 < len(group) == len({process for stats in group for process in stats.processes}):
+            for stats in group:
+                default = stats.log.default
+                for name in (name for name in stats.executions if f"{name}: ".startswith(f"{default}: ")):
                     names.setdefault(name, pattern + name.removeprefix(default))
     return names
 
@@ -179,14 +172,11 @@ def _path_patterns(path: StoragePath, process: str) -> set[str]:
     return {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}
 
 
-def single_process_doubts(accounts: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
+def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
     """Yield a doubt if files that hold one process each were checked as separate executions."""
-    alone = [
-        a.log
-        for a in accounts
-        if len(a.processes) == 1 and any(name.startswith(a.log.default) for name in a.executions if name not in joined)
-    ]
-    if alone and len({account.log.default for account in accounts}) > 1:
+    single = (s for s in all_stats if len(s.processes) == 1)
+    alone = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
+    if alone and len({stats.log.default for stats in all_stats}) > 1:
         names = ", ".join(log.path.name for log in alone[:3]) + ", ..." * (len(alone) > 3)
         yield f"files that hold one process each were judged apart ({names}); if they are one run, give --together NAME"
 
@@ -204,10 +194,10 @@ class LogSurvey:
         """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood."""
         self.stats = collect_read_stats(self.logs, batches)
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
-        return frozenset(account.log.number for account in self.stats if any(account.doubts()))
+        return frozenset(stats.log.number for stats in self.stats if any(stats.doubts()))
 
     def doubts(self) -> list[str]:
         """Return every reason why these logs cannot support a verdict of "holds", each with advice."""
-        read = [account for account in self.stats if account.log.path not in self.options.left_out]
-        own = [doubt for account in read for doubt in account.doubts()]
+        read = [stats for stats in self.stats if stats.log.path not in self.options.left_out]
+        own = [doubt for stats in read for doubt in stats.doubts()]
         return [*own, *single_process_doubts(self.stats, self.joined), *self.options.doubts]

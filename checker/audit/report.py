@@ -1,15 +1,19 @@
-"""Format the result of an audit as JSON and as text for the terminal. A *document* is one execution's JSON object."""
+"""The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object."""
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from typing import Any
 
 from rich.text import Text
 
 from precede.checker.core.report import format_table
+from precede.checker.core.result import JobResult
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.values import printable
-from precede.checker.support.errors import INCOMPLETE, VIOLATED
+from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.formats.audit import AUDIT
 from precede.checker.support.progress import counted
 from .conformance import FOLLOWS, UNDECIDED
@@ -26,13 +30,7 @@ VERDICT_LABELS = {
     "none": "neither causally ordered nor FIFO",
     "incomplete": "incomplete",
 }
-VERDICT_STYLES = {
-    "synchronous": "green",
-    "causal": "green",
-    "fifo": "bold red",
-    "none": "bold red",
-    "incomplete": "yellow",
-}
+VERDICT_STYLES = dict(synchronous="green", causal="green", fifo="bold red", none="bold red", incomplete="yellow")
 COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
 FORMAT_LABELS = {
     "ShiViz": "matches of an expression",
@@ -89,9 +87,8 @@ def format_headline(result: AuditOutcome) -> str:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
     if any(document["messages_from"] != "ids" for document in result.documents):
-        return (
-            f"no violation in the {deliveries} that the clocks show; an overtaken message shows only with message ids"
-        )
+        caveat = "an overtaken message shows only with message ids"
+        return f"no violation in the {deliveries} that the clocks show; {caveat}"
     return f"holds: causal order, for the {deliveries} of the log"
 
 
@@ -110,33 +107,26 @@ def format_summary_row(document: Document) -> list[str]:
 
 def format_report(result: AuditOutcome) -> Iterable[Text]:
     """Yield the lines of the report: the headline, the summary table, each execution's details, and the input read."""
-    yield Text(
-        format_headline(result), style={VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
-    )
+    style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
+    yield Text(format_headline(result), style=style)
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
     if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
     documents = sort_worst_first(result)[:MAX_SHOWN]
-    rows: list[list[Any]] = [
-        [*format_summary_row(d)[:-1], Text(format_summary_row(d)[-1], style=VERDICT_STYLES[d["verdict"]])]
-        for d in documents
-    ]
+    rows: list[list[Any]] = [format_summary_row(document) for document in documents]
+    for row, document in zip(rows, documents, strict=True):
+        row[-1] = Text(row[-1], style=VERDICT_STYLES[document["verdict"]])
     if rows:
         yield Text()
         yield from format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
     if result.executions > MAX_SHOWN:
-        counts = ", ".join(
-            f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count
-        )
-        yield Text(f"  ... in all {counts}")
+        counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
+        yield Text(f"  ... in all {', '.join(counts)}")
     for document in documents:
-        if lines := [
-            *format_findings(document),
-            *_format_other_violations(document),
-            *format_remarks(document, MAX_SHOWN_PROBLEMS),
-            *_format_costs(document),
-        ]:
+        lines = [*format_findings(document), *_format_other_violations(document)]
+        lines += [*format_remarks(document, MAX_SHOWN_PROBLEMS), *_format_costs(document)]
+        if lines:
             yield Text()
             yield Text(_shorten_path(document["execution"]), style="bold")
             yield from (Text(printable(f"  {line}")) for line in lines)
@@ -147,9 +137,8 @@ def format_report(result: AuditOutcome) -> Iterable[Text]:
 def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
     """Yield lines on at most `limit` logs: their format, their fields, and everything that was ignored."""
     for log in result.logs[:limit]:
-        renamed = [
-            f"`{shorten(n)}` as {meaning}" for meaning, names in log["fields"].items() for n in names if n != meaning
-        ]
+        meanings = log["fields"].items()
+        renamed = [f"`{shorten(n)}` as {meaning}" for meaning, names in meanings for n in names if n != meaning]
         fields = f", with {', '.join(renamed)}" if renamed else ""
         format = FORMAT_LABELS.get(log["format"], log["format"])
         yield f"read {_shorten_path(log['file'])} as {format}: {counted(log['events'], 'event')}{fields}"
@@ -205,11 +194,9 @@ def _format_counterexample(pair: Document) -> Iterator[str]:
         steps.append((link["delivered"], "delivers", link["message"]))
     steps += [(pair["early_sent"], "sends", pair["early"]), (pair["early_delivered"], "delivers", pair["early"])]
     steps.append((pair["late_delivered"], "only now delivers", pair["late"]))
-    yield from (
-        f"{format_location(event)}: {shorten(event['process'])} {verb} {shorten(name)}"
-        for event, verb, name in steps
-        if event
-    )
+    for event, verb, name in steps:
+        if event:
+            yield f"{format_location(event)}: {shorten(event['process'])} {verb} {shorten(name)}"
     if not pair["late_delivered"]:
         yield f"the log has no delivery of {shorten(pair['late'])} at {shorten(pair['process'])}"
 
@@ -260,3 +247,39 @@ def _format_costs(document: Document) -> Iterator[str]:
     if costs:
         parts = (f"{name} {cost['bytes_mean']:.1f} (largest {cost['bytes_most']:,})" for name, cost in costs.items())
         yield f"bytes that an algorithm would add to a packet, on average: {', '.join(parts)}"
+
+
+class AuditResult(JobResult):
+    """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
+
+    def __init__(self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = ()) -> None:
+        self._exit_code, self.details, self._followed = exit_code, details, list(followed)
+
+    @property
+    def exit_code(self) -> int:
+        """12 if causal order or the model is violated, 3 if not everything could be checked, else 0."""
+        return self._exit_code
+
+    @property
+    def holds(self) -> bool:
+        """Whether every log was understood, and no violation was found."""
+        return self.exit_code == HOLDS
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    @property
+    def trace(self) -> Trace | None:
+        """The events around one violation of causal order, as a run; None without one, and after `follow`."""
+        texts = [text for texts in self.details.traces.values() for text in texts] if self.details else []
+        return parse_trace(json.loads(texts[0])) if texts else None
+
+    def lines(self) -> Iterable[Text | str]:
+        """Return the verdict, a table of the executions, the details of each, and how the logs were read."""
+        return format_report(self.details) if self.details else self._followed
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede audit`. Raises UsageError after `follow`."""
+        if self.details is None:
+            raise UsageError("an audit with follow has no JSON, since that needs the whole log")
+        return build_json_report(self.details)

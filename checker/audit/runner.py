@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 SPARK_THRESHOLD = 2**30
 """The total log size in bytes above which the audit uses Spark even without --master."""
 MAX_BATCH_EVENTS = 2_000_000
-BATCH = 1000
+MAX_BATCH_EXECUTIONS = 1000
 MAX_TRACES = 101
 """The most trace excerpts on an HTML page: the violations that a document lists, plus one crown."""
 NO_MESSAGE_HINT = (
@@ -79,22 +79,13 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     store = AuditStore(request.out, describe_inputs(request, logs)) if request.out else None
     done = store.finished_executions() if store else set()
     diagrams = max(request.diagrams if store else 0, request.traces)
-    options = AuditOptions(
-        [request.read_options.name(log.path) for log in logs],
-        diagrams,
-        store is not None,
-        False,
-        request.read_options.words,
-        request.order,
-        algorithm=request.algorithm,
-    )
+    files, words = [request.read_options.name(log.path) for log in logs], request.read_options.words
+    options = AuditOptions(files, diagrams, bool(store), words=words, order=request.order, algorithm=request.algorithm)
     survey = LogSurvey(logs, request.read_options)
     if uses_spark:
         from .on_spark import audit_on_spark
 
-        batches = audit_on_spark(
-            survey, options, done, request.master, request.memory, request.out, progress, request.spark
-        )
+        batches = audit_on_spark(survey, options, done, request, progress)
     else:
         batches = _audit_locally(survey, options, done, progress)
     engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"
@@ -108,14 +99,14 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
         document = json.loads(row["document"])
         own = _collect_doubts(document)
         if own.keys() - {"model"} and not document["early_deliveries"]:
-            document["verdict"] = "incomplete"  # an earlier version may have stored another one
+            document["verdict"] = "incomplete"  # an earlier version may have stored another verdict
         doubts = own | doubts
         _add_to_result(result, document)
         if traces_left > 0 and document["early_deliveries"]:
             result.traces[document["execution"]] = row["traces"][:traces_left]
             traces_left -= len(row["traces"])
     result.documents.sort(key=lambda document: document["execution"])
-    result.logs = [account.as_json(options.files[account.log.number]) for account in survey.stats]
+    result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
     found = [doubts[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in doubts]
     result.doubts = survey.doubts() or found[:1] or ([] if result.executions else [NO_MESSAGE_HINT])
     if store:
@@ -125,9 +116,8 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
 
 def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
     """Return the reasons why an execution was not checked completely, keyed by problem code."""
-    doubts = {
-        one["code"]: f"{format_location(one)}: {PROBLEM_CODES[one['code']]}" for one in reversed(document["problems"])
-    }
+    problems = reversed(document["problems"])
+    doubts = {one["code"]: f"{format_location(one)}: {PROBLEM_CODES[one['code']]}" for one in problems}
     if document["copies"] == document["undelivered"]:
         doubts["no-message"] = f"{shorten(document['execution'])}: {NO_MESSAGE_HINT}"
     elif document["processes"] < 2:
@@ -158,7 +148,6 @@ def _priority(document: dict[str, Any]) -> tuple[bool, int, str]:
 
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:
     """Describe the logs and options of an audit, so that --out is only resumed with the same ones."""
-    stats = [log.path.stat() for log in logs]
     options = {
         "fields": dict(request.read_options.fields),
         "words": dict(request.read_options.words.custom),
@@ -167,19 +156,16 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
     }
     return {
         **{name: value for name, value in options.items() if value},
-        "logs": [
-            {
-                "path": str(log.place.absolute()),
-                "bytes": stat.st_size,
-                "changed": stat.st_mtime_ns,
-                "read_as": SHIVIZ if log.format == CLOCKS else log.format,
-            }
-            for log, stat in zip(logs, stats, strict=True)
-        ],
+        "logs": [_describe_log(log) for log in logs],
         "parser": request.read_options.parser and list(request.read_options.parser),
         "together": request.read_options.together,
         "diagrams": request.diagrams,
     }
+
+
+def _describe_log(log: Log) -> dict[str, Any]:
+    stat, format = log.path.stat(), SHIVIZ if log.format == CLOCKS else log.format
+    return {"path": str(log.place.absolute()), "bytes": stat.st_size, "changed": stat.st_mtime_ns, "read_as": format}
 
 
 def _audit_locally(
@@ -187,15 +173,14 @@ def _audit_locally(
 ) -> RowBatches:
     table = read_all(survey.logs, survey.options, progress)
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
-    if any(account.skipped.count for account in survey.stats):
+    if any(stats.skipped.count for stats in survey.stats):
         table = table.filter(pc.not_equal(table["kind"], IGNORED))
     if survey.joined:
         indices = pc.index_in(table["execution"], pa.array(list(survey.joined)))
-        table = replace_column(
-            table, "execution", pc.coalesce(pc.take(list(survey.joined.values()), indices), table["execution"])
-        )
+        names = pc.coalesce(pc.take(list(survey.joined.values()), indices), table["execution"])
+        table = replace_column(table, "execution", names)
     rows: list[dict[str, Any]] = []
-    events, count = 0, 0
+    events = 0
     groups = list(group_by_execution(table))
     options = options._replace(is_long=table.num_rows > LONG_LOG_EVENTS)
     for count, (name, slice_of) in enumerate(groups, 1):
@@ -205,7 +190,7 @@ def _audit_locally(
         part = slice_of(table)
         rows.append(audit(name, part, options))
         events += part.num_rows
-        if events >= MAX_BATCH_EVENTS or len(rows) >= BATCH:
+        if events >= MAX_BATCH_EVENTS or len(rows) >= MAX_BATCH_EXECUTIONS:
             yield rows
             rows, events = [], 0
     yield rows

@@ -41,7 +41,7 @@ def format_shiviz_log(analysis: Analysis) -> str | None:
             np.maximum(clocks[p], carried[m], out=clocks[p])
         if paired.role[e] == SEND:
             carried[m] = clocks[p].copy()
-            to = ", ".join(hosts[d] for d in paired.to[paired.copy_start[m] : paired.copy_end[m]])
+            to = ", ".join(hosts[d] for d in paired.destinations(m))
             label = f"send {shorten(execution.message_name(m))} to {to}"
         else:
             label = KIND_NAMES[paired.role[e]] + (f" {shorten(execution.message_name(m))}" if m >= 0 else "")

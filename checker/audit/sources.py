@@ -36,7 +36,10 @@ APPLE_DOUBLE = b"\0\5\x16\7"
 
 @dataclass(frozen=True)
 class Log:
-    """A log file. `default_execution` names the execution of events that name none; `number` is the log's index."""
+    """A log file. `number` is its index, and `default` names the execution of events that name none.
+
+    `inside`: it was found in a folder. `original`: its location on HDFS, if `path` is a copy.
+    """
 
     path: Path
     number: int
@@ -137,9 +140,8 @@ def _files_in(folder: Path, given: Sequence[Path], reading: ReadOptions) -> Iter
     def skip(path: Path, why: str) -> None:
         reading.doubts.append(f"left out: {reading.name(path)}: {why}")
 
-    for parent, folders, names in os.walk(
-        folder, onerror=lambda e: skip(Path(e.filename), f"cannot be read: {e.strerror}")
-    ):
+    tree = os.walk(folder, onerror=lambda error: skip(Path(error.filename), f"cannot be read: {error.strerror}"))
+    for parent, folders, names in tree:
         for link in filter(Path.is_symlink, (Path(parent, name) for name in sorted(folders))):
             if not any(link.resolve().is_relative_to(path.resolve()) for path in given):
                 skip(link, "a link to another folder; name it too if it has logs")

@@ -17,16 +17,8 @@ from typing import Any
 import pyarrow as pa
 from pyarrow import parquet
 
-from precede.checker.spark.storage import (
-    StoragePath,
-    arrow_source,
-    atomic_write,
-    list_entries,
-    read_bytes,
-    remove,
-    write_table,
-    write_text,
-)
+from precede.checker.spark import storage
+from precede.checker.spark.storage import StoragePath, list_entries, write_text
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from .tables import EXECUTIONS, PARTS, PROBLEMS, VIOLATIONS
 
@@ -55,12 +47,9 @@ class AuditStore:
             elif folder.exists() and any(folder.iterdir()):
                 raise UsageError(f"--out {folder}: not empty, and not an audit; name another folder")
             self.parts.mkdir(parents=True, exist_ok=True)
-            for left in (
-                list_entries(self.parts, ".*")
-                + list_entries(folder, f"{SCRATCH_PREFIX}*")
-                + list_entries(folder, ".*.unfinished")
-            ):
-                remove(left)
+            for parent, pattern in ((self.parts, ".*"), (folder, f"{SCRATCH_PREFIX}*"), (folder, ".*.unfinished")):
+                for leftover in list_entries(parent, pattern):
+                    storage.remove(leftover)
         except OSError as error:
             raise EnvironmentProblem(f"--out {folder}: {error.strerror}") from None
         write_text(folder / INPUTS_FILE, json.dumps(inputs, indent=2) + "\n")
@@ -81,7 +70,7 @@ class AuditStore:
         """Yield the `PARTS` rows of the finished executions, in order of completion. Raises EnvironmentProblem."""
         for path in list_entries(self.parts, "part-*.parquet"):
             try:
-                with parquet.ParquetFile(arrow_source(path)) as file:
+                with parquet.ParquetFile(storage.arrow_source(path)) as file:
                     if not file.schema_arrow.equals(PARTS):
                         raise EnvironmentProblem(f"{path}: not a part of an audit by this version of precede")
                     for batch in file.iter_batches(64, columns=columns):
@@ -101,10 +90,9 @@ class AuditStore:
                 for row in self.read_rows():
                     name = row["execution"]
                     document = json.loads(row["document"])
-                    documents.append(
-                        {"execution": name, "problems": sum(document["problem_counts"].values()),
-                         "held_events": document["delays"]["events_total"]} | {k: document[k] for k in SUMMARY_FIELDS}
-                    )  # fmt: skip
+                    problems, held = sum(document["problem_counts"].values()), document["delays"]["events_total"]
+                    totals = {"execution": name, "problems": problems, "held_events": held}
+                    documents.append(totals | {field: document[field] for field in SUMMARY_FIELDS})
                     add_problems([{"execution": name, **problem} for problem in row["problems"]])
                     add_violations([{"execution": name, **violation} for violation in row["violations"]])
                     pictures = list(zip(row["diagrams"], row["traces"], strict=True))[:diagrams]
@@ -124,7 +112,7 @@ class AuditStore:
 @contextmanager
 def _parquet_writer(path: StoragePath, schema: pa.Schema) -> Iterator[Callable[[list[dict[str, Any]]], None]]:
     """Provide a function that appends rows to a Parquet file. The file appears only once it is complete."""
-    with atomic_write(path) as local, parquet.ParquetWriter(local, schema) as writer:
+    with storage.atomic_write(path) as local, parquet.ParquetWriter(local, schema) as writer:
         yield lambda rows: writer.write_table(pa.Table.from_pylist(rows, schema=schema)) if rows else None
 
 
@@ -136,7 +124,7 @@ def safe_file_name(name: str) -> str:
 
 def _write_parquet(table: pa.Table, path: StoragePath) -> None:
     try:
-        write_table(table, path, compression="zstd")
+        storage.write_table(table, path, compression="zstd")
     except OSError as error:
         raise EnvironmentProblem(f"{path}: cannot be written: {error.strerror}") from None
 
@@ -148,6 +136,6 @@ def _write_file(path: StoragePath, text: str) -> None:
 
 def _read_json(path: StoragePath) -> Any:
     try:
-        return json.loads(read_bytes(path, "description of an audit", 2**29))
+        return json.loads(storage.read_bytes(path, "description of an audit", 2**29))
     except (ValueError, RecursionError):
         raise EnvironmentProblem(f"{path}: not the description of an audit") from None

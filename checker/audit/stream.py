@@ -105,9 +105,8 @@ def _decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
                 continue
             if head.startswith((GZIP_MAGIC, PARQUET_MAGIC)):
                 raise UsageError(f"{name}: --follow reads lines of text; audit gzip and Parquet files without it")
-            decoder = io.IncrementalNewlineDecoder(
-                codecs.getincrementaldecoder(detect_encoding(head))(CP1252_FALLBACK), True
-            )
+            characters = codecs.getincrementaldecoder(detect_encoding(head))(CP1252_FALLBACK)
+            decoder = io.IncrementalNewlineDecoder(characters, translate=True)
         yield list(split_block(*buffer.add(decoder.decode(chunk))))
     yield list(split_block(*buffer.add("\n")))
 
@@ -118,12 +117,9 @@ class _Follower:
     def __init__(self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None]) -> None:
         self.name, self.options, self.window, self.emit = name, options, window, emit
         self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words), parser=options.parser)
-        if options.parser and (
-            r"\n" in options.parser[0] or "(?P<message>" not in options.parser[0] or options.parser[1]
-        ):
-            raise UsageError(
-                "--follow needs a --parser for one line, with (?<kind>...) and (?<message>...), and no --delimiter"
-            )
+        if (parser := options.parser) and (r"\n" in parser[0] or "(?P<message>" not in parser[0] or parser[1]):
+            groups = "(?<kind>...) and (?<message>...)"
+            raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
         self.stats = ReadStats(Log(Path(name), 0, self.form, name))
         self.sample: list[Line] = []
         self.pending: list[Line] = []
@@ -155,9 +151,8 @@ class _Follower:
         self.form = detect_line_format(self.sample, options, self.name) or self.form
         self.stats.log = replace(self.stats.log, form=self.form)
         if (self.form.clock_layout or self.form.layout.sampled_fields("clock")) and len(self.sample) > 2:
-            raise UsageError(
-                f"{self.name}: --follow needs message ids, and clocks have none; name them with --parser or --field"
-            )
+            advice = "name them with --parser or --field"
+            raise UsageError(f"{self.name}: --follow needs message ids, and clocks have none; {advice}")
         is_known = self.form.format != SHIVIZ and not self.form.layout.missing and not self.form.clock_layout
         if not is_known and len(self.sample) >= SAMPLE_LINES:
             raise EnvironmentProblem(f"{self.name}: no message in {self.line:,} lines; give --field or --parser")
@@ -189,10 +184,8 @@ class _Follower:
                 self._report([Finding(False, event.line, f"no known word says what happens to {event.name}")])
 
     def _get_monitors(self, execution: str) -> dict[int, Monitor]:
-        found = self.monitors.pop(execution, None) or {
-            DELIVER: Monitor(self.window),
-            RECEIVE: Monitor(self.window, "received"),
-        }
+        found = self.monitors.pop(execution, None)  # inserted again below, as the most recently used
+        found = found or {DELIVER: Monitor(self.window), RECEIVE: Monitor(self.window, "received")}
         self.monitors[execution] = found
         if len(self.monitors) > MAX_EXECUTIONS:
             oldest = self.monitors.pop(next(iter(self.monitors)))[self.checked_kind]
@@ -220,7 +213,7 @@ class _Follower:
             self.violations += is_violation
             self.problems += not is_violation
             if is_violation or self.problems <= MAX_PROBLEMS_SHOWN:
-                self.emit(f"{self.name}:{line}: {'violation' if is_violation else 'not judged'}: {text}")
+                self.emit(f"{self.name}:{line}: {'violation' if is_violation else 'not checked'}: {text}")
 
     def finish(self) -> None:
         if self.pending and self.form.format != SHIVIZ:
@@ -230,10 +223,9 @@ class _Follower:
     def report_verdict(self, doubts: list[str]) -> int:
         doubts += self.stats.doubts()
         if self.problems:
-            doubts.append(f"{counted(self.problems, 'line')} could not be judged")
-        if self.checked_kind == DELIVER and (
-            silent := self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
-        ):
+            doubts.append(f"{counted(self.problems, 'line')} could not be checked")
+        silent = self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
+        if self.checked_kind == DELIVER and silent:
             doubts.append(f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD")
         if not self.deliveries:
             doubts.append("no message with both its send and a delivery was found; give --field or --parser")

@@ -29,11 +29,11 @@ if TYPE_CHECKING:
     from precede.checker.api.simulation import simulate
     from precede.checker.api.sql_query import query
     from precede.checker.api.tlc_check import tlc
-    from precede.checker.audit.result import AuditResult
+    from precede.checker.audit.report import AuditResult
     from precede.checker.core.bounds import Bounds
     from precede.checker.core.trace import read_trace
     from precede.checker.simulation.local_runs import SimulationResult
-    from precede.checker.spark.explore.query_result import QueryResult
+    from precede.checker.spark.explore.queries import QueryResult
     from precede.checker.support.stop_reason import StopReason
 
 __all__ = [
@@ -57,11 +57,11 @@ __all__ = [
 ]
 
 _MODULES = {
-    "AuditResult": "audit.result",
+    "AuditResult": "audit.report",
     "Bounds": "core.bounds",
     "Checked": "api.results",
     "CrossCheck": "analyses.cross_check",
-    "QueryResult": "spark.explore.query_result",
+    "QueryResult": "spark.explore.queries",
     "SimulationResult": "simulation.local_runs",
     "StopReason": "support.stop_reason",
     "Theorem": "api.proof",

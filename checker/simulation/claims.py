@@ -9,18 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
-from itertools import pairwise
+from itertools import pairwise, product
 
-from .statistics import (
-    Estimate,
-    NothingMeasured,
-    ResultRows,
-    Row,
-    estimate_mean,
-    estimate_paired,
-    find_crossing,
-    fit_exponent,
-)
+from .statistics import Estimate, NothingMeasured, ResultRows, Row, estimate_mean, find_crossing, fit_exponent
 from .studies import LOADS
 
 HOLDS, VIOLATED, UNDECIDED, UNKNOWN = "holds", "fails", "undecided", "no data"
@@ -81,10 +72,10 @@ def _select_point(rows: ResultRows, algorithm: str, load: str, n: int) -> Result
     return found
 
 
-def _paired_ratio(rows: ResultRows, one: str, other: str, load: str, n: int, metric: str) -> Estimate:
-    return estimate_paired(
-        _select_point(rows, one, load, n), _select_point(rows, other, load, n), metric, lambda x, y: x / y
-    )
+def _ratio_by_seed(rows: ResultRows, one: str, other: str, load: str, n: int, metric: str) -> dict[int, float]:
+    """Return `metric` of algorithm `one` divided by that of `other`, for each seed that both have, in seed order."""
+    left, right = (_select_point(rows, algorithm, load, n).by_seed(metric) for algorithm in (one, other))
+    return {seed: left[seed] / right[seed] for seed in sorted(left.keys() & right.keys())}
 
 
 def _check_limit(estimates: list[tuple[str, Estimate]], limit: float, below: bool = True) -> tuple[str, str]:
@@ -110,10 +101,11 @@ def _single_seed_note(estimates: Iterable[Estimate]) -> str:
 
 def _jang_is_lowest(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
     def check(rows: ResultRows) -> tuple[str, str]:
-        ratios = [
-            (f"of {other}, {load}, n = {n}", _paired_ratio(rows, "jang", other, load, n, metric))
-            for other in ("rst", "prs") for load in _available_loads(rows) for n in rows.values("processes")
-        ]  # fmt: skip
+        points = product(("rst", "prs"), _available_loads(rows), rows.values("processes"))
+        ratios = []
+        for other, load, n in points:
+            by_seed = _ratio_by_seed(rows, "jang", other, load, n, metric)
+            ratios.append((f"of {other}, {load}, n = {n}", estimate_mean(by_seed.values())))
         return _check_limit(ratios, 1.0)
 
     return check
@@ -123,29 +115,16 @@ def _check_multicast_advantage(rows: ResultRows) -> tuple[str, str]:
     gains = []
     for other in ("rst", "prs"):
         for n in rows.values("processes"):
-            one = _jang_ratio_by_seed(rows, other, "multicast", n)
-            two = _jang_ratio_by_seed(rows, other, "unicast", n)
+            one, two = (_ratio_by_seed(rows, "jang", other, load, n, "units") for load in ("multicast", "unicast"))
             both = sorted(one.keys() & two.keys())
             gains.append((f"against {other}, n = {n}", estimate_mean(one[seed] / two[seed] for seed in both)))
     return _check_limit(gains, 1.0)
 
 
-def _jang_ratio_by_seed(rows: ResultRows, other: str, load: str, n: int) -> dict[int, float]:
-    one, two = (
-        _select_point(rows, "jang", load, n).by_seed("units"),
-        _select_point(rows, other, load, n).by_seed("units"),
-    )
-    return {seed: one[seed] / two[seed] for seed in one.keys() & two.keys()}
-
-
 def _jang_means(rows: ResultRows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
     """Return the mean of a figure of Jang's algorithm at each load and size, with the name of that point."""
-    sizes = rows.values("processes")
-    return [
-        (f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(figure))
-        for load in _available_loads(rows)
-        for n in sizes
-    ]
+    points = product(_available_loads(rows), rows.values("processes"))
+    return [(f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(figure)) for load, n in points]
 
 
 def _check_every_sender(rows: ResultRows) -> tuple[str, str]:
@@ -175,9 +154,8 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
         grows = all(a.mean < b.mean for a, b in pairwise(shares))
         near = 0.8 * PRS_BREAK_EVEN <= shares[-1].mean <= 1.25 * PRS_BREAK_EVEN
         verdicts.append(HOLDS if grows and near else VIOLATED)
-        texts.append(
-            f"{load}: {shares[0].format(3)} to {shares[-1].format(3)} of n^2, {'' if grows else 'not '}growing"
-        )
+        trend = "growing" if grows else "not growing"
+        texts.append(f"{load}: {shares[0].format(3)} to {shares[-1].format(3)} of n^2, {trend}")
         alone = alone or _single_seed_note(shares)
     verdict = UNDECIDED if alone else HOLDS if set(verdicts) == {HOLDS} else VIOLATED
     return verdict, "; ".join(texts) + alone
@@ -186,12 +164,9 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
 def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
     sizes = rows.values("processes")
     seeds = rows.values("seed")
-    crossings = []
     ratios = {n: _prs_ratio_by_seed(rows, n) for n in sizes}
-    for seed in seeds:
-        passed = find_crossing(sizes, [ratios[n][seed] for n in sizes])
-        if passed is not None:
-            crossings.append(passed)
+    by_seed = (find_crossing(sizes, [ratios[n][seed] for n in sizes]) for seed in seeds)
+    crossings = [size for size in by_seed if size is not None]
     text = f"PRS / RST bytes {estimate_mean(ratios[sizes[0]].values()).format(3)} at n = {sizes[0]}, "
     text += f"{estimate_mean(ratios[sizes[-1]].values()).format(3)} at n = {sizes[-1]}; "
     if len(seeds) < 2:
@@ -203,10 +178,7 @@ def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
 
 
 def _prs_ratio_by_seed(rows: ResultRows, n: int) -> dict[int, float]:
-    one, two = (
-        _select_point(rows, "prs", "unicast", n).by_seed("bytes"),
-        _select_point(rows, "rst", "unicast", n).by_seed("bytes"),
-    )
+    one, two = (_select_point(rows, algorithm, "unicast", n).by_seed("bytes") for algorithm in ("prs", "rst"))
     return {seed: one[seed] / two[seed] for seed in one}
 
 

@@ -92,10 +92,8 @@ def _run(
     if failure:
         why = summarise_spark_error(failure[0]).removeprefix("Spark: ")
         raise EnvironmentProblem(f"Spark stopped before the study was finished: {why}")
-    if wanted - finished_keys(out):
-        raise EnvironmentProblem(
-            f"{out}: is not seen by all workers: {len(wanted - finished_keys(out))} points are missing"
-        )
+    if unseen := wanted - finished_keys(out):
+        raise EnvironmentProblem(f"{out}: is not seen by all workers: {len(unseen)} points are missing")
 
 
 def group_into_tasks(points: Sequence[Point]) -> list[list[Point]]:

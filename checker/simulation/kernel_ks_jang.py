@@ -283,18 +283,18 @@ class Jang(NamedTuple):
     tuples: EntryLists
 
 
-def init_ks(schedule: Schedule, slots: int, room: int) -> KS:
-    """Return KS's initial state, an empty entry (s, 0) for every sender. `room` is the capacity of each list."""
-    entries = allocate_entry_lists(schedule, slots, room)
+def init_ks(schedule: Schedule, slots: int, capacity: int) -> KS:
+    """Return KS's initial state, an empty entry (s, 0) for every sender. Each list holds `capacity` entries."""
+    entries = allocate_entry_lists(schedule, slots, capacity)
     n = schedule.processes
     entries.key[:, :, :n] = np.arange(n) << 32
     entries.size[:] = n
     return KS(entries)
 
 
-def init_jang(schedule: Schedule, slots: int, room: int) -> Jang:
-    """Return Jang's initial state, with empty lists. `room` is the capacity of each list."""
-    return Jang(allocate_entry_lists(schedule, slots, room))
+def init_jang(schedule: Schedule, slots: int, capacity: int) -> Jang:
+    """Return Jang's initial state, with empty lists. Each list holds `capacity` entries."""
+    return Jang(allocate_entry_lists(schedule, slots, capacity))
 
 
 def ks_send(a: Any, schedule: Any, out: Any, i: int, m: int, slot: int) -> None:

@@ -36,8 +36,8 @@ class SA(NamedTuple):
     number: NDArray[np.int64]
 
 
-def init_sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ...]) -> SA:
-    """Return SA's initial state. `thresholds`: K per process, or one for all. `room`: the most signals in transit.
+def init_sa(schedule: Schedule, slots: int, capacity: int, thresholds: tuple[int, ...]) -> SA:
+    """Return SA's initial state. `thresholds`: K per process, or one for all. `capacity`: the most signals in transit.
 
     Raises ConfigurationError.
     """
@@ -53,11 +53,11 @@ def init_sa(schedule: Schedule, slots: int, room: int, thresholds: tuple[int, ..
         np.zeros(slots, np.int64),
         np.zeros((n, n), np.int32),
         K,
-        np.zeros((room, n), np.int32),
-        np.arange(room, dtype=np.int32),
+        np.zeros((capacity, n), np.int32),
+        np.arange(capacity, dtype=np.int32),
         np.zeros(n * n + 1, np.int64),
         np.zeros(n * n + 1, np.int64),
-        np.array([room, 0, 0], np.int64),
+        np.array([capacity, 0, 0], np.int64),
     )
 
 

@@ -9,20 +9,10 @@ from itertools import pairwise
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from precede.checker.support.errors import ModelError
-from .event_loop import (
-    DONE,
-    OUT_OF_SLOTS,
-    SIZE_COMPONENTS,
-    STATE_OVERFLOW,
-    TOO_MANY_SIGNALS,
-    UNDELIVERED,
-    Queues,
-    RunOutput,
-    run_event_loop,
-)
+from . import event_loop
+from .event_loop import DONE, SIZE_COMPONENTS, UNDELIVERED, Queues, RunOutput, run_event_loop
 from .ground_truth import init_ground_truth
 from .kernel_gk import init_gk
 from .kernel_ks_jang import init_jang, init_ks
@@ -35,8 +25,8 @@ from .workload import Schedule
 
 @dataclass(frozen=True)
 class CompiledAlgorithm:
-    """A compiled algorithm. `init_state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
-    the argument `room`, the capacity for list entries or signals. `sends_signals`: it sends control messages.
+    """A compiled algorithm. `state(schedule, slots, **parameters)` allocates its state. `needs_capacity`: it takes
+    the argument `capacity`, for list entries or signals. `sends_signals`: it sends control messages.
     `readings`: the ids for which it implements every reading; for the other ids it implements only the default."""
 
     state: Callable[..., Any]
@@ -62,7 +52,7 @@ def simulate(
     truth: str = "none",
     detailed: bool = False,
     pauses: Sequence[int] = (),
-    on_pause: Callable[[int, Any], None] = lambda place, state: None,
+    on_pause: Callable[[int, Any], None] = lambda index, state: None,
     **parameters: Any,
 ) -> Outcome:
     """Run the compiled algorithm `name` on a schedule. If an array overflows, double it and restart the run.
@@ -74,13 +64,11 @@ def simulate(
     """
     algorithm = KERNELS[name]
     slots = min(len(schedule.sent), most_in_transit(schedule) * 5 // 4 + 64)
-    capacity, signals = (
-        8 * schedule.processes + 64,
-        schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0,
-    )
+    capacity = 8 * schedule.processes + 64
+    signals = schedule.processes * len(schedule.sent) if algorithm.sends_signals else 0
     begun = time.process_time()
     while True:
-        extra = {"room": capacity} if algorithm.needs_capacity else {}
+        extra = {"capacity": capacity} if algorithm.needs_capacity else {}
         state = algorithm.state(schedule, slots, **extra, **parameters)
         out, queues = _allocate_output(schedule, signals, detailed), _allocate_queues(schedule, slots, signals)
         arguments = (state, schedule, init_ground_truth(truth, schedule, slots), out, queues)
@@ -95,14 +83,12 @@ def simulate(
             on_pause(stop, state)
             begun += time.process_time() - before
         if code == DONE:
-            return _build_outcome(schedule, out, time.process_time() - begun)
+            return _build_outcome(out, time.process_time() - begun)
         if code == UNDELIVERED:
             raise ModelError(f"{name}: a message was never delivered in a simulation")
-        slots = min(2 * slots, len(schedule.sent)) if code == OUT_OF_SLOTS else slots
-        capacity, signals = (
-            (2 * capacity if code == STATE_OVERFLOW else capacity),
-            (2 * signals if code == TOO_MANY_SIGNALS else signals),
-        )
+        slots = min(2 * slots, len(schedule.sent)) if code == event_loop.OUT_OF_SLOTS else slots
+        capacity *= 2 if code == event_loop.STATE_OVERFLOW else 1
+        signals *= 2 if code == event_loop.TOO_MANY_SIGNALS else 1
 
 
 def most_in_transit(schedule: Schedule) -> int:
@@ -149,8 +135,7 @@ def _allocate_queues(schedule: Schedule, slots: int, signals: int) -> Queues:
     )
 
 
-def _build_outcome(schedule: Schedule, out: RunOutput, seconds: float) -> Outcome:
-    sent: NDArray[np.float64] = out.signal_times[: out.signals[0]]
+def _build_outcome(out: RunOutput, seconds: float) -> Outcome:
     return Outcome(
         delivered=out.delivered,
         buffered=out.buffered,
@@ -161,7 +146,7 @@ def _build_outcome(schedule: Schedule, out: RunOutput, seconds: float) -> Outcom
         order=out.order,
         parts=out.parts,
         signals=out.signal_ends[: out.signals[0]],
-        signal_times=sent,
+        signal_times=out.signal_times[: out.signals[0]],
         signal_sizes=out.signal_sizes[: out.signals[0]],
         seconds=seconds,
     )

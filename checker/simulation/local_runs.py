@@ -13,11 +13,10 @@ from precede.checker.core.loading.user_code import format_exception, redirect_st
 from precede.checker.core.programs.model import LiveProgram, Program
 from precede.checker.core.report import format_table
 from precede.checker.core.result import JobResult
-from precede.checker.support.errors import HOLDS, INCOMPLETE, ModelError, PrecedeError, UsageError
+from precede.checker.support.errors import HOLDS, INCOMPLETE, ImpureModel, ModelError, PrecedeError, UsageError
 from precede.checker.support.formats import SIMULATION
 from precede.models import Model
-from .outcome import COUNTS, compute_run_metrics
-from .purity import require_pure
+from .outcome import COMPONENT_METRICS, COUNTS, compute_run_metrics
 from .workload import Workload, generate_schedule
 
 SUMMED_METRICS = (*COUNTS, "runs_cut_off", "copies", "sends", "deliveries", "kernel_seconds")
@@ -105,9 +104,7 @@ def simulate_seeds(
     found: dict[str, Any] = {"runs": len(rows)}
     for name in rows[load.seed]:
         values = [row[name] for row in rows.values() if row[name] is not None]
-        combine: Callable[[list[Any]], Any] = (
-            sum if name in SUMMED_METRICS else max if name.endswith("_most") else fmean
-        )
+        combine: Callable[..., Any] = sum if name in SUMMED_METRICS else max if name.endswith("_most") else fmean
         found[name] = combine(values) if values else None
     return found, [seed for seed, row in rows.items() if any(row[name] for name in COUNTS)]
 
@@ -117,10 +114,9 @@ def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str,
 
     Raises UsageError if the model does not support the load or lacks the requested kernel, ModelError if it fails.
     """
-    widest = ("unicast", "multicast")
     if loaded.model.load == "unicast" and load.load != "unicast":
         raise UsageError(f"{loaded.name} is made for unicast: give --load unicast")
-    if loaded.model.load == "broadcast" and load.load in widest and not isinstance(loaded.model, Program):
+    if loaded.model.load == "broadcast" and load.load != "broadcast" and not isinstance(loaded.model, Program):
         raise UsageError(f"{loaded.name} is made for broadcast: give --load broadcast")
     if loaded.model.semantic and load.dependence is None:
         raise UsageError(f"{loaded.name} orders what depends on each other: give --dependence SHARE, such as 0.5")
@@ -141,12 +137,9 @@ def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str,
         raise ModelError(f"{loaded.name} failed with seed {load.seed}: {format_exception(error)}") from error
     if violations.never_delivered and type(loaded.model).joint is not Model.joint:
         raise ModelError(f"{loaded.name}: messages were never delivered, but a simulation takes no joint steps")
-    found = (
-        violations._asdict()
-        | {"runs_cut_off": int(simulation.is_cut_off)}
-        | compute_run_metrics(schedule, outcome, truth)
-    )
-    return {name: value for name, value in found.items() if name not in ("filled", "ids", "constraints", "senders")}
+    metrics = compute_run_metrics(schedule, outcome, truth)
+    counts = violations._asdict() | {"runs_cut_off": int(simulation.is_cut_off)}
+    return counts | {name: value for name, value in metrics.items() if name not in COMPONENT_METRICS}
 
 
 def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth: str) -> Any:
@@ -168,3 +161,28 @@ def _simulate_compiled(loaded: LoadedModel, load: Workload, schedule: Any, truth
     if loaded.name == "sa":
         extra = {"thresholds": (loaded.settings.get("K") or load.processes + 1,)}
     return simulate(loaded.name, schedule, truth, **extra)
+
+
+MAX_PURITY_STATES = 3000
+
+
+def require_pure(loaded: LoadedModel, load: Workload) -> None:
+    """Test a user's model for hidden state and dependence on set order, which a simulation does not check.
+
+    Searches a few short runs with checked calls. Raises ImpureModel; other errors are left to the simulation.
+    """
+    if loaded.built_in or isinstance(loaded.model, Program):
+        return
+    from precede.checker.core.bounds import Bounds
+    from precede.checker.core.model_calls import ModelCalls
+    from precede.checker.search.explicit import Limits, explore
+    from precede.checker.support.stop_reason import raise_if_interrupted
+
+    bounds = Bounds(processes=min(load.processes, 3), sends=3, dests=load.load, channel=load.channel)
+    try:
+        result = explore(ModelCalls(loaded, bounds), bounds, ("Integrity",), limits=Limits(states=MAX_PURITY_STATES))
+    except ImpureModel:
+        raise
+    except ModelError:  # the model may be made for the workload's number of processes only
+        return
+    raise_if_interrupted(result.stopped)

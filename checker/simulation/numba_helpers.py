@@ -1,4 +1,4 @@
-"""Numba decorators (from `checker.engine.compiled`) and array helpers that all compiled simulation algorithms share."""
+"""The decorator and the array helpers that all compiled simulation algorithms share."""
 
 from __future__ import annotations
 

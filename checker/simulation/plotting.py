@@ -109,9 +109,7 @@ def draw_lines(panel: Panel, names: list[str], axes: Axes) -> None:
         if x:
             axes.errorbar(x, y, yerr=bars, markersize=5, capsize=3, linewidth=1.5, **style_of(line.name, names))
     axes.set_xticks(sorted({x for line in panel.lines for x, _ in line.points}))
-    axes.set_title(panel.title)
-    axes.set_xlabel(panel.x)
-    axes.set_ylabel(panel.y)
+    axes.set(title=panel.title, xlabel=panel.x, ylabel=panel.y)
     axes.set_ylim(bottom=0)
 
 
@@ -121,8 +119,7 @@ def has_interval(line: Line) -> bool:
 
 
 def draw_value_table(panel: Panel, names: list[str], max_rows: int, axes: Axes) -> None:
-    """Draw the table of values, with one row per line that starts with a sample of its style. The table has space for
-    `max_rows` lines."""
+    """Draw the table of values, with space for `max_rows` lines. Each row starts with a sample of its line's style."""
     axes.set_axis_off()
     axes.set_xlim(0, 1)
     lines = [line for line in panel.lines if line.points]
@@ -132,9 +129,8 @@ def draw_value_table(panel: Panel, names: list[str], max_rows: int, axes: Axes) 
     middle = {x: LEGEND_WIDTH + width * (position + 0.5) for position, x in enumerate(columns)}
     symbol = panel.x.rsplit(" ", 1)[-1] if len(panel.x.rsplit(" ", 1)[-1]) == 1 else ""
     for x, position in middle.items():
-        axes.text(
-            position, 0, f"{symbol} = {x:g}" if symbol else f"{x:g}", ha="center", va="center", fontsize=TABLE_FONT_SIZE
-        )
+        heading = f"{symbol} = {x:g}" if symbol else f"{x:g}"
+        axes.text(position, 0, heading, ha="center", va="center", fontsize=TABLE_FONT_SIZE)
     for row, line in enumerate(lines, 1):
         style = style_of(line.name, names)
         axes.plot([0.0, 0.025, 0.05], [row] * 3, markevery=[1], markersize=4, linewidth=1.2, **style)

@@ -10,7 +10,8 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from precede.checker.support.errors import ConfigurationError
-from .workload import Workload
+from .outcome import compute_run_metrics
+from .workload import Workload, generate_schedule
 
 DELIVERY_COST = {"rst": 1.0, "prs": 1.5, "ses": 1.5, "gk": 3.0, "sa": 3.0, "jang": 2.0, "ks": 2.5}
 """The rough relative cost of a delivery under each algorithm, used to run expensive points first."""
@@ -63,15 +64,9 @@ def point_from_dict(columns: dict[str, Any]) -> Point:
     own = ("study", "group", "algorithm", "truth", "thresholds", "readings")
     try:
         workload = Workload(**{name: value for name, value in columns.items() if name not in own})
-        return Point(
-            str(columns["study"]),
-            str(columns["group"]),
-            str(columns["algorithm"]),
-            workload,
-            str(columns["truth"]),
-            tuple(int(k) for k in columns["thresholds"]),
-            tuple(str(reading) for reading in columns["readings"]),
-        )
+        study, group, algorithm, truth = (str(columns[name]) for name in own[:4])
+        thresholds, readings = tuple(map(int, columns["thresholds"])), tuple(map(str, columns["readings"]))
+        return Point(study, group, algorithm, workload, truth, thresholds, readings)
     except (TypeError, KeyError, ValueError) as error:
         raise ConfigurationError(f"not a point of a study: {error}") from None
 
@@ -79,8 +74,6 @@ def point_from_dict(columns: dict[str, Any]) -> Point:
 def run_point(point: Point) -> dict[str, Any]:
     """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
     from .kernels import simulate
-    from .outcome import compute_run_metrics
-    from .workload import generate_schedule
 
     begun = time.process_time()
     schedule = generate_schedule(point.workload)

@@ -38,11 +38,8 @@ class StudyReport:
         """Write the figures as SVG, PNG and CSV, and return the files. `variations` adds Jang's varied loads."""
         study = self.settings.study
         rows = self.rows.where(group="base") if study == "jang" and not variations else self.rows
-        return (
-            study_plots.draw_figures(study, rows, self.folder / "figures", self.missing_by_group)
-            if len(self.rows)
-            else []
-        )
+        folder = self.folder / "figures"
+        return study_plots.draw_figures(study, rows, folder, self.missing_by_group) if len(self.rows) else []
 
     def lines(self) -> Iterator[Text | str]:
         """Yield the tables, and the verdicts on the claims under the base load and under each variation."""

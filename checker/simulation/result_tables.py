@@ -3,20 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from itertools import product
 from typing import NamedTuple
 
-from .statistics import (
-    Metric,
-    NothingMeasured,
-    ResultRows,
-    bytes_fraction,
-    bytes_with_signals,
-    cpu_us_per_delivery,
-    estimate_paired,
-    false_wait_ms,
-    units_fraction,
-    wait_ms,
-)
+from . import statistics
+from .statistics import Metric, NothingMeasured, ResultRows, estimate_paired, false_wait_ms, units_fraction, wait_ms
 from .studies import DELAY_GROUPS, LARGE_SIZES, LOADS, SIZES, VARIATIONS, sa_thresholds
 
 
@@ -52,10 +43,9 @@ def _format_wait_ratio(one: ResultRows, other: ResultRows) -> str:
 
 
 def _jang_tables(rows: ResultRows) -> list[Table]:
-    base = rows.where(group="base")
-    tables = []
+    base, tables = rows.where(group="base"), []
     for metric, title in (("units", "Figure 2: dependents of a copy"), ("bytes", "Figure 3: bytes of a copy")):
-        table = [["n", *(f"{name} {load}" for load in LOADS for name in ("rst", "prs", "jang"))]]
+        table = [["n", *(f"{name} {load}" for load in LOADS for name in _JANG_ALGORITHMS)]]
         for n in base.values("processes"):
             here = [base.where(processes=n, load=load, algorithm=name) for load in LOADS for name in _JANG_ALGORITHMS]
             table.append([str(n), *(_format_mean(cell, metric, 1) for cell in here)])
@@ -72,9 +62,8 @@ def _prs_tables(rows: ResultRows) -> list[Table]:
         table = [["form", *(f"n = {n}" for n in rows.values("processes"))]]
         for form in (group for group in rows.values("group") if group != "base"):
             here = rows.where(group=form, load=load)
-            table.append(
-                [form, *(_format_mean(here.where(processes=n), units_fraction, 3) for n in here.values("processes"))]
-            )
+            cells = (_format_mean(here.where(processes=n), units_fraction, 3) for n in here.values("processes"))
+            table.append([form, *cells])
         tables.append(Table(f"J-19: PRS's dependents by n^2 ({load}); from 2/3 on it has more bytes than RST", table))
     return tables
 
@@ -85,17 +74,15 @@ def _sa_tables(rows: ResultRows) -> list[Table]:
 
 def _sa_group_tables(group: str, rows: ResultRows) -> list[Table]:
     """Return the tables on the four open questions of Sanchez and Alvarez, for one mean delay."""
-    names = list(sa_thresholds(4))
-    extras = [["n", *(f"K = {name}" for name in names)]]
-    volume = [["n", *(f"K = {name}" for name in names), "ks", "jang", "rst"]]
-    largest = [["n", *(f"K = {name}" for name in names)]]
-    lost = [["n", *(f"K = {name}" for name in names), "rst, any wait"]]
+    headings = ["n", *(f"K = {name}" for name in sa_thresholds(4))]
+    extras, largest = [headings], [headings]
+    volume, lost = [[*headings, "ks", "jang", "rst"]], [[*headings, "rst, any wait"]]
     for n in rows.values("processes"):
         here = rows.where(processes=n)
         by_threshold = [here.where(algorithm="sa", thresholds=list(K)) for K in sa_thresholds(n).values()]
         others = [here.where(algorithm=name) for name in ("ks", "jang", "rst")]
         extras.append([str(n), *(_format_mean(x, "signals_per_send", 3) for x in by_threshold)])
-        volume.append([str(n), *(_format_mean(x, bytes_with_signals, 1) for x in (*by_threshold, *others))])
+        volume.append([str(n), *(_format_mean(x, statistics.bytes_with_signals, 1) for x in (*by_threshold, *others))])
         largest.append([str(n), *(str(max((r["units_most"] for r in x.rows), default="")) for x in by_threshold)])
         lost.append([str(n), *(_format_mean(x, false_wait_ms) for x in by_threshold), _format_mean(others[2], wait_ms)])
     return [
@@ -122,23 +109,17 @@ def _gk_tables(rows: ResultRows) -> list[Table]:
     return tables
 
 
-_GK_METRICS: tuple[tuple[Metric, int], ...] = (
-    ("buffered", 3),
-    (wait_ms, 2),
-    ("falsely_buffered", 3),
-)
+_GK_METRICS: tuple[tuple[Metric, int], ...] = (("buffered", 3), (wait_ms, 2), ("falsely_buffered", 3))
 
 
 def _ks_tables(rows: ResultRows) -> list[Table]:
     tables = []
     for load in LOADS:
-        for title, fraction in (("units", units_fraction), ("bytes", bytes_fraction)):
-            table = [["n", *(f"{name}, {group}" for group in DELAY_GROUPS for name in _COMPARED_WITH_RST)]]
+        for title, fraction in (("units", units_fraction), ("bytes", statistics.bytes_fraction)):
+            columns = list(product(DELAY_GROUPS, ("ks", "jang", "prs", "ses")))
+            table = [["n", *(f"{name}, {group}" for group, name in columns)]]
             for n in SIZES:
-                here = rows.where(load=load, processes=n)
-                cells = [
-                    here.where(group=group, algorithm=name) for group in DELAY_GROUPS for name in _COMPARED_WITH_RST
-                ]
+                cells = [rows.where(load=load, processes=n, group=group, algorithm=name) for group, name in columns]
                 table.append([str(n), *(_format_mean(cell, fraction, 3) for cell in cells)])
             tables.append(Table(f"Mean {title} of a copy as a fraction of RST's, {load}", table))
     many = [["n", "load", "ks units", "ks bytes", "jang units", "jang bytes", "ks units / n^2", "us per delivery ks"]]
@@ -148,19 +129,9 @@ def _ks_tables(rows: ResultRows) -> list[Table]:
             ks, jang = here.where(algorithm="ks"), here.where(algorithm="jang")
             if len(ks):
                 sizes = [_format_mean(x, metric, 1) for x in (ks, jang) for metric in ("units", "bytes")]
-                many.append(
-                    [
-                        str(n),
-                        load,
-                        *sizes,
-                        _format_mean(ks, units_fraction, 4),
-                        _format_mean(ks, cpu_us_per_delivery, 1),
-                    ]
-                )
+                speed = _format_mean(ks, statistics.cpu_us_per_delivery, 1)
+                many.append([str(n), load, *sizes, _format_mean(ks, units_fraction, 4), speed])
     return [*tables, Table("Many processes", many)]
-
-
-_COMPARED_WITH_RST = ("ks", "jang", "prs", "ses")
 
 
 TABLE_BUILDERS: dict[str, Callable[[ResultRows], list[Table]]] = {

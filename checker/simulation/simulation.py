@@ -34,8 +34,7 @@ from .workload import Schedule
 
 
 class PastTracker:
-    """Tracks the messages that precede each event, to check waits and deliveries. Sets are integers, bit m for message
-    m.
+    """Tracks the messages that precede each event, to check waits and deliveries. Sets of messages are bit masks.
 
     `truth` is the order to track: causal, semantic, or none to check nothing.
     """
@@ -397,7 +396,4 @@ class Simulation:
 
 def first_step(steps: Any) -> Step | None:
     """Return the first of the steps that a model offers, or None."""
-    if steps is None or isinstance(steps, Step):
-        return steps
-    found: Iterator[Step] = iter(steps)
-    return next(found, None)
+    return steps if steps is None or isinstance(steps, Step) else next(iter(steps), None)

@@ -106,16 +106,12 @@ class StudySettings:
 
 def _jang_points(s: StudySettings) -> Iterator[Point]:
     """Yield the experiment of Jang's Section 6.2, and its variations of the parameters left open there."""
-    for name in ("rst", "prs", "jang"):
-        for n in SIZES:
-            for load in LOADS:
-                yield from with_seeds([Point("jang", BASE_GROUP, name, s.make_workload(n, load=load))], s.seeds)
-                for group, changes in VARIATIONS.items():
-                    if load == "multicast" or "destinations" not in changes:
-                        point = Point(
-                            "jang", group, name, s.make_workload(n, MAX_VARIATION_SCALE, load=load, **changes)
-                        )
-                        yield from with_seeds([point], min(s.seeds, MAX_VARIATION_SEEDS))
+    for name, n, load in product(("rst", "prs", "jang"), SIZES, LOADS):
+        yield from with_seeds([Point("jang", BASE_GROUP, name, s.make_workload(n, load=load))], s.seeds)
+        for group, changes in VARIATIONS.items():
+            if load == "multicast" or "destinations" not in changes:
+                point = Point("jang", group, name, s.make_workload(n, MAX_VARIATION_SCALE, load=load, **changes))
+                yield from with_seeds([point], min(s.seeds, MAX_VARIATION_SEEDS))
 
 
 def _prs_points(s: StudySettings) -> Iterator[Point]:
@@ -149,32 +145,20 @@ def _sa_points(s: StudySettings) -> Iterator[Point]:
 
 def _gk_points(s: StudySettings) -> Iterator[Point]:
     """Yield points that compare semantic with causal order (GK-20), varying the share of dependent sends."""
-    for n in GK_SIZES:
-        for load in LOADS:
-            for delay in (0.1, 1.0):
-                for share in DEPENDENCE_SHARES:
-                    work = s.make_workload(
-                        n, MAX_VARIATION_SCALE, load=load, delay=delay, channel="fifo", dependence=share
-                    )
-                    both = [Point("gk", f"delay {delay:g} s", name, work, "semantic") for name in ("gk", "rst")]
-                    yield from with_seeds(both, s.seeds)
+    for n, load, delay, share in product(GK_SIZES, LOADS, (0.1, 1.0), DEPENDENCE_SHARES):
+        work = s.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay, channel="fifo", dependence=share)
+        both = [Point("gk", f"delay {delay:g} s", name, work, "semantic") for name in ("gk", "rst")]
+        yield from with_seeds(both, s.seeds)
 
 
 def _ks_points(s: StudySettings) -> Iterator[Point]:
     """Yield points for the overhead of KS and others relative to RST, and for KS and Jang with many processes."""
-    for group, delay in DELAY_GROUPS.items():
-        for n in SIZES:
-            for load in LOADS:
-                work = s.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay)
-                yield from with_seeds(
-                    [Point("ks", group, name, work) for name in ("ks", "jang", "prs", "ses")], s.seeds
-                )
-    for n in LARGE_SIZES:
-        for load in LOADS:
-            work = replace(s.make_workload(n, MAX_VARIATION_SCALE, load=load), **LARGE_COPIES[load, n])
-            yield from with_seeds(
-                [Point("ks", "large", name, work) for name in ("ks", "jang")], min(s.seeds, LARGE_SEEDS)
-            )
+    for (group, delay), n, load in product(DELAY_GROUPS.items(), SIZES, LOADS):
+        work = s.make_workload(n, MAX_VARIATION_SCALE, load=load, delay=delay)
+        yield from with_seeds([Point("ks", group, name, work) for name in ("ks", "jang", "prs", "ses")], s.seeds)
+    for n, load in product(LARGE_SIZES, LOADS):
+        work = replace(s.make_workload(n, MAX_VARIATION_SCALE, load=load), **LARGE_COPIES[load, n])
+        yield from with_seeds([Point("ks", "large", name, work) for name in ("ks", "jang")], min(s.seeds, LARGE_SEEDS))
 
 
 LARGE_COPIES: dict[tuple[str, int], dict[str, Any]] = {

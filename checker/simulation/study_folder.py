@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from collections import Counter
 from dataclasses import replace
-from typing import Any
 
 from precede.checker.spark.storage import StoragePath, read_bytes, write_text
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -42,18 +41,10 @@ def open_study(out: StoragePath, settings: StudySettings) -> list[Point]:
         out.mkdir(parents=True, exist_ok=True)
     except OSError as error:
         raise EnvironmentProblem(f"{out}: cannot be written: {error.strerror}") from None
-    write_text(out / SETTINGS_FILE, json.dumps(_settings_to_json(saved), indent=2) + "\n")
+    sizes = {"scale": saved.scale, "seeds": saved.seeds, "points": len(saved.points())}
+    document = STUDY.document(study=saved.study, **sizes, base_only=saved.base_only)
+    write_text(out / SETTINGS_FILE, json.dumps(document, indent=2) + "\n")
     return points
-
-
-def _settings_to_json(settings: StudySettings) -> dict[str, Any]:
-    return STUDY.document(
-        study=settings.study,
-        scale=settings.scale,
-        seeds=settings.seeds,
-        points=len(settings.points()),
-        base_only=settings.base_only,
-    )
 
 
 def load_settings(out: StoragePath) -> StudySettings:

@@ -3,20 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 
 from precede.checker.spark.storage import StoragePath
+from . import statistics
 from .plotting import Line, Panel, Plot, write_plot
-from .statistics import (
-    Estimate,
-    Metric,
-    NothingMeasured,
-    ResultRows,
-    bytes_fraction,
-    bytes_with_signals,
-    false_wait_ms,
-    units_fraction,
-    wait_ms,
-)
+from .statistics import Estimate, Metric, NothingMeasured, ResultRows, bytes_fraction, bytes_with_signals
 from .studies import DELAY_GROUPS, LOADS, PRS_VARIANTS, sa_thresholds
 
 
@@ -42,17 +34,15 @@ def draw_figures(
 
 def _line(rows: ResultRows, column: str, metric: Metric, name: str) -> Line:
     """Return a line that plots `metric` against the values of `column`."""
-    return Line(name, _estimate_points([(float(v), rows.where(**{column: v})) for v in rows.values(column)], metric))
+    return Line(name, _estimate_points({x: rows.where(**{column: x}) for x in rows.values(column)}, metric))
 
 
-def _estimate_points(rows_by_x: Sequence[tuple[float, ResultRows]], metric: Metric) -> list[tuple[float, Estimate]]:
+def _estimate_points(rows_by_x: Mapping[float, ResultRows], metric: Metric) -> list[tuple[float, Estimate]]:
     """Return (x, mean of `metric`) for each x at which the metric was measured."""
     found = []
-    for x, rows in rows_by_x:
-        try:
-            found.append((x, rows.mean(metric)))
-        except NothingMeasured:
-            continue
+    for x, rows in rows_by_x.items():
+        with suppress(NothingMeasured):
+            found.append((float(x), rows.mean(metric)))
     return found
 
 
@@ -107,23 +97,17 @@ def _sa_plots(rows: ResultRows) -> list[Plot]:
 
 def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
     def lines(metric: Metric) -> list[Line]:
-        names = list(sa_thresholds(4))
-        found: list[Line] = []
-        for name in names:
-            rows_by_x = [
-                (float(n), rows.where(algorithm="sa", processes=n, thresholds=list(sa_thresholds(n)[name])))
-                for n in rows.values("processes")
-            ]
-            found.append(
-                Line(f"SA, K = {name}", _estimate_points([pair for pair in rows_by_x if len(pair[1])], metric))
-            )
+        found, sa, sizes = [], rows.where(algorithm="sa"), rows.values("processes")
+        for name in sa_thresholds(4):
+            by_size = {n: sa.where(processes=n, thresholds=list(sa_thresholds(n)[name])) for n in sizes}
+            found.append(Line(f"SA, K = {name}", _estimate_points(by_size, metric)))
         return found
 
     others = [_line(rows.where(algorithm=a), "processes", bytes_with_signals, TITLES[a]) for a in ("ks", "jang", "rst")]
     plots = (
         ("sa-extra-messages", "extra messages per send", lines("signals_per_send")),
         ("sa-bytes", "control bytes per send, extras included", [*lines(bytes_with_signals), *others]),
-        ("sa-lost-time", "wait for extra messages only, ms per copy", lines(false_wait_ms)),
+        ("sa-lost-time", "wait for extra messages only, ms per copy", lines(statistics.false_wait_ms)),
     )
     title = f"unicast, {group}"
     return [Plot(name + _suffix(group), [Panel(title, PROCESSES_LABEL, y, drawn)], group) for name, y, drawn in plots]
@@ -134,7 +118,7 @@ def _gk_plots(rows: ResultRows) -> list[Plot]:
     share = "share of sends that depend on an event"
     kinds: Sequence[tuple[str, str, Metric]] = (
         ("buffered", "copies that wait, as a share of all", "buffered"),
-        ("wait", "wait, ms per copy", wait_ms),
+        ("wait", "wait, ms per copy", statistics.wait_ms),
         ("false-waits", "copies that wait falsely, as a share of all", "falsely_buffered"),
     )
     for group in rows.values("group"):
@@ -154,7 +138,7 @@ def _gk_plots(rows: ResultRows) -> list[Plot]:
 def _ks_plots(rows: ResultRows) -> list[Plot]:
     plots = []
     kinds: Sequence[tuple[str, str, Metric]] = (
-        ("units", "units per copy / n² (RST = 1)", units_fraction),
+        ("units", "units per copy / n² (RST = 1)", statistics.units_fraction),
         ("bytes", "bytes per copy / 4n² (RST = 1)", bytes_fraction),
     )
     for name, label, metric in kinds:

@@ -93,12 +93,8 @@ def finished_keys(out: StoragePath) -> set[str]:
 
 def read_points(out: StoragePath, keys: Iterable[str]) -> list[dict[str, Any]]:
     """Return the rows of the finished points among `keys`. Raises EnvironmentProblem for an invalid file."""
-    rows = []
-    for key in keys:
-        path = points_folder(out) / f"{key}.parquet"
-        if path.exists():
-            rows.append(_read_row(path, key))
-    return rows
+    paths = ((points_folder(out) / f"{key}.parquet", key) for key in keys)
+    return [_read_row(path, key) for path, key in paths if path.exists()]
 
 
 def _read_row(path: StoragePath, key: str) -> dict[str, Any]:

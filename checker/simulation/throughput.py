@@ -52,9 +52,8 @@ def _time_run(name: str, n: int, load: str, deliveries: int) -> Measurement:
     """Time one run, in which the first third of the copies is the warm-up."""
     each = max(3, deliveries // n)
     channel, dependence = ("fifo", 0.5) if name == "gk" else ("unordered", None)
-    schedule = generate_schedule(
-        Workload(n, load, warmup=each // 3, measured=each - each // 3, channel=channel, dependence=dependence)
-    )
+    work = Workload(n, load, warmup=each // 3, measured=each - each // 3, channel=channel, dependence=dependence)
+    schedule = generate_schedule(work)
     extra: dict[str, Any] = {"thresholds": (n + 1,)} if name == "sa" else {}
     seconds = simulate(name, schedule, **extra).seconds
     return Measurement(name, load, n, len(schedule.dest), seconds, len(schedule.dest) / seconds)

@@ -6,28 +6,21 @@ A `Workload` holds the parameters. Its `Schedule` is drawn once from the seed, a
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
+from functools import partial
 from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from precede.checker.support.errors import ConfigurationError
-from .random_streams import (
-    COUNTS,
-    DELAYS,
-    DEPENDENCES,
-    DESTINATIONS,
-    DISTRIBUTIONS,
-    INTERVALS,
-    draw_samples,
-    make_stream,
-)
+from . import random_streams
+from .random_streams import DISTRIBUTIONS, draw_samples, make_stream
 
-_Ints = NDArray[np.int64]
-_Floats = NDArray[np.float64]
+Ints = NDArray[np.int64]
+Floats = NDArray[np.float64]
 
 
-def apply_channel_order(channel: _Ints, arrived: _Floats, kind: str) -> _Floats:
+def apply_channel_order(channel: Ints, arrived: Floats, kind: str) -> Floats:
     """Return the arrival times. On FIFO channels, delay each copy until its channel's earlier ones have arrived."""
     if kind == "unordered":
         return arrived
@@ -40,18 +33,18 @@ def apply_channel_order(channel: _Ints, arrived: _Floats, kind: str) -> _Floats:
     return result
 
 
-def arrival_ranks(dest: _Ints, arrived: _Floats, n: int) -> _Ints:
+def arrival_ranks(dest: Ints, arrived: Floats, n: int) -> Ints:
     """Return, for each copy, how many copies arrive before it at its destination."""
     order = np.argsort(arrived, kind="stable")
     return index_within_group(dest[order], n)[np.argsort(order, kind="stable")]
 
 
-def argsort_by_group(group: _Ints) -> _Ints:
+def argsort_by_group(group: Ints) -> Ints:
     """Return the indices of the members of group 0 in order, then those of group 1, and so on."""
     return np.argsort(group.astype(np.int16), kind="stable")  # a radix sort, in linear time
 
 
-def index_within_group(group: _Ints, n: int) -> _Ints:
+def index_within_group(group: Ints, n: int) -> Ints:
     """Return each element's index, from 0, among the members of its group."""
     starts = np.concatenate([[0], np.cumsum(np.bincount(group, minlength=n))])
     order = argsort_by_group(group)
@@ -72,15 +65,12 @@ def destination_masks(chosen: NDArray[Any], n: int) -> NDArray[np.uint64]:
     return np.ascontiguousarray(np.packbits(padded, axis=1, bitorder="little")).view("<u8").astype(np.uint64)
 
 
-def merge_events(sent: _Floats, arrived: _Floats) -> _Ints:
+def merge_events(sent: Floats, arrived: Floats) -> Ints:
     """Merge sends (m) and arrivals (~c) by time. At equal times, sends come first, then lower numbers."""
     time = np.concatenate([sent, arrived])
     codes = np.concatenate([np.arange(len(sent)), ~np.arange(len(arrived))])
     return codes[np.argsort(time, kind="stable")].astype(np.int64)
 
-
-Ints = NDArray[np.int64]
-Floats = NDArray[np.float64]
 
 LOADS = ("unicast", "multicast", "broadcast")
 DESTINATION_COUNTS = ("uniform", "half", "binomial", "with-none")
@@ -215,37 +205,29 @@ def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any],
     n = load.processes
     senders, times, chosen, dependent, delays = [], [], [], [], []
     for i in range(n):
-        intervals = draw_samples(make_stream(load.seed, i, INTERVALS), sends, load.interval_shape, load.interval)
+        stream = partial(make_stream, load.seed, i)
+        intervals = draw_samples(stream(random_streams.INTERVALS), sends, load.interval_shape, load.interval)
         at = np.cumsum(intervals) - (0 if load.interval_shape != "constant" else load.interval * (n - i - 1) / n)
-        to: NDArray[Any] = (
-            _draw_unicast_destinations(load, i, sends)
-            if load.load == "unicast"
-            else _draw_destination_sets(load, i, sends)
-        )
+        draw_destinations = _draw_unicast_destinations if load.load == "unicast" else _draw_destination_sets
+        to: NDArray[Any] = draw_destinations(load, i, sends)
         kept = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
         share = -1.0 if load.dependence is None else load.dependence
-        depends = make_stream(load.seed, i, DEPENDENCES).random(sends) < share
+        depends = stream(random_streams.DEPENDENCES).random(sends) < share
         senders.append(np.full(int(kept.sum()), i))
         times.append(at[kept])
         chosen.append(to[kept])
         dependent.append(depends[kept])
-        delays.append(
-            draw_samples(make_stream(load.seed, i, DELAYS), len(_list_copies(to)[1]), load.delay_shape, load.delay)
-        )
+        copies = len(_list_copies(to)[1])
+        delays.append(draw_samples(stream(random_streams.DELAYS), copies, load.delay_shape, load.delay))
     time = np.concatenate(times)
     order = np.argsort(time, kind="stable")
-    return (
-        np.concatenate(senders)[order],
-        time[order],
-        np.concatenate(chosen)[order],
-        np.concatenate(dependent)[order],
-        delays,
-    )
+    sender, dests = np.concatenate(senders)[order], np.concatenate(chosen)[order]
+    return sender, time[order], dests, np.concatenate(dependent)[order], delays
 
 
 def _draw_unicast_destinations(load: Workload, i: int, sends: int) -> Ints:
     """Draw the destinations of process i's unicasts, uniformly among the other processes."""
-    drawn = make_stream(load.seed, i, DESTINATIONS).integers(0, load.processes - 1, sends)
+    drawn = make_stream(load.seed, i, random_streams.DESTINATIONS).integers(0, load.processes - 1, sends)
     return drawn + (drawn >= i)
 
 
@@ -261,7 +243,7 @@ def _draw_destination_sets(load: Workload, i: int, sends: int) -> NDArray[np.boo
     """Draw the destinations of process i's multicasts or broadcasts, as a Boolean matrix (sends, n)."""
     n = load.processes
     others = n - 1
-    generator = make_stream(load.seed, i, DESTINATIONS)
+    generator = make_stream(load.seed, i, random_streams.DESTINATIONS)
     chosen = np.zeros((sends, n), dtype=np.bool_)
     at = np.delete(np.arange(n), i)
     if load.load == "broadcast":
@@ -285,7 +267,7 @@ def _draw_destination_counts(load: Workload, i: int, sends: int) -> Ints:
     n = load.processes
     if load.destinations == "half":
         return np.full(sends, max(1, n // 2))
-    generator = make_stream(load.seed, i, COUNTS)
+    generator = make_stream(load.seed, i, random_streams.COUNTS)
     if load.destinations == "uniform":
         return generator.integers(1, n, sends)
     most = n if n % 2 == 0 else n - 1

@@ -37,7 +37,7 @@ WORKER_DIED = re.compile(
 )
 """Matches Spark's errors for a worker process that died during a task."""
 
-RESUME_HINT = "it may need more memory (--memory); the same command goes on where it was"
+RESUME_HINT = "it may need more memory (--memory); run the same command again to resume"
 
 
 def choose_worker_python(master: str, configured: str | None) -> str:
@@ -55,12 +55,10 @@ def choose_worker_python(master: str, configured: str | None) -> str:
 def _has_same_precede(python: str) -> bool:
     script = "import sys; from precede.checker.support.version import TOOL; print(TOOL, sys.version_info[:2])"
     try:
-        output = subprocess.run(
-            [python, "-c", script], stdin=subprocess.DEVNULL, capture_output=True, timeout=60
-        ).stdout
+        done = subprocess.run([python, "-c", script], stdin=subprocess.DEVNULL, capture_output=True, timeout=60)
     except (OSError, subprocess.TimeoutExpired):
         return False
-    return f"{TOOL} {sys.version_info[:2]}".encode() in output
+    return f"{TOOL} {sys.version_info[:2]}".encode() in done.stdout
 
 
 def check_version(tool: str) -> None:
@@ -103,12 +101,9 @@ def warn_if_no_workers(context: SparkContext) -> Iterator[None]:
 
 def explain_inaccessible_folder(text: str) -> str:
     """Return a clear message if Spark's error says that a worker cannot access a folder, otherwise ""."""
-    found = INACCESSIBLE_PATH.search(text)
-    return (
-        f"a worker cannot {'write' if found['made'] else 'read'} {found['folder']}: {SHARED_FOLDER_HINT}"
-        if found
-        else ""
-    )
+    if found := INACCESSIBLE_PATH.search(text):
+        return f"a worker cannot {'write' if found['made'] else 'read'} {found['folder']}: {SHARED_FOLDER_HINT}"
+    return ""
 
 
 def summarise_spark_error(error: BaseException) -> str:
@@ -117,8 +112,7 @@ def summarise_spark_error(error: BaseException) -> str:
         text = str(error)
     except Exception:  # some errors fetch their message from Java, which may be gone
         text = getattr(error, "_desc", None) or type(error).__name__
-    own = re.search(r"precede\.checker\.support\.errors\.\w+: (.*)", text)
-    if own:
+    if own := re.search(r"precede\.checker\.support\.errors\.\w+: (.*)", text):
         return own[1]
     if python := NO_PYTHON.search(text):
         return f"a worker cannot start {python[1]}: {PYTHON_HINT}"
@@ -126,17 +120,13 @@ def summarise_spark_error(error: BaseException) -> str:
         return f"the Python of a worker has no module {module[1]}: {PYTHON_HINT}"
     if "PYTHON_VERSION_MISMATCH" in text:
         return f"the Python of a worker is not version {sys.version_info[0]}.{sys.version_info[1]}: {PYTHON_HINT}"
-    unseen = explain_inaccessible_folder(text)
-    if unseen:
+    if unseen := explain_inaccessible_folder(text):
         return unseen
-    died = WORKER_DIED.search(text)
-    if died:
+    if died := WORKER_DIED.search(text):
         return f"a worker died at the same task again and again ({died['why'] or 'it crashed'}): {RESUME_HINT}"
     for sign in ("No space left on device", "OutOfMemoryError", "Permission denied"):
         if sign in text:
             return f"Spark: {sign}"
-    lines = [
-        line.strip() for line in text.splitlines() if line.strip() and not line.lstrip().startswith(("at ", "File"))
-    ]
+    lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith(("at ", "File"))]
     worst = [line for line in lines if re.match(r"[\w.]*(Error|Exception|Problem)\b", line)]
     return f"Spark: {(worst or lines or [type(error).__name__])[-1][:300]}"

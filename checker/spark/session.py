@@ -257,10 +257,7 @@ def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict
     if master.startswith("local") or LOOPBACK_MASTER.fullmatch(master):
         chosen |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):
-        chosen |= {
-            "spark.local.dir": str(scratch),
-            "spark.executor.extraJavaOptions": java,
-        }
+        chosen |= {"spark.local.dir": str(scratch), "spark.executor.extraJavaOptions": java}
     if master.startswith("local-cluster"):  # its workers have just the memory that the master's name says
         chosen["spark.executor.memory"] = f"{master.rstrip(']').rsplit(',', 1)[1].strip()}m"
     return chosen

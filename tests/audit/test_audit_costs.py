@@ -12,12 +12,12 @@ from precede.checker.audit.execution_analysis import analyse_execution
 @pytest.mark.parametrize("lost", [pytest.param(0, marks=pytest.mark.sweep), 0.2])
 def test_the_compiled_algorithms_carry_what_the_models_carry(lost):
     for seed in range(12):
-        judged = analyse_execution(
+        analysis = analyse_execution(
             "x",
             to_event_table(random_run(seed, processes=3 + seed % 5, messages=60, self_addressed=seed % 2, lost=lost)),
         )
-        found = compute_costs_compiled(judged.execution, judged.paired, judged.order, costs.ALGORITHMS)
-        assert found == costs.compute_costs(judged) == costs.compute_costs(judged, compiled=True), seed
+        found = compute_costs_compiled(analysis.execution, analysis.paired, analysis.order, costs.ALGORITHMS)
+        assert found == costs.compute_costs(analysis) == costs.compute_costs(analysis, compiled=True), seed
 
 
 def test_without_losses_every_algorithm_delays_the_early_deliveries():
@@ -31,6 +31,6 @@ def test_without_losses_every_algorithm_delays_the_early_deliveries():
 
 
 def test_rst_carries_its_matrix_on_every_copy():
-    judged = analyse_execution("x", to_event_table(random_run(1, processes=5, messages=40, lost=0)))
-    cost = costs.compute_costs(judged)["rst"]
-    assert cost["bytes_mean"] == cost["bytes_most"] == 4 * len(judged.execution.processes) ** 2
+    analysis = analyse_execution("x", to_event_table(random_run(1, processes=5, messages=40, lost=0)))
+    cost = costs.compute_costs(analysis)["rst"]
+    assert cost["bytes_mean"] == cost["bytes_most"] == 4 * len(analysis.execution.processes) ** 2

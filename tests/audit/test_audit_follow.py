@@ -18,10 +18,10 @@ from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
 
 
 def follow_text(text, size=100, window=100):
-    data, said = text if isinstance(text, bytes) else text.encode(), []
+    data, output = text if isinstance(text, bytes) else text.encode(), []
     return follow(
-        (data[i : i + size] for i in range(0, len(data), size)), "log", ReadOptions(), window, said.append
-    ), said
+        (data[i : i + size] for i in range(0, len(data), size)), "log", ReadOptions(), window, output.append
+    ), output
 
 
 @pytest.mark.parametrize("has_destinations", [True, False])
@@ -44,8 +44,8 @@ def test_the_monitor_agrees_with_the_reference_for_any_interleaving(has_destinat
 def test_every_format_of_lines_can_be_followed(name):
     runs = [random_run(seed, 3, 4, lost=0) for seed in range(20)]
     for code, events in {12 * bool(Reference(events).early()): events for events in runs}.items():
-        found, said = follow_text(LINE_WRITERS[name](events))
-        assert found == code and not any("not judged" in line for line in said), said
+        found, output = follow_text(LINE_WRITERS[name](events))
+        assert found == code and not any("not checked" in line for line in output), output
 
 
 def test_a_violation_is_reported_before_the_input_ends():
@@ -72,8 +72,8 @@ def test_memory_is_bounded_and_dropped_messages_make_the_result_incomplete():
         list(monitor.observe(Event(n, "a", SEND, f"m{n}", [f"nobody{n}"])))
         list(monitor.observe(Event(n, "b", DELIVER, f"unsent{n}")))
     assert len(monitor.recent) == len(monitor.by_id) == len(monitor.undelivered) == monitor.waiting == 10
-    code, said = follow_text(TRIANGLE, window=1)
-    assert code == 3 and "m1 has not reached c within --window" in said[0]
+    code, output = follow_text(TRIANGLE, window=1)
+    assert code == 3 and "m1 has not reached c within --window" in output[0]
 
 
 def test_receipts_count_as_deliveries_only_in_a_log_without_deliveries():

@@ -15,9 +15,8 @@ def test_an_exact_algorithm_refuses_the_first_early_delivery_and_nothing_else(ca
     for seed in range(12):
         reference = Reference(events := random_run(seed))
         first = min((reference.delivery[copy] + 1 for copy in reference.early()), default=None)
-        found = run_audit(capsys, write_log(tmp_path, ndjson(to_records(events))), "--model", model)[1]["executions"][
-            0
-        ]["model"]
+        log = write_log(tmp_path, ndjson(to_records(events)))
+        found = run_audit(capsys, log, "--model", model)[1]["executions"][0]["model"]
         assert (found["verdict"], found["line"]) == ("delivered too early" if first else "follows", first)
 
 

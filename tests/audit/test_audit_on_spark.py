@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from precede.checker.audit import log_generator, on_spark, runner, splits
+from precede.checker.audit import log_generator, on_spark, runner
 from precede.checker.audit.runner import AuditRequest
 from precede.checker.audit.sources import ReadOptions
 from precede.checker.cli import run
@@ -46,9 +46,9 @@ def run_audit(logs, out=None, **more):
 def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeypatch):
     here, documents = run_audit(logs)
     assert here.engine == "one process" and here.exit_code == 12
-    monkeypatch.setattr(splits, "SPLIT_BYTES", 40000)
-    monkeypatch.setattr(on_spark, "LARGEST", 800)  # so that the largest is taken out and judged here
-    monkeypatch.setattr(on_spark, "BATCH", 5)
+    monkeypatch.setattr(on_spark, "SPLIT_BYTES", 40000)
+    monkeypatch.setattr(on_spark, "MAX_WORKER_EVENTS", 800)  # so that the largest is audited by the driver
+    monkeypatch.setattr(on_spark, "MAX_BATCH_EXECUTIONS", 5)
     memory = 2**30
     there, others = run_audit(logs, tmp_path / "out", master="local-cluster[2,1,1024]", memory=memory)
     assert others == documents
@@ -61,25 +61,25 @@ def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeyp
 
 @pytest.mark.sweep
 def test_an_interrupted_audit_resumes(logs, tmp_path, monkeypatch):
-    monkeypatch.setattr(runner, "BATCH", 2)
+    monkeypatch.setattr(runner, "MAX_BATCH_EXECUTIONS", 2)
     _, documents = run_audit(logs)
-    real, judged = runner.audit, []
+    real, audited = runner.audit, []
 
-    def stop_at_five(name, table, wanted):
-        judged.append(name)
-        if len(judged) == 5:
+    def stop_at_five(name, table, options):
+        audited.append(name)
+        if len(audited) == 5:
             raise KeyboardInterrupt
-        return real(name, table, wanted)
+        return real(name, table, options)
 
     monkeypatch.setattr(runner, "audit", stop_at_five)
     with pytest.raises(KeyboardInterrupt):
         run_audit(logs, tmp_path / "out")
-    monkeypatch.setattr(runner, "audit", lambda *given: judged.append(given[0]) or real(*given))
+    monkeypatch.setattr(runner, "audit", lambda *args: audited.append(args[0]) or real(*args))
     found, again = run_audit(logs, tmp_path / "out")
     assert again == documents and found.resumed == 4
-    assert len(judged) == 5 + found.executions - 4
+    assert len(audited) == 5 + found.executions - 4
     same, third = run_audit(logs, tmp_path / "out")
-    assert third == documents and same.resumed == found.executions == len(judged) - 1
+    assert third == documents and same.resumed == found.executions == len(audited) - 1
 
 
 def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, capsys):
@@ -93,8 +93,8 @@ def test_an_audit_resumes_only_with_the_same_logs_and_settings(logs, tmp_path, c
 def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
     out = tmp_path / "out"
     code = (
-        "import time; from precede.checker.audit import runner; runner.BATCH = 1; real = runner.audit\n"
-        "def slow(*given):\n    time.sleep(0.3)\n    return real(*given)\n"
+        "import time; from precede.checker.audit import runner; runner.MAX_BATCH_EXECUTIONS = 1; real = runner.audit\n"
+        "def slow(*args):\n    time.sleep(0.3)\n    return real(*args)\n"
         "runner.audit = slow\nfrom precede.checker.cli import main; main()"
     )
     child = subprocess.Popen([sys.executable, "-c", code, "audit", *map(str, logs), "--out", str(out)])
@@ -110,13 +110,12 @@ def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
 
 
 @pytest.mark.sweep
-@pytest.mark.parametrize("moment", [".reading-*/_temporary/*", "parts/part-000001.parquet"], ids=["reads", "judges"])
+@pytest.mark.parametrize("moment", [".reading-*/_temporary/*", "parts/part-000001.parquet"], ids=["reads", "audits"])
 def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path, moment):
-    """kill -9 of the driver and of its Java process, when Spark has begun to read or has judged two batches of many."""
+    """kill -9 of the driver and of its Java process, once Spark has begun to read or has audited two batches."""
     out = tmp_path / "out"
-    code = (
-        "from precede.checker.audit import on_spark; on_spark.BATCH = 2\nfrom precede.checker.cli import main; main()"
-    )
+    code = "from precede.checker.audit import on_spark; on_spark.MAX_BATCH_EXECUTIONS = 2\n"
+    code += "from precede.checker.cli import main; main()"
     spark = ["--master", "local[2]", "--memory", "1G"]
     command = [sys.executable, "-c", code, "audit", *map(str, logs), "--out", str(out), *spark]
     child = subprocess.Popen(command, start_new_session=True)

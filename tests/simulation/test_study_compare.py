@@ -10,9 +10,8 @@ from pathlib import Path
 import pytest
 
 from precede.checker.cli import run
-from precede.checker.simulation.compare import figure, kernel_run, plan
-from precede.checker.simulation.compare.candidates import load_candidates
-from precede.checker.simulation.compare.plan import ProgressEstimator, RunSize
+from precede.checker.simulation.compare import costs, figure, plan
+from precede.checker.simulation.compare.plan import ProgressEstimator, RunSize, load_candidates
 from precede.checker.simulation.workload import Workload
 from precede.checker.support.formats import STUDY_COMPARISON
 
@@ -36,7 +35,7 @@ class Stopped(Mine):
         raise KeyboardInterrupt
 """
 COMPARED_METRICS = ("bytes", "packets", "latency", "latency_99", "memory")
-REAL_FIGURE_OF = figure.figure_of
+REAL_RENDER_FIGURE = figure.render_figure
 
 
 def measure_model(name, engine="model", **load):
@@ -49,13 +48,13 @@ def measure_model(name, engine="model", **load):
 def compare(tmp_path, monkeypatch, capsys):
     """Runs the command on a small load, without drawing: its exit code, output and error output."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(figure, "figure_of", lambda points, caption: {})
+    monkeypatch.setattr(figure, "render_figure", lambda points, caption: {})
     Path("mine.py").write_text(USER_MODELS)
     small = ["study", "compare", "--processes", "3", "--seeds", "2", "--warmup", "5", "--measured", "20"]
     return lambda words: (run([*small, *words.split()]), *capsys.readouterr())
 
 
-@pytest.mark.parametrize("name", kernel_run.KERNEL_BY_MODEL)
+@pytest.mark.parametrize("name", costs.KERNEL_BY_MODEL)
 def test_a_kernel_gives_the_figures_of_its_model(name):
     load = {"delay": 0.3} | ({"channel": "fifo", "dependence": 0.5} if name == "gk" else {})
     model, kernel = measure_model(name, **load), measure_model(name, "kernel", **load)
@@ -63,7 +62,7 @@ def test_a_kernel_gives_the_figures_of_its_model(name):
 
 
 def test_rst_has_the_same_figures_when_its_matrices_are_not_computed(monkeypatch):
-    monkeypatch.setattr(kernel_run, "MOST_MATRICES", 0)
+    monkeypatch.setattr(costs, "MAX_RST_PROCESSES", 0)
     model, derived = measure_model("rst", delay=0.3), measure_model("rst", "kernel", delay=0.3)
     assert [derived[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
     assert derived["processor_seconds"] is None
@@ -77,7 +76,7 @@ def test_acknowledgements_and_the_wait_at_the_sender_count():
 
 
 def test_a_model_of_the_user_gets_a_table_a_figure_and_progress_in_a_pipe(compare, monkeypatch):
-    monkeypatch.setattr(figure, "figure_of", REAL_FIGURE_OF)
+    monkeypatch.setattr(figure, "render_figure", REAL_RENDER_FIGURE)
     code, out, err = compare("mine.py:Mine rst --delay-shape constant --header 28 --json runs.json")
     assert code == 0 and err.startswith("run 1 of 4") and "each number in a packet counts as 4 bytes" in out
     rows = csv.DictReader(Path("comparison/table.csv").read_text().splitlines())

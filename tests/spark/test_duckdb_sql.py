@@ -57,11 +57,11 @@ def test_garbled_queries_are_translated_or_left_to_spark(rounds: int) -> None:
         )
         for name, columns in VIEWS.items()
     }
-    dice, queries = random.Random(1), [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in DUCKDB_QUERIES]
+    rng, queries = random.Random(1), [sql.replace("(", " ( ").replace(")", " ) ").split() for sql in DUCKDB_QUERIES]
     for _ in range(rounds):
-        words = list(dice.choice(queries))
-        place = dice.randrange(len(words))
-        words[place : place + dice.randrange(3)] = dice.sample(dice.choice(queries), dice.randrange(3))
+        words = list(rng.choice(queries))
+        index = rng.randrange(len(words))
+        words[index : index + rng.randrange(3)] = rng.sample(rng.choice(queries), rng.randrange(3))
         with suppress(NeedsSpark):
             assert translate_query(" ".join(words), tables).columns
 
@@ -72,8 +72,8 @@ def test_the_command_reads_only_committed_levels_and_starts_no_spark(tmp_path, m
     (out / "levels" / "00003.json").unlink()
     sql = "SELECT level, count(*) FROM states GROUP BY level ORDER BY level DESC"
     assert run(["query", str(out), sql, "--rows", "2", "--csv", "-", "--parquet", str(tmp_path / "all")]) == 0
-    said = capsys.readouterr()
-    assert said.out == "level,count(1)\n2,66\n1,9\n" and "only the first 2 rows" in said.err
+    output = capsys.readouterr()
+    assert output.out == "level,count(1)\n2,66\n1,9\n" and "only the first 2 rows" in output.err
     assert pq.read_table(tmp_path / "all")["count(1)"].to_pylist() == [66, 9, 1]
     (out / "levels" / "00001.json").unlink()
     assert run(["query", str(out), "SELECT count(*) FROM packets", "--csv", "-"]) == 0

@@ -113,7 +113,7 @@ def test_the_states_on_disk_are_all_states_once(tmp_path: Path) -> None:
 
 
 def test_fingerprints_depend_on_the_state_and_not_on_the_bound(tmp_path: Path) -> None:
-    """The smaller bound's states are among the larger's, by name; numbers differ."""
+    """The smaller bound's states are among the larger's, by fingerprint; their numbers differ."""
     for sends in (1, 2):
         on_spark(None, RST, Bounds(sends=sends, dests="unicast"), tmp_path / str(sends))
     small, large = ({(r["high"], r["low"]) for r in read_rows(tmp_path / str(sends), "states")} for sends in (1, 2))
@@ -230,11 +230,11 @@ def read_rows(out: Path, name: str) -> list[dict[str, Any]]:
 
 def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_path):
     claimed = ["CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality"]  # the default for ks then
-    question = build_problem("ks", sends=2, duplicates=1)
-    assert with_stored_properties(question, tmp_path) == (question, ())
-    values = describe_problem(question.calls, question.bounds, claimed, None, False)
+    problem = build_problem("ks", sends=2, duplicates=1)
+    assert with_stored_properties(problem, tmp_path) == (problem, ())
+    values = describe_problem(problem.calls, problem.bounds, claimed, None, False)
     (tmp_path / "exploration.json").write_text(json.dumps(EXPLORATION.document(**values)))
-    begun, notes = with_stored_properties(question, tmp_path)
+    begun, notes = with_stored_properties(problem, tmp_path)
     assert list(begun.properties) == claimed and notes[0].startswith("Integrity: not judged")
     other = build_problem("ks", sends=2, duplicates=1, properties=["Integrity"])
     assert with_stored_properties(other, tmp_path) == (other, ())
@@ -270,8 +270,8 @@ class SequentialJobs:
 def test_many_tasks_give_the_same_states_and_counterexamples_as_one(model, settings, tmp_path, monkeypatch) -> None:
     one = on_spark(None, model, bounds_of(settings), tmp_path / "one")
     monkeypatch.setattr(exploration, "Jobs", SequentialJobs)
-    monkeypatch.setattr(search, "FEWEST_A_TASK", 2)
-    monkeypatch.setattr(search, "LOCALS_A_PART", 20)
+    monkeypatch.setattr(search, "MIN_STATES_PER_TASK", 2)
+    monkeypatch.setattr(search, "MIN_LOCALS_PER_PARTITION", 20)
     monkeypatch.setattr(shuffle, "BYTES_AT_ONCE", 100)
     many = on_spark(None, model, bounds_of(settings), tmp_path / "many", few=0)
     assert list((tmp_path / "many").glob("states/*/part-00002-*"))

@@ -30,22 +30,32 @@ COMPARED_FIELDS = (
 
 
 def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
-    answers = {}
+    results = {}
     with cluster(tmp_path) as url:
-        for name, question in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
+        for name, problem in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
             there, here = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
             out = tmp_path / name
-            asked = run_precede("explore", *question, "--out", str(out), "--master", url, "--memory", "512M",
-                            "--json", str(there))  # fmt: skip
-            assert asked.stderr == ""
-            run_precede("check", *question, "--engine", "states", "--json", str(here))
-            answers[name] = [json.loads(file.read_text()) for file in (there, here)]
-        counted = run_precede("query", str(tmp_path / "holds"), "SELECT count(*) AS n FROM states", "--master", url,
-                          "--memory", "512M", "--csv", "-")  # fmt: skip
-    for name, (spark, states) in answers.items():
+            done = run_precede(
+                "explore", *problem, "--out", str(out), "--master", url, "--memory", "512M", "--json", str(there)
+            )
+            assert done.stderr == ""
+            run_precede("check", *problem, "--engine", "states", "--json", str(here))
+            results[name] = [json.loads(file.read_text()) for file in (there, here)]
+        counted = run_precede(
+            "query",
+            str(tmp_path / "holds"),
+            "SELECT count(*) AS n FROM states",
+            "--master",
+            url,
+            "--memory",
+            "512M",
+            "--csv",
+            "-",
+        )
+    for name, (spark, states) in results.items():
         assert spark["verdict"] == name
         assert {key: spark[key] for key in COMPARED_FIELDS} == {key: states[key] for key in COMPARED_FIELDS}
-    assert counted.stdout == f"n\n{answers['holds'][1]['distinct_states']}\n"
+    assert counted.stdout == f"n\n{results['holds'][1]['distinct_states']}\n"
 
 
 def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path) -> None:
@@ -60,10 +70,10 @@ def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path)
             ["study", "gk", "--scale", "0.001", "--seeds", "1", "study"],
             ["audit", str(Path(__file__).parents[1] / "data" / "logs" / "send-per-dest.ndjson"), "audit"],
         ):
-            asked = run_precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
-            (line,) = asked.stderr.splitlines()
-            assert asked.returncode == 153 and "every worker needs to see this folder" in line
-    assert [mark.states for mark in read_level_records(out)] == [1]
+            done = run_precede(*command, "--out", str(out.with_name(name)), "--master", url, "--memory", "512M")
+            (line,) = done.stderr.splitlines()
+            assert done.returncode == 153 and "every worker needs to see this folder" in line
+    assert [record.states for record in read_level_records(out)] == [1]
     assert run_precede("explore", *PROBLEM_ARGUMENTS, "--out", str(out), "--master", "local[1]").returncode == 12
 
 
@@ -79,13 +89,15 @@ def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
         str(tmp_path / "out"),
     ]
     with cluster(tmp_path, workers=1, memory="512m") as url:
-        asked = subprocess.Popen(
+        done = subprocess.Popen(
             [*command, "--master", url, "--memory", "1G"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
         )
-        assert asked.stderr is not None
-        told = asked.stderr.readline()
-        asked.send_signal(signal.SIGINT)
-        out, _ = asked.communicate(timeout=600)
-    assert told.startswith("precede: no worker of spark://127.0.0.1:") and "1024m of free memory (--memory)" in told
-    assert asked.returncode == 3 and "incomplete: interrupted" in out
-    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]
+        assert done.stderr is not None
+        warning = done.stderr.readline()
+        done.send_signal(signal.SIGINT)
+        out, _ = done.communicate(timeout=600)
+    assert (
+        warning.startswith("precede: no worker of spark://127.0.0.1:") and "1024m of free memory (--memory)" in warning
+    )
+    assert done.returncode == 3 and "incomplete: interrupted" in out
+    assert [record.states for record in read_level_records(tmp_path / "out")] == [1]

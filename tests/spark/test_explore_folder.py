@@ -70,7 +70,7 @@ def test_a_second_writer_is_refused_and_leaves_the_files_of_the_first(tmp_path: 
 
 
 @pytest.mark.parametrize(
-    ("told", "said"),
+    ("error", "expected"),
     [
         (
             "SparkException: Job aborted due to stage failure: Task 0 in stage 2.0 failed 4 times, most"
@@ -91,8 +91,8 @@ def test_a_second_writer_is_refused_and_leaves_the_files_of_the_first(tmp_path: 
         ),
     ],
 )
-def test_a_failure_of_workers_is_one_clear_line(told: str, said: str) -> None:
-    assert summarise_spark_error(RuntimeError(told)).startswith(said)
+def test_a_failure_of_workers_is_one_clear_line(error: str, expected: str) -> None:
+    assert summarise_spark_error(RuntimeError(error)).startswith(expected)
 
 
 def update_json(file: Path, **values: Any) -> None:
@@ -100,13 +100,13 @@ def update_json(file: Path, **values: Any) -> None:
 
 
 def test_the_tool_and_digest_of_a_folder_are_not_part_of_its_problem(stopped: Path) -> None:
-    question = {name: value for name, value in read_problem(stopped).items() if name not in ("format", "version")}
+    problem = {name: value for name, value in read_problem(stopped).items() if name not in ("format", "version")}
     for digest in ("1234", "5678"):
         folder = ExplorationFolder(stopped)
-        assert len(folder.open(question | {"digest": digest})) == 3
+        assert len(folder.open(problem | {"digest": digest})) == 3
         folder.close()
     with pytest.raises(UsageError, match="to_the_end is false there, true here"):
-        ExplorationFolder(stopped).open(question | {"to_the_end": True})
+        ExplorationFolder(stopped).open(problem | {"to_the_end": True})
 
 
 @pytest.mark.parametrize(
@@ -122,10 +122,10 @@ def test_a_folder_of_a_newer_format_is_reported_as_such(stopped: Path, file: str
 
 
 def test_levels_that_an_earlier_version_wrote_whole_are_kept(stopped: Path) -> None:
-    folder, marks = ExplorationFolder(stopped), read_level_records(stopped)
-    assert [mark.written for mark in marks] == [None] * 3
-    assert [mark.states for mark in verify_levels(folder, marks, graded=True)] == [1, 2, 5]
-    assert [mark.written for mark in read_level_records(stopped)] == [1, 2, 5]
+    folder, records = ExplorationFolder(stopped), read_level_records(stopped)
+    assert [record.written for record in records] == [None] * 3
+    assert [record.states for record in verify_levels(folder, records, graded=True)] == [1, 2, 5]
+    assert [record.written for record in read_level_records(stopped)] == [1, 2, 5]
 
 
 def test_only_the_levels_before_lost_states_are_kept(tmp_path: Path) -> None:

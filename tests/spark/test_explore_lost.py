@@ -62,13 +62,13 @@ def test_states_written_elsewhere_stop_the_search_without_a_commit(
         changed.setattr(shuffle, "write_states", lambda states, file: pq.write_table(states, tmp_path / file.name))
         with pytest.raises(EnvironmentProblem, match="of the 9 states that Spark's workers wrote, 0 are there: every"):
             on_spark(None, tmp_path / "out")
-    assert [mark.states for mark in read_level_records(tmp_path / "out")] == [1]
+    assert [record.states for record in read_level_records(tmp_path / "out")] == [1]
     assert comparable_fields(on_spark(None, tmp_path / "out")) == comparable_fields(in_memory())
 
 
 def test_a_level_whose_states_an_earlier_version_lost_is_done_again(tmp_path: Path) -> None:
     out = shutil.copytree(STORED / "lost-states", tmp_path / "out")
-    assert [mark.states for mark in read_level_records(out)] == [1, 0]
+    assert [record.states for record in read_level_records(out)] == [1, 0]
     with pytest.raises(EnvironmentProblem, match="states are missing"):
         read_verified_levels(out)
     result = on_spark(None, out)
@@ -101,9 +101,9 @@ def test_deleted_state_files_are_reported(tmp_path: Path) -> None:
     on_spark(None, out, bounds=bounds)
     for file in (out / "states" / "level=1").glob("*.parquet"):
         file.unlink()
-    for ask in (lambda: on_spark(None, out, bounds=bounds), lambda: read_verified_levels(out)):
+    for read in (lambda: on_spark(None, out, bounds=bounds), lambda: read_verified_levels(out)):
         with pytest.raises(EnvironmentProblem, match=r"level=1: (0 of 2 states are there|states are missing)"):
-            ask()
+            read()
 
 
 def test_a_query_on_missing_state_files_gives_a_one_line_error(spark: SparkSession, tmp_path: Path) -> None:
@@ -125,11 +125,11 @@ def test_workers_of_another_version_are_refused(
 
 
 def lose_half(out: Path, level: int) -> None:
-    """Remove half of the states of a level, and let its mark count the rest."""
+    """Remove half of the states of a level, and let its record count the rest."""
     (file,) = (out / "states" / f"level={level}").glob("*.parquet")
     rows = pq.ParquetFile(file).read()
     pq.write_table(rows.slice(0, len(rows) // 2), file)
     file.with_name(f".{file.name}.crc").unlink()
-    mark = out / "levels" / f"{level:05d}.json"
-    values: dict[str, Any] = json.loads(mark.read_text())
-    mark.write_text(json.dumps(values | {"states": len(rows) // 2}))
+    record = out / "levels" / f"{level:05d}.json"
+    values: dict[str, Any] = json.loads(record.read_text())
+    record.write_text(json.dumps(values | {"states": len(rows) // 2}))

@@ -13,8 +13,14 @@ import pytest
 from precede import QueryResult
 from precede.checker.core.bounds import Bounds
 from precede.checker.spark.duckdb_sql.runner import query_with_duckdb
-from precede.checker.spark.explore.queries import QueryResult as Answer
-from precede.checker.spark.explore.queries import collect_table, first_rows, format_cell, register_views, run_query
+from precede.checker.spark.explore.queries import (
+    FirstRows,
+    collect_table,
+    first_rows,
+    format_cell,
+    register_views,
+    run_query,
+)
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.models.catalog import CATALOG
 from spark_comparison import on_spark
@@ -33,7 +39,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def asked(spark: SparkSession, folder: Path) -> SparkSession:
+def session(spark: SparkSession, folder: Path) -> SparkSession:
     """The session with the views of those tables."""
     register_views(spark, folder)
     return spark
@@ -44,15 +50,15 @@ def query_rows(folder: Path, sql: str) -> list[list[Any]]:
 
 
 @pytest.mark.sweep
-def test_fixed_and_random_queries_give_the_same_results_without_spark(asked: SparkSession, folder: Path) -> None:
-    dice = random.Random(1)
-    answers = {
+def test_fixed_and_random_queries_give_the_same_results_without_spark(session: SparkSession, folder: Path) -> None:
+    rng = random.Random(1)
+    results = {
         sql: query_with_duckdb(folder, sql, None, 2**30)
-        for sql in [*DUCKDB_QUERIES, *(random_query(dice) for _ in range(400))]
+        for sql in [*DUCKDB_QUERIES, *(random_query(rng) for _ in range(400))]
     }
-    quick = {sql: summary(sql, found) for sql, found in answers.items() if found is not None}
+    quick = {sql: summary(sql, found) for sql, found in results.items() if found is not None}
     assert len(quick) > 200
-    assert [sql for sql, found in quick.items() if found != summary(sql, collect_table(run_query(asked, sql)))] == []
+    assert [sql for sql, found in quick.items() if found != summary(sql, collect_table(run_query(session, sql)))] == []
 
 
 def test_levels_add_up_to_the_search(folder: Path) -> None:
@@ -90,23 +96,23 @@ def test_ks_stores_just_what_is_required(folder: Path) -> None:
         "SELECT TRANSFORM(level) USING 'cat' FROM states", "EXPLAIN SELECT 1", "ADD JAR 'x.jar'",
     ],
 )  # fmt: skip
-def test_only_read_only_queries_are_accepted(asked: SparkSession, sql: str) -> None:
-    with pytest.raises(UsageError, match="only questions are answered"):
-        run_query(asked, sql)
+def test_only_read_only_queries_are_accepted(session: SparkSession, sql: str) -> None:
+    with pytest.raises(UsageError, match="is not a read-only query"):
+        run_query(session, sql)
 
 
-def test_an_invalid_query_gives_a_one_line_error(asked: SparkSession) -> None:
+def test_an_invalid_query_gives_a_one_line_error(session: SparkSession) -> None:
     for sql in ("SELECT nothing FROM states", "SELEC 1", "SELECT * FROM nowhere"):
         with pytest.raises(UsageError) as caught:
-            run_query(asked, sql)
+            run_query(session, sql)
         assert "\n" not in str(caught.value) and len(str(caught.value)) <= 500
     with pytest.raises(UsageError, match="DIVIDE_BY_ZERO"):
-        first_rows(collect_table(run_query(asked, "SELECT 1/0")), 1)
+        first_rows(collect_table(run_query(session, "SELECT 1/0")), 1)
 
 
-def test_a_truncated_result_is_marked_incomplete(asked: SparkSession) -> None:
-    found = first_rows(collect_table(run_query(asked, "SELECT level, states FROM levels")), 3)
-    assert found == Answer(["level", "states"], [[0, 1], [1, 9], [2, 66]], complete=False)
+def test_a_truncated_result_is_marked_incomplete(session: SparkSession) -> None:
+    found = first_rows(collect_table(run_query(session, "SELECT level, states FROM levels")), 3)
+    assert found == FirstRows(["level", "states"], [[0, 1], [1, 9], [2, 66]], complete=False)
 
 
 def test_printed_cells_are_escaped() -> None:
@@ -114,7 +120,7 @@ def test_printed_cells_are_escaped() -> None:
     assert (format_cell(None), format_cell([1, 2]), format_cell(0.1)) == ("-", "[1,2]", "0.1")
     found = QueryResult(pa.table({"x": ["1", '"'], "y": [None, [1]]}), 2)
     assert found.as_csv() == 'x,y\n1,\n"""",[1]\n'
-    assert [found.as_json()[name] for name in Answer._fields] == [["x", "y"], [["1", None], ['"', [1]]], True]
+    assert [found.as_json()[name] for name in FirstRows._fields] == [["x", "y"], [["1", None], ['"', [1]]], True]
 
 
 def test_a_folder_of_something_else_has_no_tables(spark: SparkSession, tmp_path: Path) -> None:

@@ -68,14 +68,11 @@ def parse_clock_line(line: str) -> ClockLine | None:
     if len(line) > MAX_CLOCK_LENGTH or not CLOCK_CANDIDATE.search(line):
         return None
     lead, rest = split_logger_prefix(line)
-    found = [(parse_clock(match[0]), match) for match in islice(CLOCK_CANDIDATE.finditer(rest), MAX_CANDIDATES)]
-    lines = [
-        ClockLine(
-            clock, m[0], (rest[: m.start()].split(), rest[m.end() :].split(), [lead[CONTAINER] or ""]), lead[TIMESTAMP]
-        )
-        for clock, m in reversed(found)
-        if clock and not isinstance(clock, str)
-    ]
+    lines, container = [], [lead[CONTAINER] or ""]
+    for match in reversed(list(islice(CLOCK_CANDIDATE.finditer(rest), MAX_CANDIDATES))):
+        if (clock := parse_clock(match[0])) and not isinstance(clock, str):
+            words = rest[: match.start()].split(), rest[match.end() :].split(), container
+            lines.append(ClockLine(clock, match[0], words, lead[TIMESTAMP]))
     if len(lines) > 1:
         lines.sort(key=lambda one: not (isinstance(one.clock, dict) and any(map(one.has_host_at, HOST_POSITIONS))))
     return lines[0] if lines else None
@@ -84,17 +81,10 @@ def parse_clock_line(line: str) -> ClockLine | None:
 def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
     lines = _group_by_container(lines)
-    found = dict(
-        islice(((i, one) for i, (_, line) in enumerate(lines) if (one := parse_clock_line(line))), SAMPLE_SIZE)
-    )
-    by_type = {
-        clock_type: [one for one in found.values() if isinstance(one.clock, clock_type)] for clock_type in (dict, list)
-    }
-    scores = {
-        (clock_type, position): _score_host_position(by_type[clock_type], position)
-        for clock_type in by_type
-        for position in HOST_POSITIONS
-    }
+    parsed = ((i, one) for i, (_, line) in enumerate(lines) if (one := parse_clock_line(line)))
+    found = dict(islice(parsed, SAMPLE_SIZE))
+    by_type = {cls: [one for one in found.values() if isinstance(one.clock, cls)] for cls in (dict, list)}
+    scores = {(cls, at): _score_host_position(by_type[cls], at) for cls in by_type for at in HOST_POSITIONS}
     clock_type, position = max(scores, key=scores.__getitem__)
     if not scores[clock_type, position]:
         return None
@@ -113,9 +103,8 @@ def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
 
 def _text_offset(lines: Sequence[Line], clocks: set[int]) -> int:
     """Return 1 if event texts are below their clocks and -1 if above, by which side has text for more clocks."""
-    texts = {
-        i for i, (_, line) in enumerate(lines) if not RUN_HEADING.match(line) and not line.strip().isdigit()
-    } - clocks
+    texts = {i for i, (_, line) in enumerate(lines) if not (RUN_HEADING.match(line) or line.strip().isdigit())}
+    texts -= clocks
     return max((1, -1), key=lambda side: sum(i + side in texts for i in clocks))
 
 
@@ -136,9 +125,8 @@ def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> 
     score = 0
     for one in (one for one in lines if one.has_host_at(position)):
         host = one.host(position)
-        now: dict[str | int, int] = (
-            {host: one.clock[host]} if isinstance(one.clock, dict) else dict(enumerate(one.clock))
-        )
+        now: dict[str | int, int]
+        now = {host: one.clock[host]} if isinstance(one.clock, dict) else dict(enumerate(one.clock))
         before, last[host] = last.get(host, {}), now
         ticks.setdefault(host, Counter()).update(k for k, count in now.items() if count == before.get(k, 0) + 1)
         score += all(count >= before.get(k, 0) for k, count in now.items())
@@ -173,14 +161,8 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
             yield number, records[i] | {"execution": f"{default}: {run}" if run else default}
         elif i not in texts and not line.strip().isdigit():
             is_torn = line == TOO_LONG or not hosts.isdisjoint(word.strip("[]:") for word in line.split(maxsplit=4)[:4])
-            yield (
-                number,
-                Skipped(
-                    f"no clock can be read in {shorten(line)}"
-                    if is_torn and ("{" in line or words.find_verb(line))
-                    else None
-                ),
-            )
+            is_event = is_torn and ("{" in line or words.find_verb(line))
+            yield number, Skipped(f"no clock can be read in {shorten(line)}" if is_event else None)
 
 
 class _RunSplitter:

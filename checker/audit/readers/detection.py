@@ -75,9 +75,8 @@ class LogFormat:
         if self.header:
             return line_formats.read_csv_entries(self.header, lines, self.layout.words)
         if self.clock_layout:
-            return clock_lines.read_entries(
-                self.clock_layout, [x for x in lines if x[0] > self.skip], self.layout.words, default
-            )
+            body = [line for line in lines if line[0] > self.skip]
+            return clock_lines.read_entries(self.clock_layout, body, self.layout.words, default)
         return line_formats.read_entries(LINE_READERS[self.format], lines, self.layout.words)
 
 
@@ -85,9 +84,8 @@ def detect_format(path: Path, options: ReadOptions) -> LogFormat:
     """Detect the format of a file. Raises EnvironmentProblem if no format fits, or if two fit equally well."""
     standard = replace(STANDARD_LAYOUT, words=options.words)
     if parquet_logs.is_parquet(path):
-        return LogFormat(
-            PARQUET, infer_layout(parquet_logs.read_first_records(path, SAMPLE_LINES), options.fields, options.words)
-        )
+        records = parquet_logs.read_first_records(path, SAMPLE_LINES)
+        return LogFormat(PARQUET, infer_layout(records, options.fields, options.words))
     if precede_traces.is_trace(path):
         return LogFormat(TRACE)
     head = encodings.read_head(path)
@@ -105,15 +103,10 @@ def detect_format(path: Path, options: ReadOptions) -> LogFormat:
         return LogFormat(SPANS)
     if options.format == JSON or (options.format is None and json_documents.is_document(head)):
         return LogFormat(JSON, _infer_entry_layout(json_documents.read_entries(path)[:SAMPLE_LINES], options))
-    for sign in ("", "{"):  # the second look goes past a long preamble
-        lines = (
-            x for block in islice(encodings.read_blocks(path), 1 if sign else 4) for x in encodings.split_block(*block)
-        )
-        if sign in head and (
-            form := detect_line_format(
-                _sample_lines(x for x in lines if x[0] > skip and sign in x[1]), options, str(path)
-            )
-        ):
+    for marker in ("", "{") if "{" in head else ("",):  # the second attempt skips a long preamble
+        blocks = islice(encodings.read_blocks(path), 1 if marker else 4)
+        lines = (x for block in blocks for x in encodings.split_block(*block) if x[0] > skip and marker in x[1])
+        if form := detect_line_format(_sample_lines(lines), options, str(path)):
             return replace(form, skip=skip)
     raise EnvironmentProblem(_unknown_format_message(path, head, options))
 
@@ -171,9 +164,8 @@ def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -
                 f"{other.format} (line {min(others):,}); choose one with --format"
             )
     if best.clock_layout and best.clock_layout.ambiguity:
-        raise EnvironmentProblem(
-            f"{name}: {best.clock_layout.ambiguity}; say which with --parser and (?<host>...) (?<clock>...)"
-        )
+        advice = "say which with --parser and (?<host>...) (?<clock>...)"
+        raise EnvironmentProblem(f"{name}: {best.clock_layout.ambiguity}; {advice}")
     return best
 
 

@@ -46,9 +46,8 @@ def read_chunks(path: Path) -> Iterator[str]:
             text = io.TextIOWrapper(source, detect_encoding(source.peek(64)), CP1252_FALLBACK)
             while piece := text.read(BLOCK_SIZE):
                 if is_packed and source.tell() > BLOCK_SIZE + MAX_GZIP_RATIO * file.tell():
-                    raise EnvironmentProblem(
-                        f"{path}: unpacks to over {MAX_GZIP_RATIO} times its size; unpack it first"
-                    )
+                    why = f"unpacks to over {MAX_GZIP_RATIO} times its size"
+                    raise EnvironmentProblem(f"{path}: {why}; unpack it first")
                 yield piece
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
         raise EnvironmentProblem(f"{path}: a damaged or truncated gzip file: {error}") from None
@@ -65,9 +64,8 @@ def read_whole_text(path: Path) -> str:
     for piece in read_chunks(path):
         found.append(piece)
         if max(len(found) * BLOCK_SIZE, path.stat().st_size) > MAX_TEXT_SIZE:
-            raise EnvironmentProblem(
-                f"{path}: larger than {MAX_TEXT_SIZE // 2**20} MiB; write such a log as NDJSON, CSV or Parquet"
-            )
+            advice = "write such a log as NDJSON, CSV or Parquet"
+            raise EnvironmentProblem(f"{path}: larger than {MAX_TEXT_SIZE // 2**20} MiB; {advice}")
     return "".join(found)
 
 

@@ -66,13 +66,14 @@ class FieldLayout:
         return [name for name in self.fields.get(meaning, ()) if name in self.examples]
 
     @property
+    def has_both_ends(self) -> bool:
+        """Whether records name a sender and destinations, from which the process of an event follows."""
+        return bool(self.sampled_fields("sender") and self.sampled_fields("destinations"))
+
+    @property
     def missing(self) -> list[str]:
         """The meanings that are needed to find messages but that no field provides."""
-        has_process = (
-            self.process
-            or self.sampled_fields("process")
-            or (self.sampled_fields("sender") and self.sampled_fields("destinations"))
-        )
+        has_process = self.process or self.has_both_ends
         needed = ([] if has_process else ["process"]) + ([] if self.sampled_fields("clock") else ["kind", "message"])
         return [meaning for meaning in needed if not self.sampled_fields(meaning)]
 
@@ -131,23 +132,20 @@ class _Sample:
         self._choose_process()
         self._choose_message()
         self._assign("destinations", [name for name in self._candidates("destinations") if not self._is_topic(name)])
-        self._assign(
-            "channel", self._candidates("channel") + list(filter(self._is_topic, self._candidates("destinations")))
-        )
+        topics = filter(self._is_topic, self._candidates("destinations"))
+        self._assign("channel", [*self._candidates("channel"), *topics])
         for meaning in ("sender", "partition", "time", "execution", "text"):
             self._assign(meaning, self._candidates(meaning))
         ignored, doubts = self._unassigned_fields(), self._doubts()
         if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
-            ignored += self.fields.pop("clock")  # ids tell more than clocks
+            ignored += self.fields.pop("clock")  # message ids are more informative than clocks
         for meaning in ALWAYS_READ:
             if meaning not in self.values and meaning not in self.overrides:
                 self.fields[meaning].append(meaning)
         examples = {name: _first_nonempty(list(values.values())) for name, values in self.values.items()}
-        ignored = [
-            n
-            for n in ignored
-            if n not in (CONTAINER, TIMESTAMP) and not any(f.startswith(f"{n}.") for f in self._assigned_fields())
-        ]
+        used = self._assigned_fields()
+        ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP)]
+        ignored = [name for name in ignored if not any(other.startswith(f"{name}.") for other in used)]
         return FieldLayout(self.fields, self.words, examples, ignored, doubts)
 
     def _assigned_fields(self) -> set[str]:
@@ -184,12 +182,8 @@ class _Sample:
         return {to_string(v) for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds}
 
     def _holds_clocks(self, name: str) -> bool:
-        clocks = [
-            parse_clock(to_string(value))
-            for value in list(self.values[name].values())[:20]
-            if to_string(value)[:1] in "{[(<m"
-        ]
-        return any(not isinstance(clock, str) for clock in clocks)
+        texts = map(to_string, list(self.values[name].values())[:20])
+        return any(text[:1] in "{[(<m" and not isinstance(parse_clock(text), str) for text in texts)
 
     def _choose_kind(self) -> None:
         named = self._candidates("kind")
@@ -209,11 +203,8 @@ class _Sample:
         addressed = {name for to in self._candidates("destinations") for name in self._processes_in(to)}
 
         def rank(name: str) -> tuple[bool, ...]:
-            return (
-                name != "process",
-                addressed.isdisjoint(self._distinct_values(name)),
-                len(self._distinct_values(name)) < 2,
-            )
+            values = self._distinct_values(name)
+            return name != "process", addressed.isdisjoint(values), len(values) < 2
 
         self._assign("process", sorted(self._candidates("process"), key=rank))
 
@@ -233,12 +224,8 @@ class _Sample:
         def rank(name: str) -> tuple[bool | int, ...]:
             received = self._distinct_values(name, RECEIVE, DELIVER)
             is_id = normalise_name(name) in FIELD_NAMES["message"][:3] or (name == "message" and not is_prose(name))
-            return (
-                2 * count_matches(name) < len(received),
-                not is_id,
-                is_prose(name),
-                -len(self._distinct_values(name, SEND)),
-            )
+            is_mostly_unmatched = 2 * count_matches(name) < len(received)
+            return is_mostly_unmatched, not is_id, is_prose(name), -len(self._distinct_values(name, SEND))
 
         names = sorted(self._candidates("message"), key=rank)
         if any(self.kinds.values()):
@@ -250,11 +237,8 @@ class _Sample:
     def _is_topic(self, name: str) -> bool:
         """Return whether a destination field is really a topic: receipts have it too, and it names no process."""
         named = self._processes_in(name, RECEIVE, DELIVER)
-        return (
-            name != "destinations"
-            and bool(named and self.fields["process"])
-            and named.isdisjoint(self._column("process").values())
-        )
+        may_be_topic = name != "destinations" and bool(named and self.fields["process"])
+        return may_be_topic and named.isdisjoint(self._column("process").values())
 
     def _doubts(self) -> list[str]:
         """Return warnings about ignored or absent fields that may change the verdict."""
@@ -270,11 +254,8 @@ class _Sample:
         for name in self._unassigned_fields():
             sends = {row: v for row, v in self.values[name].items() if self.kinds.get(row) == SEND}
             named = self._processes_in(name, SEND)
-            if (
-                named
-                and named <= processes
-                and all(parse_process_list(v) != [process.get(row)] for row, v in sends.items())
-            ):
+            names_others = all(parse_process_list(v) != [process.get(row)] for row, v in sends.items())
+            if named and named <= processes and names_others:
                 doubts.append(
                     f"the field `{shorten(name)}` was ignored, but at sends it names other processes: give "
                     f"--field destinations={shorten(name)}, or --field destinations= if these are no destinations"

@@ -41,9 +41,8 @@ def read_json_values(path: Path) -> Iterator[tuple[int, Any]]:
         except json.JSONDecodeError as error:
             raise EnvironmentProblem(f"{path}:{error.lineno}: not JSON: {error.msg} (column {error.colno})") from None
         except (ValueError, RecursionError):
-            raise EnvironmentProblem(
-                f"{path}:{line}: JSON that is nested too deeply or has too long a number"
-            ) from None
+            why = "JSON that is nested too deeply or has too long a number"
+            raise EnvironmentProblem(f"{path}:{line}: {why}") from None
         yield line, value
     if depth:
         raise EnvironmentProblem(f"{path}:{line}: the JSON array is not closed; is the file truncated?")
@@ -53,10 +52,8 @@ def read_entries(path: Path) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
     found = list(read_json_values(path))
     if len(found) == 1 and isinstance(found[0][1], dict):
-        lists = {
-            k: v for k, v in flatten_record(found[0][1]).items() if isinstance(v, list) and v and isinstance(v[0], dict)
-        }
-        found = [(1, record) for records in lists.values() for record in records] or found
+        lists = (v for v in flatten_record(found[0][1]).values() if isinstance(v, list) and v)
+        found = [(1, record) for records in lists if isinstance(records[0], dict) for record in records] or found
     if len({line for line, _ in found}) < len(found):
         found = [(number, value) for number, (_, value) in enumerate(found, 1)]
     return [(line, flatten_record(v) if isinstance(v, dict) else Skipped("not a JSON object")) for line, v in found]

@@ -121,7 +121,7 @@ def _parse_sentence(line: str, words: Vocabulary) -> Record | None:
     numbers = [token.removeprefix("seq=") for token in tokens if token.startswith("seq=")]
     tokens = [token for token in tokens if token and token.lower() not in FILLER_WORDS and "=" not in token]
     verb = next((i for i in (1, 0) if i + (not numbers) < len(tokens) and words.kind(tokens[i]) is not None), None)
-    if verb is None:  # an unknown verb is still reported as one, if the rest has the form
+    if verb is None:  # accept an unknown verb, to report it later, if the rest looks like an event
         if len(tokens) < 3 or not tokens[1].isalpha() or tokens[1] in PREPOSITIONS or not re.search(r"\d", tokens[2]):
             return None
         verb = 1

@@ -25,9 +25,8 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
     """Parse a block of whole lines, each ending in a line feed, into an `EVENTS` table."""
     fast = _parse_with_arrow(block.encode(), first_line, layout) if block.lstrip()[:1] == "{" else None
     if fast is None:
-        return build_events_table(
-            read_entries(parse_json_line, split_block(first_line, block), layout.words), layout, file, default
-        )
+        entries = read_entries(parse_json_line, split_block(first_line, block), layout.words)
+        return build_events_table(entries, layout, file, default)
     return normalise_table(*fast, file, default, layout)
 
 

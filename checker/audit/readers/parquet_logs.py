@@ -72,6 +72,6 @@ def read_row_groups(
         wanted = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
         for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=wanted):
             table = pa.Table.from_batches([batch])
-            table.validate(full=True)  # untrusted strings may hold anything
+            table.validate(full=True)  # strings from the file may be invalid UTF-8
             yield normalise_table(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows

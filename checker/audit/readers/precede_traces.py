@@ -23,17 +23,15 @@ def read_events(path: Path, file: int, default: str) -> pa.Table:
     name, process_name = trace.names.message, trace.names.place
     rows: list[dict[str, Any]] = []
     all_deliveries = {delivery for step in trace.steps for delivery in step.delivered}
-    for number, step in enumerate(trace.steps, 1):
+
+    def add(process: int | None, kind: int, message: str | None = None, dests: Any = None) -> None:
+        """Add an event of the current step."""
+        event = {"process": process_name(process or 1), "kind": kind, "message": message, "destinations": dests}
+        origin = {"execution": default, "file": file, "line": number}
+        rows.append(event | origin | {"text": trace.label(step), "word": KIND_NAMES[kind]})
+
+    for number, step in enumerate(trace.steps, 1):  # noqa: B007 - `add` reads it
         before = len(rows)
-
-        def add(
-            process: int | None, kind: int, message: str | None = None, dests: Any = None, line: int = number
-        ) -> None:
-            text = trace.label(trace.steps[line - 1])
-            rows.append({"process": process_name(process or 1), "kind": kind, "message": message, "destinations": dests,
-                         "line": line, "text": text, "word": KIND_NAMES[kind], "file": file,
-                         "execution": default})  # fmt: skip
-
         if step.is_send and step.message is not None:
             add(step.process, SEND, name(step.message[:2]), [process_name(d) for d in sorted(step.message.dests)])
         delivered = [(name(message), at) for message, at in step.delivered]

@@ -11,19 +11,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from ..tables import (
-    BROKEN,
-    EVENTS,
-    IGNORED,
-    MAX_NAME_LENGTH,
-    MAX_TEXT_LENGTH,
-    OTHER,
-    SEND,
-    UNCLEAR,
-    UNUSABLE_BITS,
-    events_from_columns,
-    shorten,
-)
+from .. import tables
+from ..tables import BROKEN, EVENTS, IGNORED, MAX_NAME_LENGTH, MAX_TEXT_LENGTH, OTHER, SEND, UNCLEAR, UNUSABLE_BITS
 from .encodings import MAX_LINE_LENGTH, TOO_LONG
 from .fields import STANDARD_LAYOUT, FieldLayout, Record, parse_process_list, to_string
 from .times import parse_times
@@ -50,7 +39,7 @@ def skip_line(line: str, words: Vocabulary) -> Skipped:
     if line == TOO_LONG:
         return Skipped(f"a line of more than {MAX_LINE_LENGTH // 2**20} MiB")
     if not line.startswith("#") and words.find_verb(line):
-        return Skipped(f"looks like an event, but has another form: {shorten(line.strip())}")
+        return Skipped(f"looks like an event, but has another form: {tables.shorten(line.strip())}")
     return Skipped()
 
 
@@ -58,15 +47,14 @@ def flatten_record(record: Record, depth: int = MAX_DEPTH) -> Record:
     """Return the record with the fields of its nested objects added as "outer.inner"."""
     if not depth or dict not in map(type, record.values()):
         return record
-    inner = [
-        (name[:200], flatten_record(value, depth - 1)) for name, value in record.items() if isinstance(value, dict)
-    ]
+    nested = ((name[:200], value) for name, value in record.items() if isinstance(value, dict))
+    inner = [(name, flatten_record(value, depth - 1)) for name, value in nested]
     return record | {f"{name}.{part}": value for name, parts in inner for part, value in parts.items()}
 
 
 def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int, default: str) -> pa.Table:
     """Convert entries to an `EVENTS` table. `default` is the execution name for events that have none."""
-    tables, rest = [EVENTS.empty_table()], iter(entries)
+    parts, rest = [EVENTS.empty_table()], iter(entries)
     while batch := list(islice(rest, BATCH_SIZE)):
         records = [record for _, record in batch if isinstance(record, dict)]
         columns = {
@@ -75,10 +63,10 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
             for name in names
         }
         lines = [line for line, record in batch if isinstance(record, dict)]
-        tables.append(normalise_table(pa.table(columns), lines, file, default, layout))
+        parts.append(normalise_table(pa.table(columns), lines, file, default, layout))
         if others := [(line, one.reason) for line, one in batch if isinstance(one, Skipped)]:
-            tables.append(_build_skipped_rows(others, file, default))
-    return pa.concat_tables(tables)
+            parts.append(_build_skipped_rows(others, file, default))
+    return pa.concat_tables(parts)
 
 
 def _build_skipped_rows(lines: list[tuple[int, str | None]], file: int, default: str) -> pa.Table:
@@ -89,9 +77,8 @@ def _build_skipped_rows(lines: list[tuple[int, str | None]], file: int, default:
         "file": [file] * len(lines),
         "line": [line for line, _ in lines],
     }
-    return events_from_columns(
-        {name: pa.array(values, EVENTS.field(name).type) for name, values in columns.items()}, len(lines)
-    )
+    arrays = {name: pa.array(values, EVENTS.field(name).type) for name, values in columns.items()}
+    return tables.events_from_columns(arrays, len(lines))
 
 
 def _to_arrow_array(values: list[Any], meaning: str) -> pa.Array:
@@ -139,11 +126,7 @@ def normalise_table(
     has_id, has_clock, is_message = _valid_mask(message), _valid_mask(clock), (kind > OTHER) & (kind != UNCLEAR)
     dests, bad_dests = _drop_unusable_lists(column("destinations", _to_destination_lists))
     process = column("process")
-    if (
-        layout.sampled_fields("sender")
-        and layout.sampled_fields("destinations")
-        and not layout.sampled_fields("process")
-    ):
+    if layout.has_both_ends and not layout.sampled_fields("process"):
         process = pc.if_else(is_message & (kind != SEND), pc.binary_join(dests, ","), sender)
     if layout.process:
         process = pc.fill_null(process, layout.process)
@@ -162,6 +145,7 @@ def normalise_table(
             kind[is_broken] = BROKEN
             text, execution = pc.if_else(is_broken, why, text), pc.if_else(is_broken, default, execution)
     channel, partition = column("channel"), column("partition")
+    other_word = pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None)
     columns = {
         "execution": execution,
         "process": process,
@@ -176,14 +160,12 @@ def normalise_table(
         "sender": sender,
         "channel": pc.coalesce(pc.binary_join_element_wise(channel, partition, "/"), channel, partition),
         "name": column("name"),
-        "word": pc.utf8_slice_codeunits(
-            pc.if_else((kind == OTHER) | (kind == UNCLEAR), word, None), 0, MAX_WORD_LENGTH
-        ),
+        "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
         "unusable": pa.array(bad_time * UNUSABLE_BITS["time"] + bad_dests * UNUSABLE_BITS["destinations"], pa.int8()),
     }
     nulls = pa.nulls(rows, pa.string())  # the empty columns share their memory
     empty = {name: nulls for name, one in columns.items() if one.null_count == rows and one.type == pa.string()}
-    return events_from_columns(columns | empty, rows)
+    return tables.events_from_columns(columns | empty, rows)
 
 
 def _valid_mask(column: pa.ChunkedArray) -> Any:
@@ -200,9 +182,8 @@ def _to_trimmed_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
         return column.cast(pa.string())
     texts = pc.utf8_trim_whitespace(column.cast(pa.string()))
     if not pc.all(pc.string_is_ascii(texts)).as_py():
-        texts = pa.chunked_array(
-            [pa.array([text and _normalise_unicode(text) for text in texts.to_pylist()], pa.string())]
-        )
+        normalised = [text and _normalise_unicode(text) for text in texts.to_pylist()]
+        texts = pa.chunked_array([pa.array(normalised, pa.string())])
     is_empty = pc.equal(texts, "")
     return pc.if_else(is_empty, None, texts) if pc.any(is_empty).as_py() else texts
 

@@ -58,9 +58,8 @@ def run_regex(path: Path, expression: str, delimiter: str | None, seconds: float
         if child.returncode:
             errors.seek(0)
             error_lines = errors.read().decode(errors="replace").strip().splitlines()
-            raise EnvironmentProblem(
-                f"{path}: {error_lines[-1][:200] if error_lines else 'the reader of the log ended early'}"
-            )
+            why = error_lines[-1][:200] if error_lines else "the reader of the log ended early"
+            raise EnvironmentProblem(f"{path}: {why}")
         output.seek(0)
         yield from (Match(*json.loads(line)) for line in output)
 

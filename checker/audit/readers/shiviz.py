@@ -45,14 +45,12 @@ GROUP_FIELDS = {
     "id": "message",
     "topic": "channel",
 }
-"""Maps each named group to the event field that it captures."""
 GROUP_FIELDS |= {name: name for name in (*GROUP_FIELDS.values(), "kind", "clock", "time", "partition", "execution")}
-"""The field that each named group stands for."""
+"""Maps each named group to the event field that it captures."""
 
 
 def translate_regex(expression: str) -> str:
-    """Translate a JavaScript regular expression with named groups into Python's syntax. Raises UsageError if Python
-    rejects it."""
+    """Translate a JavaScript regular expression with named groups into Python's syntax. Raises UsageError."""
     return compile_regex(expression).pattern
 
 
@@ -115,9 +113,7 @@ def read_entries(
 
 def groups_to_record(groups: Mapping[str, str | None]) -> Record:
     """Convert the named groups of a match to a record. Groups that are not standard fields are added to its text."""
-    record: Record = {
-        GROUP_FIELDS[name]: value for name, value in groups.items() if name in GROUP_FIELDS and value is not None
-    }
+    record: Record = {GROUP_FIELDS[name]: v for name, v in groups.items() if name in GROUP_FIELDS and v is not None}
     others = [f"{name}={value}" for name, value in groups.items() if name not in GROUP_FIELDS and value]
     record["text"] = " ".join([record.get("text", "").strip(), *others])
     if "destinations" in record:

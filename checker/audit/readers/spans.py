@@ -102,11 +102,8 @@ def _parse_spans(value: Any) -> Iterator[Span]:
         )  # fmt: skip
         return
     for resource in value.get("batches") or value["resourceSpans"]:
-        service = {
-            k: v
-            for k, v in _parse_attributes(resource["resource"]).items()
-            if k in ("service.name", "service.instance.id")
-        }
+        attributes = _parse_attributes(resource["resource"])
+        service = {key: attributes[key] for key in ("service.name", "service.instance.id") if key in attributes}
         for scope in resource.get("scopeSpans") or resource.get("instrumentationLibrarySpans") or ():
             for span in scope.get("spans") or ():
                 yield Span(

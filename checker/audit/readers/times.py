@@ -36,9 +36,8 @@ def _parse_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:
             return column.cast(arrow_type)
     texts = pc.fill_null(column, "").to_pylist()
     thousands = _detect_thousands_separator(texts)
-    candidates = [
-        [_parse_time(text, order, thousands) if text else None for text in texts] for order in ("%d %m", "%m %d")
-    ]
+    orders = ("%d %m", "%m %d")
+    candidates = [[_parse_time(text, order, thousands) if text else None for text in texts] for order in orders]
     return pa.chunked_array([pa.array(min(candidates, key=_date_order_key), pa.float64())])
 
 

@@ -1,12 +1,24 @@
-"""The cost metrics of one simulated run (bytes, packets, latency, memory), defined alike for all algorithms."""
+"""Measure the costs (bytes, packets, latency, memory) of one simulated run, defined alike for all algorithms.
+
+`MeasuredSimulation` runs a Python model. `run_kernel` runs its compiled version, and gives the same measurements.
+"""
 
 from __future__ import annotations
 
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import fields, is_dataclass, replace
+from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
 
-from ..outcome import Outcome
+from precede.checker.core.loading import LoadedModel
+from precede.models import Model, Packet, Signal
+from precede.models.sa import SA
+from ..kernels import simulate
+from ..outcome import COUNTS, Outcome
+from ..simulation import Simulation
 from ..workload import Floats, Schedule, Workload
 
 NUMBER_BYTES = 4
@@ -19,7 +31,7 @@ MAX_SAMPLED_PROCESSES = 32
 
 class RunMeasurements(NamedTuple):
     """A finished run. `transmitted`: when each copy left its sender (-1: never). `memory`: mean bytes per process at
-    each sample. `counts`: the `VIOLATION_COUNTS` (None: not counted). `seconds`: CPU time, if measured."""
+    each sample. `counts`: the violation `COUNTS` (None: not counted). `seconds`: CPU time, if measured."""
 
     outcome: Outcome
     transmitted: Floats
@@ -49,10 +61,8 @@ def sample_processes(processes: int, m: int) -> list[int]:
 def compute_metrics(schedule: Schedule, messages: range, run: RunMeasurements) -> dict[str, Any]:
     """Return the metrics of the measured messages, None where undefined. `formats.STUDY_COMPARISON` describes them."""
     middle = messages[len(messages) // 2]
-    halves = [
-        _traffic_metrics(schedule, half, run) for half in (range(messages.start, middle), range(middle, messages.stop))
-    ]
-    early, late = halves
+    halves = range(messages.start, middle), range(middle, messages.stop)
+    early, late = (_traffic_metrics(schedule, half, run) for half in halves)
     growth = [late[name] / early[name] for name in ("bytes", "latency") if early[name] and late[name]]
     return {
         **_traffic_metrics(schedule, messages, run),
@@ -83,3 +93,144 @@ def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) 
         sizes = np.concatenate([own, extra])
         found |= {"packets": len(sizes) / len(own), "bytes": int(sizes.sum()) / len(own)}
     return found
+
+
+MAX_CHECKED_MESSAGES = 100_000
+"""The most messages for which the delivery order is checked; the check needs quadratic memory."""
+
+
+def count_numbers(value: Any) -> int:
+    """Count the numbers and other scalar values in a state, at any depth."""
+    if isinstance(value, int):
+        return 1
+    if isinstance(value, tuple | frozenset | list | set):
+        return sum(map(count_numbers, value))
+    if isinstance(value, Mapping):
+        return count_numbers(tuple(value.items()))
+    if is_dataclass(value):
+        return sum(count_numbers(getattr(value, field.name)) for field in fields(value))
+    return int(value is not None)
+
+
+class MeasuredSimulation(Simulation):
+    """A simulation that records when copies leave, and the memory just before each message in `memory_samples` is sent.
+
+    `on_progress` periodically receives the fraction of copies delivered.
+    """
+
+    def __init__(
+        self,
+        model: Model,
+        schedule: Schedule,
+        channel: str,
+        memory_samples: list[int],
+        on_progress: Callable[[float], None],
+    ) -> None:
+        order = "semantic" if model.semantic else "causal"
+        super().__init__(model, schedule, order if len(schedule.sent) <= MAX_CHECKED_MESSAGES else "none", channel)
+        self.memory_samples, self.on_progress = memory_samples[::-1], on_progress
+        self.left_at = np.full(len(schedule.dest), -1.0)
+        self.memory: list[float] = []
+        self.measuring_seconds = 0.0
+        self.has_estimated = False
+
+    def run_and_measure(self) -> RunMeasurements:
+        """Run the schedule and return the measurements."""
+        outcome, violations = self.run_with_violations()
+        counts = violations._asdict() | ({"causal_order_violations": None} if self.truth == "none" else {})
+        seconds = outcome.seconds - self.measuring_seconds
+        return RunMeasurements(outcome, self.left_at, self.memory, counts, seconds, self.is_cut_off, self.has_estimated)
+
+    def advance(self, now: float, p: int) -> None:
+        """Sample the memory if a sampled message is about to be sent, then advance process `p`."""
+        if self.memory_samples and self.queued[p - 1][-1:] == self.memory_samples[-1:]:
+            begun = time.process_time()
+            self.memory.append(self.measure_memory(self.memory_samples.pop()))
+            self.measuring_seconds += time.process_time() - begun
+        self.on_progress(len(self.order) / len(self.left_at))
+        super().advance(now, p)
+
+    def measure_memory(self, m: int) -> float:
+        """Return the mean bytes per process before send `m`: state, buffered copies and blocked sends."""
+        n, first = self.schedule.processes, self.schedule.first
+        state = fmean(count_numbers(self.states[p]) for p in sample_processes(n, m))
+        waiting = sum(int(self.bytes[t.copy]) for transits in self.waiting for t in transits if t.copy >= 0)
+        refused = sum(2 + int(first[x + 1] - first[x]) for queue in self.queued for x in queue if x != m)
+        return NUMBER_BYTES * (state + refused / n) + waiting / n
+
+    def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
+        """Record when a copy first leaves. If the model does not report the packet's size, estimate it."""
+        signals = len(self.signals)
+        super().transmit(now, packet, m)
+        if isinstance(packet, Packet) and len(self.signals) == signals:
+            c = self.copy_of[packet.message.sender, packet.message.number, packet.to]
+            self.left_at[c] = now
+            if self.bytes[c] < 0:
+                self.bytes[c] = self.estimate_bytes(packet)
+        elif self.signals[-1][3] < 0:
+            self.signals[-1] = (*self.signals[-1][:3], self.estimate_bytes(packet))
+
+    def estimate_bytes(self, packet: Packet | Signal) -> int:
+        """Estimate the size of a packet's control information by counting its numbers, as for a state."""
+        self.has_estimated = True
+        return NUMBER_BYTES * count_numbers(packet.control)
+
+    def record_false_waits(self, now: float, p: int) -> None:
+        """Do nothing: a comparison does not report false (needless) waits."""
+
+
+KERNEL_BY_MODEL = {"rst": "rst", "ks": "ks", "jang": "jang", "gk": "gk", "sa": "sa", "sa-mixed": "sa"}
+VARIABLE_SIZE_KERNELS = ("ks", "jang")
+"""The kernels whose states vary in size."""
+MAX_RST_PROCESSES = 100
+"""The most processes for which RST is simulated. Beyond that, its matrices in transit take gigabytes, so Jang's kernel
+stands in: neither delays a message needlessly, so both deliver at the same times, and RST's size is constant."""
+PAUSE_EVENTS = 2000
+"""The kernel returns to Python after this many events, to show progress and to notice Ctrl-C."""
+
+
+def has_kernel(loaded: LoadedModel, channel: str) -> bool:
+    """Return whether a kernel implements this model with its readings and parameters."""
+    if not loaded.built_in or loaded.name not in KERNEL_BY_MODEL:
+        return False
+    if any(loaded.readings[id] != field.default for id, (field, _) in loaded.model.readings().items()):
+        return False
+    return channel == "unordered" if isinstance(loaded.model, SA) else not loaded.settings
+
+
+def run_kernel(
+    loaded: LoadedModel, schedule: Schedule, memory_samples: list[int], on_progress: Callable[[float], None]
+) -> RunMeasurements:
+    """Run the kernel of a model. The other arguments are those of `MeasuredSimulation`."""
+    name, n, model = KERNEL_BY_MODEL[loaded.name], schedule.processes, loaded.model
+    send_index = np.flatnonzero(schedule.events >= 0)
+    message_at = {int(send_index[m]): m for m in memory_samples}
+    numbers: dict[int, float] = dict.fromkeys(memory_samples, count_numbers(model.start(1, n)))
+
+    def on_pause(index: int, state: Any) -> None:
+        on_progress(index / len(schedule.events))
+        if name in VARIABLE_SIZE_KERNELS and index in message_at:
+            m = message_at[index]
+            numbers[m] = fmean(_count_state_numbers(state[0], p, n) for p in sample_processes(n, m))
+
+    is_derived = name == "rst" and n > MAX_RST_PROCESSES
+    if isinstance(model, SA):
+        outcome = simulate(name, schedule, thresholds=tuple(model.threshold(i, n) for i in range(1, n + 1)))
+    else:
+        pauses = sorted({*message_at, *range(PAUSE_EVENTS, len(schedule.events), PAUSE_EVENTS)})
+        outcome = simulate("jang" if is_derived else name, schedule, pauses=pauses, on_pause=on_pause)
+    if is_derived:
+        outcome = replace(outcome, bytes=np.full_like(outcome.bytes, 4 * n * n))
+    memory = []
+    for m in memory_samples:
+        waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
+        memory.append(NUMBER_BYTES * numbers[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
+    seconds = None if is_derived else outcome.seconds
+    return RunMeasurements(outcome, schedule.sent[schedule.message], memory, dict.fromkeys(COUNTS), seconds)
+
+
+def _count_state_numbers(lists: Any, p: int, n: int) -> int:
+    """Count the numbers in KS's or Jang's state at process `p`: its id, clock, vector, and entries with their ids."""
+    turn = lists.turn[p]
+    entries = int(lists.size[turn, p])
+    return 2 + n + 2 * entries + int.from_bytes(lists.D[turn, p, :entries].tobytes()).bit_count()

@@ -25,7 +25,7 @@ STYLE: Any = {
 }
 
 
-def figure_of(points: Sequence[Point], caption: Sequence[str]) -> dict[str, bytes]:
+def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, bytes]:
     """Render the plot, and return the file contents under the keys "svg" and "png".
 
     The horizontal axis shows the number of processes, or the delay if only that varies.

@@ -1,6 +1,6 @@
-"""Plan and execute the runs of a comparison (every model under every workload), with an estimate of the time left.
+"""Load the models of a comparison, then plan and execute its runs (every model under every workload).
 
-Finished runs of built-in models are cached in a folder.
+Finished runs of built-in models are cached in a folder. Progress reports include an estimate of the time left.
 """
 
 from __future__ import annotations
@@ -16,19 +16,64 @@ from functools import lru_cache
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from precede.checker.core.loading import LoadedModel
+from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.core.loading.user_code import format_exception, redirect_stdout_to_stderr
-from precede.checker.support.errors import ModelError, PrecedeError
+from precede.checker.support.errors import ModelError, PrecedeError, UsageError
 from precede.checker.support.files import read_bytes, write_text
 from precede.checker.support.progress import REFRESH_SECONDS
 from precede.checker.support.version import TOOL
-from ..purity import require_pure
+from precede.models.catalog import CATALOG
+from ..local_runs import require_pure
 from ..statistics import Row
 from ..workload import Workload, generate_schedule
-from .costs import choose_memory_samples, compute_metrics, measured_messages
-from .kernel_run import has_kernel, run_kernel
-from .model_run import MeasuredSimulation
+from .costs import MeasuredSimulation, choose_memory_samples, compute_metrics, has_kernel, measured_messages, run_kernel
+
+MAX_MODELS = 8
+"""The number of colours that the plot has."""
+
+
+def load_candidates(names: Sequence[str]) -> dict[str, LoadedModel]:
+    """Load the models, keyed by name. Readings and parameters follow a name after plus signs: `sa+K=20+SA-2b`.
+
+    Raises UsageError or SpecificationError, as `load_model` does.
+    """
+    if len(names) > MAX_MODELS:
+        raise UsageError(f"{len(names)} models: compare at most {MAX_MODELS} at a time")
+    return {name: _load_candidate(name) for name in names}
+
+
+def _load_candidate(name: str) -> LoadedModel:
+    path, colon, rest = name.rpartition(":")
+    model, *choices = rest.split("+")
+    loaded = load_model(path + colon + model, [c for c in choices if "=" not in c], [c for c in choices if "=" in c])
+    if loaded.built_in and loaded.name in CATALOG:  # the original class is faster: it does not count labelled steps
+        return replace(loaded, model=CATALOG[loaded.name](**vars(loaded.model)))
+    return loaded
+
+
+def choose_load(models: dict[str, LoadedModel], requested: str | None) -> str:
+    """Return the requested load; by default unicast, or broadcast if a model needs it. Raises UsageError."""
+    only = {loaded.model.load: name for name, loaded in models.items() if loaded.model.load in ("unicast", "broadcast")}
+    if len(only) > 1:
+        conflict = f"{only['unicast']} is made for unicast and {only['broadcast']} for broadcast"
+        raise UsageError(f"{conflict}: no load suits both")
+    for load, name in only.items():
+        if requested not in (None, load):
+            raise UsageError(f"{name} is made for {load}: give --load {load}, or leave {name} out")
+    return requested or next(iter(only), "unicast")
+
+
+def choose_channel(models: dict[str, LoadedModel], requested: str | None) -> str:
+    """Return the requested channel; by default unordered, or fifo if a model needs it. Raises UsageError."""
+    for name, loaded in models.items():
+        if loaded.model.channel == "rendezvous":
+            raise UsageError(f"{name} is made for rendezvous, which cannot be simulated with delays")
+        if loaded.model.channel != "unordered":
+            if requested == "unordered":
+                raise UsageError(f"{name} is made for fifo channels: give --channel fifo, or leave {name} out")
+            requested = "fifo"
+    return requested or "unordered"
 
 
 class RunSize(NamedTuple):
@@ -164,15 +209,14 @@ def measure(task: Task, on_progress: Callable[[float], None] = lambda share: Non
     """Execute one run and return its metrics. Raises ModelError if the model fails."""
     schedule = _cached_schedule(task.load)
     messages = measured_messages(schedule, task.load)
+    samples = choose_memory_samples(messages)
     try:
         if task.engine == "kernel":
-            run = run_kernel(task.loaded, schedule, choose_memory_samples(messages), on_progress)
+            run = run_kernel(task.loaded, schedule, samples, on_progress)
         else:
             with redirect_stdout_to_stderr():
                 model, channel = task.loaded.model, task.load.channel
-                run = MeasuredSimulation(
-                    model, schedule, channel, choose_memory_samples(messages), on_progress
-                ).run_and_measure()
+                run = MeasuredSimulation(model, schedule, channel, samples, on_progress).run_and_measure()
     except (PrecedeError, MemoryError):
         raise
     except (Exception, SystemExit) as error:

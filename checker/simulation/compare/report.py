@@ -1,4 +1,4 @@
-"""Plans and runs a comparison of models under load, and reports it as a table, a figure and JSON."""
+"""Plan and run a comparison of models under load, and report it as a table, a figure and JSON."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from precede.checker.support.files import require_writable, write_bytes, write_t
 from precede.checker.support.formats import STUDY_COMPARISON
 from ..statistics import Row
 from ..workload import Workload
-from . import candidates, plan, summary
+from . import plan, summary
 
 FILES = ("figure.svg", "figure.png", "table.csv")
 
@@ -43,13 +43,13 @@ class LoadComparison:
         self, names: Sequence[str], sizes: Sequence[int], delays: Sequence[float], seeds: int, header: int,
         engine: str, verbose: bool, warmup: int | None, measured: int | None, **workload: Any,
     ) -> None:  # fmt: skip
-        models = candidates.load_candidates(names)
+        models = plan.load_candidates(names)
         for name, loaded in models.items():
             if loaded.model.semantic and workload["dependence"] is None:
                 hint = "give --dependence, such as 0.5"
                 raise UsageError(f"{name} orders only messages that depend on each other: {hint}")
-        workload["load"] = candidates.choose_load(models, workload["load"])
-        workload["channel"] = candidates.choose_channel(models, workload["channel"])
+        workload["load"] = plan.choose_load(models, workload["load"])
+        workload["channel"] = plan.choose_channel(models, workload["channel"])
         loads = [Workload(n, delay=mean, **workload) for n in sizes for mean in delays]
         loads = [plan.with_run_length(load, warmup, measured) for load in loads]
         self.names, self.header, self.workload = list(models), header, workload
@@ -73,9 +73,9 @@ class LoadComparison:
 
     def write_files(self, folder: Path) -> list[Path]:
         """Write the figure and the table, and return their files."""
-        from .figure import figure_of
+        from .figure import render_figure
 
-        for ending, content in figure_of(self.points, self.caption).items():
+        for ending, content in render_figure(self.points, self.caption).items():
             write_bytes(folder / f"figure.{ending}", content)
         write_text(folder / "table.csv", summary.format_csv(self.points))
         return [folder / name for name in FILES]
@@ -89,9 +89,8 @@ class LoadComparison:
 
     def lines(self) -> list[Text | str]:
         """Return the caption, the table of means, and the remarks."""
-        cells = format_table(
-            summary.table_rows(self.points, self.columns), right=[0, 1, *range(3, 3 + len(self.columns))]
-        )
+        rows = summary.table_rows(self.points, self.columns)
+        cells = format_table(rows, right=[0, 1, *range(3, 3 + len(self.columns))])
         return [*self.caption, "", *cells, "", *summary.format_remarks(self.points)]
 
     def as_json(self) -> dict[str, Any]:

@@ -49,7 +49,7 @@ class Point(NamedTuple):
 
 
 def count_violations(runs: Sequence[Row], name: str) -> int:
-    """Sum one of `VIOLATION_COUNTS` over the runs. Undelivered copies of a run that was cut off do not count."""
+    """Sum one of the violation `COUNTS` over the runs. Undelivered copies of a run that was cut off do not count."""
     return sum(run[name] or 0 for run in runs if not (name == "never_delivered" and run["cut_off"]))
 
 
@@ -58,9 +58,8 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
     grouped: dict[tuple[float, int, int], list[Row]] = {}
     for row in rows:
         size = None if row["bytes"] is None else row["bytes"] + header * row["packets"]
-        grouped.setdefault((row["delay"], row["processes"], models.index(row["model"])), []).append(
-            row | {"bytes": size}
-        )
+        key = row["delay"], row["processes"], models.index(row["model"])
+        grouped.setdefault(key, []).append(row | {"bytes": size})
     points = []
     for (delay, processes, index), runs in sorted(grouped.items()):
         measured = [name for name in COLUMNS if all(run[name] is not None for run in runs)]
@@ -99,11 +98,8 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
     lines = []
     for model in dict.fromkeys(point.model for point in points):
         runs = [run for point in points if point.model == model for run in point.runs]
-        if wrong := [
-            f"{count:,} were {words}"
-            for name, words in VIOLATION_LABELS.items()
-            if (count := count_violations(runs, name))
-        ]:
+        counts = {label: count_violations(runs, name) for name, label in VIOLATION_LABELS.items()}
+        if wrong := [f"{count:,} were {label}" for label, count in counts.items() if count]:
             copies = sum(run["copies"] for run in runs)
             lines.append(f"violated: {model}: of {copies:,} copies, {' and '.join(wrong)}. Try `precede check` on it.")
         if any(run["cut_off"] for run in runs):
@@ -111,7 +107,7 @@ def format_remarks(points: Sequence[Point]) -> list[str]:
         if any(run["bytes_estimated"] for run in runs):
             lines.append(f"{model} lacks control_bytes or signal_bytes, so each number in a packet counts as 4 bytes.")
         if any(run["engine"] == "model" and run[COUNTS[0]] is None for run in runs):
-            lines.append(f"{model}: a run was too long for its order of deliveries to be judged.")
+            lines.append(f"{model}: a run was too long for its order of deliveries to be checked.")
     if any(point.is_growing for point in points):
         lines.append(
             "growing: bytes or latency rose by over a tenth during the measurement. If a longer --warmup raises them "
@@ -130,7 +126,6 @@ def format_csv(points: Sequence[Point]) -> str:
         for name, mean in point.means.items():
             bounds = [f"{x:.6g}" if mean.seeds > 1 else "" for x in (mean.low, mean.high)]
             where = [f"{point.delay:g}", point.processes, model, COLUMNS[name][0]]
-            writer.writerow(
-                [*where, f"{mean.mean:.6g}", *bounds, mean.seeds, int(point.is_growing), int(point.has_violations)]
-            )
+            flags = int(point.is_growing), int(point.has_violations)
+            writer.writerow([*where, f"{mean.mean:.6g}", *bounds, mean.seeds, *flags])
     return text.getvalue()

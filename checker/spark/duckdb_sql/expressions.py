@@ -140,12 +140,9 @@ class Scope:
                 branches, default = node_args(node, "ifs", "default")
                 whens, thens = zip(*(node_args(branch, "this", "true") for branch in branches), strict=True)
                 values = cast_to_common_type(*map(self.translate, (*thens, default) if default else thens))
-                cases = [
-                    f"WHEN {self.translate(when, BOOLEAN).sql} THEN {values[at].sql}" for at, when in enumerate(whens)
-                ]
-                return Term(
-                    f"(CASE {' '.join(cases)} ELSE {values[-1].sql if default else 'NULL'} END)", values[0].type
-                )
+                tests = [self.translate(when, BOOLEAN).sql for when in whens]
+                cases = " ".join(f"WHEN {test} THEN {values[at].sql}" for at, test in enumerate(tests))
+                return Term(f"(CASE {cases} ELSE {values[-1].sql if default else 'NULL'} END)", values[0].type)
         return None
 
     def _translate_arithmetic(self, node: Any) -> Term | None:
@@ -157,9 +154,8 @@ class Scope:
         if node.key not in ARITHMETIC:
             return None
         sign, operands = ARITHMETIC[node.key], node_args(node, "this", "expression", "safe")[:2]
-        left, right = cast_to_common_type(
-            *(self.translate(operand, *(INTEGER_TYPES if sign == "%" else NUMERIC_TYPES)) for operand in operands)
-        )
+        types = INTEGER_TYPES if sign == "%" else NUMERIC_TYPES
+        left, right = cast_to_common_type(*(self.translate(operand, *types) for operand in operands))
         if sign == "/":
             left, right = (_cast(term.sql, DOUBLE, term.name) for term in (left, right))
         sql = f"({left.sql} {sign} {right.sql})"
@@ -215,9 +211,8 @@ class Scope:
     def _translate_condition(self, node: Any) -> Term:
         match node.key:
             case "and" | "or":
-                sql = f" {node.key} ".join(
-                    self.translate(part, BOOLEAN).sql for part in node_args(node, "this", "expression")
-                )
+                parts = node_args(node, "this", "expression")
+                sql = f" {node.key} ".join(self.translate(part, BOOLEAN).sql for part in parts)
             case "not":
                 sql = f"NOT {self.translate(node.this, BOOLEAN).sql}"
             case "is":
@@ -225,12 +220,10 @@ class Scope:
                 require(what.key == "null")
                 sql = f"{self.translate(this, *NUMERIC_TYPES, TEXT, INTS).sql} IS NULL"
             case "between":
-                value, low, high = (
-                    self.translate(part, *NUMERIC_TYPES, TEXT) for part in node_args(node, "this", "low", "high")
-                )
-                sql = " AND ".join(
-                    " <= ".join(t.sql for t in cast_to_common_type(*pair)) for pair in ((low, value), (value, high))
-                )
+                parts = node_args(node, "this", "low", "high")
+                value, low, high = (self.translate(part, *NUMERIC_TYPES, TEXT) for part in parts)
+                pairs = cast_to_common_type(low, value), cast_to_common_type(value, high)
+                sql = " AND ".join(f"{smaller.sql} <= {larger.sql}" for smaller, larger in pairs)
             case "like":
                 this, pattern, negated = node_args(node, "this", "expression", "negate")
                 require(pattern.is_string)
@@ -256,9 +249,6 @@ class Scope:
 
 def translate_order_by(order: Any, sql_of: Callable[[Any], str]) -> list[str]:
     """Translate the keys of an ORDER BY node (or None), each with its direction and the position of nulls."""
-    keys = (
-        [node_args(key, "this", "desc", "nulls_first") for key in node_args(order, "expressions")[0]] if order else []
-    )
-    return [
-        f"{sql_of(key)} {'DESC' if down else 'ASC'} NULLS {'FIRST' if first else 'LAST'}" for key, down, first in keys
-    ]
+    nodes = node_args(order, "expressions")[0] if order else []
+    keys = [node_args(key, "this", "desc", "nulls_first") for key in nodes]
+    return [f"{sql_of(k)} {'DESC' if desc else 'ASC'} NULLS {'FIRST' if first else 'LAST'}" for k, desc, first in keys]

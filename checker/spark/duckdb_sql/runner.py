@@ -30,11 +30,9 @@ def query_with_duckdb(folder: Path, sql: str, limit: int | None, memory: int) ->
     import duckdb
 
     records = read_verified_levels(folder)
+    relations = {name: _table_relation(folder, name, records) for name in VIEWS}
     try:
-        query = translate_query(
-            sql,
-            {"levels": _levels_relation(records)} | {name: _table_relation(folder, name, records) for name in VIEWS},
-        )
+        query = translate_query(sql, {"levels": _levels_relation(records)} | relations)
     except NeedsSpark:
         return None
     with tempfile.TemporaryDirectory(prefix="precede-") as scratch:
@@ -62,12 +60,10 @@ def _table_relation(folder: Path, name: str, records: list[LevelRecord]) -> Rela
     return _union_all(types | {"level": INT}, sources)
 
 
-def _levels_relation(marks: list[LevelRecord]) -> Relation:
-    rows = ", ".join(f"({mark.level}, {mark.states}, {mark.transitions}, '{mark.seconds}')" for mark in marks)
-    return _union_all(
-        LEVEL_COLUMN_TYPES,
-        [f"SELECT * FROM (VALUES {rows}) AS marks({', '.join(LEVEL_COLUMN_TYPES)})"] if marks else [],
-    )
+def _levels_relation(records: list[LevelRecord]) -> Relation:
+    rows = ", ".join(f"({r.level}, {r.states}, {r.transitions}, '{r.seconds}')" for r in records)
+    source = f"SELECT * FROM (VALUES {rows}) AS records({', '.join(LEVEL_COLUMN_TYPES)})"
+    return _union_all(LEVEL_COLUMN_TYPES, [source] if records else [])
 
 
 def _union_all(types: dict[str, str], sources: list[str]) -> Relation:

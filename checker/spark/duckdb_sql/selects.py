@@ -9,21 +9,8 @@ from dataclasses import dataclass, field
 from itertools import count, pairwise
 from typing import Any, NamedTuple
 
-from .expressions import (
-    AGGREGATES,
-    BOOLEAN,
-    FUNCTIONS,
-    INT,
-    INTS,
-    Column,
-    NeedsSpark,
-    Scope,
-    Term,
-    node_args,
-    parse_natural,
-    require,
-    translate_order_by,
-)
+from . import expressions
+from .expressions import AGGREGATES, BOOLEAN, INT, INTS, Column, NeedsSpark, Scope, Term, node_args, require
 
 SAFE_QUERY = re.compile(
     r"(?:'[^'\\\0$]*+'(?!\s*')|`\w++`|--[^\n\r\\$]*+(?![\r\\])|/(?!\*)|[\w\s,.()\[\]*+%<>=-]|!=)*+;?\s*", re.ASCII
@@ -31,8 +18,8 @@ SAFE_QUERY = re.compile(
 """Matches queries without escapes, variables, hints or rare operators, which the two parsers might read differently."""
 
 WORDS_BEFORE_PARENTHESIS = {
-    *FUNCTIONS, "select", "distinct", "from", "join", "on", "using", "where", "by", "having", "as", "in", "over",
-    "and", "or", "not", "between", "when", "then", "else",
+    *expressions.FUNCTIONS, "select", "distinct", "from", "join", "on", "using", "where", "by", "having", "as", "in",
+    "over", "and", "or", "not", "between", "when", "then", "else",
 }  # fmt: skip
 OPERAND_ENDS = ("VAR", "IDENTIFIER", "NUMBER", "R_PAREN", "R_BRACKET", "END")
 AMBIGUOUS_OPERATORS = re.compile(r"\b(isnull|notnull|mod|minus)\b", re.IGNORECASE)
@@ -128,9 +115,8 @@ class SelectTranslator:
         return Scope(columns, subquery)
 
     def _translate_body(self, node: Any, outermost: bool) -> Relation:
-        distinct, where, group, having, order, limit = map(
-            node.args.get, ("distinct", "where", "group", "having", "order", "limit")
-        )
+        clauses = ("distinct", "where", "group", "having", "order", "limit")
+        distinct, where, group, having, order, limit = map(node.args.get, clauses)
         source, columns = self._translate_from(node)
         scope = self._make_scope(columns)
         terms = [term for item in node.expressions for term in self._translate_select_item(item, scope)]
@@ -149,20 +135,19 @@ class SelectTranslator:
             sql += f" HAVING {both.translate(having.this, BOOLEAN).sql}"
 
         def sort_key(key: Any) -> str:
-            if (position := parse_natural(key)) is not None:
+            if (position := expressions.parse_natural(key)) is not None:
                 return str(position)
             if key.key == "column" and not key.table and outputs.matches(key.name):
                 return str(terms.index(outputs.resolve(key.name)) + 1)
-            require(
-                not (distinct or exploded)
-                and (group if _contains_node(key, *AGGREGATES) else _contains_node(key, "column"))
-            )
+            require(not (distinct or exploded))
+            require(group if _contains_node(key, *AGGREGATES) else _contains_node(key, "column"))
             return both.translate(key).sql
 
         if order or (outermost and not is_plain):  # the columns break ties, so that every run gives the same order
-            sql += f" ORDER BY {', '.join([*translate_order_by(order, sort_key), *map(str, range(1, len(terms) + 1))])}"
+            keys = [*expressions.translate_order_by(order, sort_key), *map(str, range(1, len(terms) + 1))]
+            sql += f" ORDER BY {', '.join(keys)}"
         if limit:
-            rows = parse_natural(*node_args(limit, "expression"))
+            rows = expressions.parse_natural(*node_args(limit, "expression"))
             require(rows is not None and rows < 2**31)
             sql += f" LIMIT {rows}"
         return Relation(sql, terms)
@@ -189,21 +174,12 @@ class SelectTranslator:
         keys, by_all = node_args(node.args["group"], "expressions", "all")
         require(len(terms) == len(node.expressions))
         if by_all:
-            require(
-                not (
-                    keys
-                    or scope.matches("all")
-                    or any(_contains_node(e, "window", "subquery") for e in node.expressions)
-                )
-            )
-            return [
-                term
-                for term, item in zip(terms, node.expressions, strict=True)
-                if not _contains_node(item, *AGGREGATES)
-            ]
+            items = node.expressions
+            require(not (keys or scope.matches("all") or any(_contains_node(e, "window", "subquery") for e in items)))
+            return [term for term, item in zip(terms, items, strict=True) if not _contains_node(item, *AGGREGATES)]
         found = []
         for key in keys or []:
-            if (position := parse_natural(key)) is not None:
+            if (position := expressions.parse_natural(key)) is not None:
                 require(1 <= position <= len(terms))
                 found.append(terms[position - 1])
             else:
@@ -246,18 +222,11 @@ class SelectTranslator:
         condition = self._make_scope(left + right).translate(on, BOOLEAN).sql if on else "TRUE"
         if using:
             require(all(other.kind != "CROSS" for other in join.parent.args["joins"]))  # a comma binds less tightly
-            left_keys, right_keys = (
-                [self._make_scope(columns).resolve(name.name) for name in using] for columns in (left, right)
-            )
-            require(
-                [key.type for key in left_keys] == [key.type for key in right_keys]
-                and len(set(left_keys)) == len(left_keys)
-            )
-            condition = " AND ".join(
-                f"{one.sql} = {other.sql}" for one, other in zip(left_keys, right_keys, strict=True)
-            )
-            left = sorted(
-                left, key=lambda column: left_keys.index(column.term) if column.term in left_keys else len(left_keys)
-            )
+            scopes = self._make_scope(left), self._make_scope(right)
+            left_keys, right_keys = ([scope.resolve(name.name) for name in using] for scope in scopes)
+            require([key.type for key in left_keys] == [key.type for key in right_keys])
+            require(len(set(left_keys)) == len(left_keys))
+            condition = " AND ".join(f"{a.sql} = {b.sql}" for a, b in zip(left_keys, right_keys, strict=True))
+            left = sorted(left, key=lambda c: left_keys.index(c.term) if c.term in left_keys else len(left_keys))
             right = [column._replace(hidden=column.term in right_keys) for column in right]
         return f" {kind} JOIN {table} ON {condition}", left if kind in ("SEMI", "ANTI") else left + right

@@ -1,7 +1,7 @@
 """`precede explore` writes a model's state space as Parquet tables, using Spark. `precede query` runs SQL on them.
 
-- The search: `exploration` (start here), `search`, `paths`, `jobs`.
+- The search: `exploration` (start here), `search`, `jobs`.
 - The workers: `worker`, `shuffle`, `replication`, `state_vectors`, `fingerprints`.
 - The folder on disk: `folder`, `tables`, `local_tables`, `level_checks`, `journal`.
-- Queries: `queries`, and `pipeline.quick_sql` without Spark.
+- Queries: `queries`, and `spark.duckdb_sql` without Spark.
 """

@@ -82,15 +82,12 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
     """
     if not (out / "exploration.json").is_file():
         return problem, ()
-    begun = read_problem(out).get("properties")
+    stored = read_problem(out).get("properties")
     names = [property_name(item) for item in problem.properties]
-    if (
-        not isinstance(begun, list)
-        or [name for name in names if name in begun or name not in FAULT_PROPERTIES] != begun
-    ):
+    if not isinstance(stored, list) or [n for n in names if n in stored or n not in FAULT_PROPERTIES] != stored:
         return problem, ()
-    left = [name for name in names if name not in begun]
-    kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in begun)
+    left = [name for name in names if name not in stored]
+    kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in stored)
     note = f"{' and '.join(left)}: not judged, since the exploration in this folder was begun with fewer properties"
     return replace(problem, properties=kept), (note,) if left else ()
 
@@ -115,7 +112,7 @@ def explore_on_spark(
 
     Resumes from the levels already in `out`. Stops when every property is decided, unless `to_the_end`. `memory` is in
     bytes per executor. The driver alone surveys levels of at most `few` states. `start` supplies another Spark session.
-    `on_waiting` is called repeatedly while no worker takes the job. Raises the errors of `engine.explore`, UsageError
+    `on_waiting` is called repeatedly while no worker takes the job. Raises the errors of `explicit.explore`, UsageError
     if the folder holds another problem, and EnvironmentProblem if Spark or the folder fails.
     """
     check_options(master, memory)
@@ -143,14 +140,11 @@ def explore_on_spark(
                 run.run_with_jobs(jobs)
             except Aborted:
                 raise ModelError(f"{calls.loaded.name}: a call does not return") from None
-            lasso = None
-            remark = ""
+            lasso, is_skipped = None, False
             watch.finished = True
             if run.complete and "Delivery" in bits and bits["Delivery"] not in run.violations and not space.graded:
-                if run.states <= MAX_CYCLE_SEARCH_STATES:
-                    lasso = find_undelivered_lasso(run)
-                else:
-                    remark = CYCLES_SKIPPED_NOTE
+                is_skipped = run.states > MAX_CYCLE_SEARCH_STATES
+                lasso = None if is_skipped else find_undelivered_lasso(run)
             run.find_paths()
             results = [
                 build_property_result(run, name, bits[name])
@@ -162,10 +156,9 @@ def explore_on_spark(
         folder.close()
     if lasso is not None:
         results = [build_delivery_lasso_result(run, *lasso) if p.name == "Delivery" else p for p in results]
-    if remark:
-        results = [
-            PropertyResult("Delivery", "incomplete", note=remark) if p.name == "Delivery" else p for p in results
-        ]
+    if is_skipped:
+        undecided = PropertyResult("Delivery", "incomplete", note=CYCLES_SKIPPED_NOTE)
+        results = [undecided if p.name == "Delivery" else p for p in results]
     coverage = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
     stopped = None if run.complete else watch.reason or "every requested property is decided"
     return Result(
@@ -225,11 +218,8 @@ def find_undelivered_lasso(run: SparkSearch) -> tuple[list[int], list[int]] | No
         return None
     half, number = found.start & 1, found.start >> 1
     row = halves[half].row[number]
-    high, low = (
-        fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)[0]
-        .view(np.int64)
-        .tolist()
-    )
+    hashes = fingerprint_states(row[None], space, run.fingerprints.locals, run.fingerprints.packets)
+    high, low = hashes[0].view(np.int64).tolist()
     goal = (high, low), levels[half][number]
     run.find_paths([goal])
     return run.paths[goal], found.actions

@@ -1,8 +1,8 @@
 """Fingerprints of local objects and global states: 128-bit hashes of their contents, identical in every run.
 
-A fingerprint (the tables call it a *name*) has two 64-bit *lanes* with different seeds. Model states and transmitted
-data use BLAKE2b of their JSON. Causal pasts, sends and local states mix the fingerprints of their parts. A global state
-sums one hash per process and per packet, so the order in which packets are stored does not matter.
+A fingerprint has two 64-bit *lanes* with different seeds. Model states and transmitted data use BLAKE2b of their JSON.
+Causal pasts, sends and local states mix the fingerprints of their parts. A global state sums one hash per process and
+per packet, so the order in which packets are stored does not matter.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -97,7 +97,7 @@ class LocalFingerprints:
 
 
 def value_to_json(value: Any) -> str:
-    """Return a model's value as a JSON string, encoded as in traces (`checker.trace.values`)."""
+    """Return a model's value as a JSON string, encoded as in traces (`core.trace.values`)."""
     return json.dumps(encode(value), separators=(",", ":"))
 
 

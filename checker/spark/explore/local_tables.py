@@ -84,10 +84,8 @@ class LocalTableWriter:
     def _model_state_columns(self) -> list[Any]:
         space, begin = self.space, self.sizes["model_states"]
         states = space.model.states[begin:]
-        facts = [
-            None if n == CRASHED_ID else _len_or_none(space.calls.facts_of_state(s))
-            for n, s in enumerate(states, begin)
-        ]
+        facts_of = space.calls.facts_of_state
+        facts = [None if n == CRASHED_ID else _len_or_none(facts_of(s)) for n, s in enumerate(states, begin)]
         return [np.arange(begin, begin + len(states), dtype=np.int32), self.fingerprints.state_texts[begin:], facts]
 
     def _packet_columns(self) -> list[Any]:
@@ -127,12 +125,8 @@ class LocalTableWriter:
             choices = space.choices[space.pasts.owner[space.locals.past[senders]]].reshape(-1)
             items = space.locals.sends[senders][:, None] + np.arange(width)
             own = choices >= 0
-            parts.append(
-                self._step_rows(
-                    "send", np.repeat(senders, width)[own], space.send_steps.items[items.reshape(-1)[own]],
-                    choices=choices[own],
-                )
-            )  # fmt: skip
+            first = space.send_steps.items[items.reshape(-1)[own]]
+            parts.append(self._step_rows("send", np.repeat(senders, width)[own], first, choices=choices[own]))
         others = journal.concatenate("others", 0)
         for event, firsts in (("internal", space.locals.internal[others]), ("fault", space.locals.fault[others])):
             some = firsts >= 0

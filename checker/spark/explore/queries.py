@@ -1,15 +1,26 @@
-"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session."""
+"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session, and format the result."""
 
 from __future__ import annotations
 
+import csv
+import io
 import json
 import re
+from itertools import takewhile
+from numbers import Number
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import pyarrow as pa
+import pyarrow.parquet as pq
+from rich.text import Text
 
+from precede.checker.core.report import format_table
+from precede.checker.core.result import JobResult
+from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import escape_csv_formula
+from precede.checker.support.formats.spark_exploration import QUERY
 from ..cluster_diagnostics import explain_inaccessible_folder, summarise_spark_error
 from ..session import to_spark_uri
 from ..storage import StoragePath
@@ -20,9 +31,7 @@ from .tables import TABLES, spark_schema
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-VIEWS = {
-    **{name: columns for name, columns in TABLES.items() if name != "asked"},
-}
+VIEWS = {name: columns for name, columns in TABLES.items() if name != "asked"}
 """The tables that queries can use, in addition to `levels`."""
 
 LEVEL_COLUMNS = "level int, states long, transitions long, seconds double"
@@ -49,7 +58,7 @@ SPARK_SETTINGS = {
 }
 
 
-class QueryResult(NamedTuple):
+class FirstRows(NamedTuple):
     """The first rows of a query's result. `complete` says that there are no more."""
 
     columns: list[str]
@@ -71,13 +80,10 @@ def read_verified_levels(path: StoragePath) -> list[LevelRecord]:
     records = read_level_records(path)
     for record in records:
         part = path / "states" / f"level={record.level}"
-        if count_stored_states(part) != record.states or (
-            record.written is None and has_lost_states(part, record, None)
-        ):
-            raise EnvironmentProblem(
-                f"{part}: states are missing; run the `precede explore` that wrote {path} again to recover states "
-                "that were lost in writing"
-            )
+        is_legacy = record.written is None
+        if count_stored_states(part) != record.states or (is_legacy and has_lost_states(part, record, None)):
+            advice = f"run the `precede explore` that wrote {path} again to recover states that were lost in writing"
+            raise EnvironmentProblem(f"{part}: states are missing; {advice}")
     return records
 
 
@@ -93,16 +99,13 @@ def register_views(session: SparkSession, path: StoragePath) -> None:
     for name in VIEWS:
         parts = committed_parts(path, name, len(records)).values()
         schema = f"{spark_schema(name)}, level int"
-        frame: DataFrame
         if parts:
             reader = session.read.schema(schema).option("basePath", to_spark_uri(path / name))
             frame = reader.parquet(*map(to_spark_uri, parts))
         else:
             frame = session.createDataFrame([], schema)
         frame.createOrReplaceTempView(name)
-    rows = pa.table(
-        [[getattr(record, name) for record in records] for name in LEVEL_DESCRIPTIONS], names=list(LEVEL_DESCRIPTIONS)
-    )
+    rows = pa.table({name: [getattr(record, name) for record in records] for name in LEVEL_DESCRIPTIONS})
     session.createDataFrame(rows if records else [], LEVEL_COLUMNS).createOrReplaceTempView("levels")
 
 
@@ -112,11 +115,8 @@ def run_query(session: SparkSession, sql: str) -> DataFrame:
 
     try:
         plan = session._jsparkSession.sessionState().sqlParser().parsePlan(sql)  # type: ignore[union-attr]
-        kind = _find_unsafe_node(plan)
-        if kind:
-            raise UsageError(
-                f"only questions are answered (SELECT, WITH, VALUES, SHOW and DESCRIBE); {kind} is not allowed"
-            )
+        if kind := _find_unsafe_node(plan):
+            raise UsageError(f"{kind} is not a read-only query; use SELECT, WITH, VALUES, SHOW or DESCRIBE")
         return session.sql(sql)
     except PySparkException as error:
         raise UsageError(_spark_message(error)) from None
@@ -131,18 +131,16 @@ def _find_unsafe_node(plan: Any) -> str:
     return found[1] if found else ""
 
 
-def first_rows(table: pa.Table, limit: int) -> QueryResult:
+def first_rows(table: pa.Table, limit: int) -> FirstRows:
     """Return at most `limit` rows of a table."""
     table = table.slice(0, limit + 1)
     columns = [table.column(i).to_pylist() for i in range(table.num_columns)]
     rows = [list(row) for row in zip(*columns, strict=True)][:limit]
-    return QueryResult(list(table.column_names), rows, table.num_rows <= limit)
+    return FirstRows(list(table.column_names), rows, table.num_rows <= limit)
 
 
 def write_parquet(result: DataFrame | pa.Table, path: Path) -> int:
-    """Write an answer as one Parquet file; how many rows. Raises what `collect_table` raises."""
-    import pyarrow.parquet as pq
-
+    """Write a result as one Parquet file, and return its number of rows. Raises the errors of `collect_table`."""
     found = result if isinstance(result, pa.Table) else collect_table(result)
     try:
         pq.write_table(found, path)
@@ -152,24 +150,21 @@ def write_parquet(result: DataFrame | pa.Table, path: Path) -> int:
 
 
 def collect_table(frame: DataFrame) -> pa.Table:
-    """All rows of an answer. Raises UsageError if it cannot be computed, and EnvironmentProblem if Spark fails."""
+    """Compute all rows of a query. Raises UsageError if the query fails, and EnvironmentProblem if Spark fails."""
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
 
     try:
         return frame.toArrow()
     except (PySparkException, Py4JError, OSError) as error:
-        if explain_inaccessible_folder(str(getattr(error, "_desc", None) or error)) or not isinstance(
-            error, PySparkException
-        ):
+        message = str(getattr(error, "_desc", None) or error)
+        if explain_inaccessible_folder(message) or not isinstance(error, PySparkException):
             raise EnvironmentProblem(summarise_spark_error(error)) from None
         raise UsageError(_spark_message(error)) from None
 
 
 def format_cell(value: Any) -> str:
     """Format one value of a result on one line, without control characters."""
-    from precede.checker.core.trace.values import printable
-
     if value is None:
         return "-"
     if isinstance(value, float):
@@ -186,9 +181,41 @@ def _spark_message(error: Any) -> str:
     except Exception:  # the session may be gone
         text = type(error).__name__
     lines = [line.strip() for line in text.splitlines() if line.strip()]
-    kept = []
-    for line in lines:
-        if line.startswith(("== SQL", "JVM stacktrace", "at ", "'", "+-")):
-            break
-        kept.append(line)
-    return " ".join(kept or lines[:1])[:500]
+    head = list(takewhile(lambda line: not line.startswith(("== SQL", "JVM stacktrace", "at ", "'", "+-")), lines))
+    return " ".join(head or lines[:1])[:500]
+
+
+class QueryResult(JobResult):
+    """The first `rows` of a query, the names of its `columns`, and whether these rows are `complete`.
+
+    `table` has the same rows in Arrow. `computed` counts the rows that were computed: all, if Parquet was written.
+    """
+
+    trace = None
+
+    def __init__(self, table: pa.Table, max_rows: int) -> None:
+        self.table, self.computed = table.slice(0, max_rows), int(table.num_rows)
+        self.columns, self.rows, self.complete = first_rows(table, max_rows)
+
+    def lines(self) -> list[Text]:
+        """Return the rows in aligned columns, with numbers to the right."""
+        columns = range(len(self.columns))
+        numeric = [i for i in columns if all(isinstance(row[i], int | float | None) for row in self.rows)]
+        cells = [[Text(format_cell(value)) for value in row] for row in (self.columns, *self.rows)]
+        return format_table(cells, right=numeric)
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the JSON object of `precede query`. Values that JSON cannot represent become strings."""
+        rows = json.loads(json.dumps(self.rows, default=str))
+        return QUERY.document(columns=self.columns, rows=rows, complete=self.complete)
+
+    def as_csv(self) -> str:
+        """Return the rows as CSV with a header. Strings that a spreadsheet would run as formulas are escaped."""
+
+        def encode(value: object) -> str:
+            text = "" if value is None else format_cell(value)
+            return text if value is None or isinstance(value, Number) else escape_csv_formula(text)
+
+        out = io.StringIO()
+        csv.writer(out, lineterminator="\n").writerows(map(encode, row) for row in (self.columns, *self.rows))
+        return out.getvalue()

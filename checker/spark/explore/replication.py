@@ -112,15 +112,15 @@ class UpdateBuilder:
 
 
 class Replica(Storage):
-    """A worker's copy of the local objects. `local_names` and `packet_names` hold their fingerprints."""
+    """A worker's copy of the local objects, with the fingerprints of its local states and packets."""
 
     def __init__(self, setting: Setting) -> None:
         """Create an empty replica. Raises EnvironmentProblem if the driver runs another version of precede."""
         check_version(setting.tool)
         super().__init__(setting.processes, setting.words)
         self.processes, self.system, self.script = setting.processes, setting.system, setting.script
-        self.local_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
-        self.packet_names = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.local_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
+        self.packet_fingerprints = Fingerprints(np.zeros((0, 2), np.uint64), np.zeros(1, np.int64))
         self.reached = np.zeros(0, np.uint8), np.zeros(0, np.uint8)
         self.applied = 0
         for name in REPLICATED_FIELDS:
@@ -132,9 +132,7 @@ class Replica(Storage):
         for name, columns in update.columns.items():
             arrays: Any = getattr(self, name)
             begin = int(arrays.size[0])
-            grown = {
-                field: write_or_reallocate(getattr(arrays, field), begin, column) for field, column in columns.items()
-            }
+            grown = {field: write_or_reallocate(getattr(arrays, field), begin, new) for field, new in columns.items()}
             setattr(self, name, arrays._replace(**grown))
             arrays.size[0] = begin + len(next(iter(columns.values())))
         for marks, arrays, new in zip(self.reached, (self.locals, self.packets), update.reached, strict=True):
@@ -152,26 +150,21 @@ class Replica(Storage):
             table = new_hash_index(int(size / MAX_LOAD) + 1)
             rehash(table, self.joints.hash, size)
             self.joints = self.joints._replace(table=table)
-        self.local_names, self.packet_names = (
-            Fingerprints(write_or_reallocate(names.lanes, int(names.size[0]), more), names.size + len(more))
-            for names, more in (
-                (self.local_names, update.local_fingerprints),
-                (self.packet_names, update.packet_fingerprints),
-            )
-        )
+        self.local_fingerprints = _extend(self.local_fingerprints, update.local_fingerprints)
+        self.packet_fingerprints = _extend(self.packet_fingerprints, update.packet_fingerprints)
         self.applied += 1
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
-        """Return the arguments that all expansion kernels share, with the buffers of `worker` (`engine.search`)."""
+        """Return the arguments that all expansion kernels share, with the buffers of `worker`."""
         return expansion_arguments(self, self, worker)
 
 
 class DriverContext:
     """Stands in for `worker.WorkerContext` when the driver processes a level itself."""
 
-    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, room: Any) -> None:
+    def __init__(self, space: StateSpace, fingerprints: LocalFingerprints, capacity: Any) -> None:
         self._space, self._fingerprints = space, fingerprints
-        self.room = room
+        self.capacity = capacity
 
     def open(self) -> DriverView:
         """Return a view of the driver's local objects."""
@@ -188,11 +181,15 @@ class DriverView:
         self.reached = space.locals.reached, space.packets.reached
         self.locals = space.locals._replace(reached=np.zeros_like(space.locals.reached))
         self.packets = space.packets._replace(reached=np.zeros_like(space.packets.reached))
-        self.local_names, self.packet_names = fingerprints.locals, fingerprints.packets
+        self.local_fingerprints, self.packet_fingerprints = fingerprints.locals, fingerprints.packets
 
     def tables(self, worker: Any) -> tuple[Any, ...]:
         """Return the arguments of the expansion kernels, like `Replica.tables`."""
         return expansion_arguments(self.space, self, worker)
+
+
+def _extend(table: Fingerprints, more: Array) -> Fingerprints:
+    return Fingerprints(write_or_reallocate(table.lanes, int(table.size[0]), more), table.size + len(more))
 
 
 def write_or_reallocate(array: Array, begin: int, column: Array) -> Array:

@@ -24,37 +24,18 @@ from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import Array
 from precede.checker.support.errors import EnvironmentProblem
 from ..storage import StoragePath
+from . import journal, worker
 from .fingerprints import LocalFingerprints, fingerprint_states
 from .folder import ExplorationFolder, LevelRecord
 from .jobs import Jobs, suspend_alarm
-from .journal import (
-    DAMAGED_MESSAGE,
-    STEP_KINDS,
-    Journal,
-    JournalBatch,
-    check_batch,
-    check_reached,
-    read_journal,
-    to_missing_steps,
-)
+from .journal import DAMAGED_MESSAGE, STEP_KINDS, Journal, JournalBatch, check_batch, check_reached, read_journal
 from .level_checks import check_read, check_written, count_stored_states
 from .local_tables import LocalTableWriter
-from .paths import find_paths_to
 from .replication import DriverContext, Setting, UpdateBuilder
 from .shuffle import Expansion, TaskFiles, WriteCounts
 from .state_vectors import vectors_to_batch
 from .tables import list_parquet_files, read_state_batches, write_states
-from .worker import (
-    LENGTH,
-    STATES_READ,
-    TRANSITIONS,
-    Capacity,
-    WorkerContext,
-    extract_violations,
-    make_survey_task,
-    merge_surveys,
-    select_survey_rows,
-)
+from .worker import Capacity, WorkerContext, select_survey_rows
 
 MAX_DRIVER_STATES = 200_000
 """The driver processes levels of at most this many states itself; sending them would cost more."""
@@ -62,15 +43,13 @@ MAX_DRIVER_STATES = 200_000
 MAX_STATES_PER_TASK = 1_000_000
 """The approximate maximum number of states that one task reads or gathers."""
 
-LOCALS_A_PART = 20_000
+MIN_LOCALS_PER_PARTITION = 20_000
 """The minimum number of local states per partition for partitioning by local state (`shuffle.Expansion`)."""
 
-FEWEST_A_TASK = 50_000
+MIN_STATES_PER_TASK = 50_000
 """The minimum number of states that justifies another task."""
 
 Fingerprint = tuple[int, int]
-
-
 Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBatch]]]
 
 
@@ -181,14 +160,13 @@ class SparkSearch(Search):
     def _expand_level(self) -> bool:
         """Compute and commit the next level. Return False if the search was stopped first."""
         number = len(self.sizes) - 1
-        journal = Journal()
-        findings, written = self.run_task(number, make_survey_task), None
-        while findings is not None:
-            check_read(
-                self.folder, number, self.sizes[number], int(select_survey_rows(findings, STATES_READ)["first"].sum())
-            )
-            batch = merge_surveys(findings, self.space.processes)
-            longer = select_survey_rows(findings, LENGTH)["first"]
+        new_entries = Journal()
+        survey, written = self.run_task(number, worker.make_survey_task), None
+        while survey is not None:
+            states_read = int(select_survey_rows(survey, worker.STATES_READ)["first"].sum())
+            check_read(self.folder, number, self.sizes[number], states_read)
+            batch = worker.merge_surveys(survey, self.space.processes)
+            longer = select_survey_rows(survey, worker.LENGTH)["first"]
             if len(longer):
                 self.widen(int(longer.max()))
             if any(len(batch[name]) for name in STEP_KINDS):
@@ -196,15 +174,15 @@ class SparkSearch(Search):
                 if not self._compute_steps(batch):
                     return False
                 self.fingerprints.update()
-                journal.batches.append(batch)
+                new_entries.batches.append(batch)
                 self._unsent.append(batch)
             elif written is not None and not len(longer):
-                journal.batches.append(batch)
+                new_entries.batches.append(batch)
                 self._mark_reached(batch["local"], batch["packet"])
                 self._unsent.append(batch)
-                self._commit(number, findings, written, journal)
+                self._commit(number, survey, written, new_entries)
                 return True
-            findings, written = self._write_successors(number)
+            survey, written = self._write_successors(number)
         return False
 
     def run_task(self, number: int, task: Task) -> pa.Table | None:
@@ -213,9 +191,8 @@ class SparkSearch(Search):
             return pa.Table.from_batches(task(self._driver_context())(read_state_batches(self._state_files([number]))))
         with suspend_alarm():
             work = task(self._worker_context())
-            batches = self.jobs.collect(
-                self._split_files(number, []), lambda share: work(read_state_batches(share.files))
-            )
+            shares = self._split_files(number, [])
+            batches = self.jobs.collect(shares, lambda share: work(read_state_batches(share.files)))
         return None if batches is None else pa.Table.from_batches(batches)
 
     def _write_successors(self, number: int) -> tuple[pa.Table | None, WriteCounts | None]:
@@ -225,28 +202,25 @@ class SparkSearch(Search):
         reports: list[Any] | None
         if self.writes_small_levels and (self.states if earlier else self.sizes[number]) <= self.max_driver_states:
             expansion = Expansion(self._driver_context(), 1, target, name)
-            reports = list(
-                expansion.gather(
-                    0, expansion.scatter(TaskFiles(self._state_files([number]), self._state_files(earlier)))
-                )
-            )
+            share = TaskFiles(self._state_files([number]), self._state_files(earlier))
+            reports = list(expansion.gather(0, expansion.scatter(share)))
         else:
             expected = self.sizes[number] * self._last_transitions // self.sizes[number - 1]
             with suspend_alarm():
                 parts = self._choose_task_count(expected + (self.states if earlier else 0))
-                by_newest = int(self.space.locals.size[0]) >= parts * LOCALS_A_PART
+                by_newest = int(self.space.locals.size[0]) >= parts * MIN_LOCALS_PER_PARTITION
                 expansion = Expansion(self._worker_context(), parts, target, name, by_newest)
                 reports = self.jobs.shuffle(self._split_files(number, earlier), expansion)
         if reports is None:
             return None, None
         counts = [report for report in reports if isinstance(report, WriteCounts)]
-        findings = pa.Table.from_batches(report for report in reports if not isinstance(report, WriteCounts))
-        return findings, WriteCounts(sum(count.rows for count in counts), sum(count.ways for count in counts))
+        survey = pa.Table.from_batches(report for report in reports if not isinstance(report, WriteCounts))
+        return survey, WriteCounts(sum(count.rows for count in counts), sum(count.ways for count in counts))
 
     def _choose_task_count(self, states: int) -> int:
         """Return how many tasks should share the states: a multiple of the cores, if each then has enough work."""
         cores = self.jobs.cores()
-        return max(1, min(states // FEWEST_A_TASK, cores * -(-states // (cores * MAX_STATES_PER_TASK))))
+        return max(1, min(states // MIN_STATES_PER_TASK, cores * -(-states // (cores * MAX_STATES_PER_TASK))))
 
     def _split_files(self, number: int, earlier: list[int]) -> list[TaskFiles]:
         files, others = self._state_files([number]), self._state_files(earlier)
@@ -255,18 +229,16 @@ class SparkSearch(Search):
         return [TaskFiles(files[task::tasks], others[task::tasks]) for task in range(tasks)]
 
     def _state_files(self, levels: list[int]) -> list[StoragePath]:
-        return [
-            file.absolute() for level in levels for file in list_parquet_files(self.folder.level_path("states", level))
-        ]
+        folders = (self.folder.level_path("states", level) for level in levels)
+        return [file.absolute() for folder in folders for file in list_parquet_files(folder)]
 
     def _driver_context(self) -> DriverContext:
         return DriverContext(self.space, self.fingerprints, self._capacity())
 
     def _worker_context(self) -> WorkerContext:
         if self._setting is None:
-            self._setting = self.jobs.broadcast(
-                Setting(self.space.processes, self.space.words, self.space.system, self.space.script)
-            )
+            space = self.space
+            self._setting = self.jobs.broadcast(Setting(space.processes, space.words, space.system, space.script))
         if self._unsent or not self._broadcasts:
             self._broadcast_update(self._unsent)
         return WorkerContext(self._run_id, self._setting, list(self._broadcasts), self._capacity())
@@ -277,7 +249,7 @@ class SparkSearch(Search):
 
     def _compute_steps(self, batch: dict[str, Array]) -> bool:
         """Compute the local steps that a journal batch lists. Return False if interrupted."""
-        return self.compute_missing(to_missing_steps(batch, self.space.processes))
+        return self.compute_missing(journal.to_missing_steps(batch, self.space.processes))
 
     def _mark_reached(self, local: Array, packet: Array) -> None:
         self.space.locals.reached[local] = 1
@@ -285,26 +257,25 @@ class SparkSearch(Search):
 
     def _broadcast_update(self, batches: list[dict[str, Array]]) -> None:
         """Broadcast the new local objects to the workers."""
-        journal = Journal()
-        journal.batches = batches
-        others = np.concatenate([journal.concatenate("locals", 0), journal.concatenate("others", 0)])
-        reached = journal.concatenate("local", 0), journal.concatenate("packet", 0)
+        unsent = Journal()
+        unsent.batches = batches
+        others = np.concatenate([unsent.concatenate("locals", 0), unsent.concatenate("others", 0)])
+        reached = unsent.concatenate("local", 0), unsent.concatenate("packet", 0)
         if not self._broadcasts:
             reached = np.concatenate([self.initial[: self.space.processes], reached[0]]), reached[1]
         self._unsent = []
-        update = self.updates.next_update(journal.concatenate("pairs", 2), others, reached)
+        update = self.updates.next_update(unsent.concatenate("pairs", 2), others, reached)
         self._broadcasts.append(self.jobs.broadcast(update))
 
-    def _commit(self, number: int, findings: pa.Table, written: WriteCounts, journal: Journal) -> None:
+    def _commit(self, number: int, survey: pa.Table, written: WriteCounts, new_entries: Journal) -> None:
         """Check that all states of the next level have arrived, and commit it with the other tables."""
-        transitions = int(select_survey_rows(findings, TRANSITIONS)["first"].sum())
+        transitions = int(select_survey_rows(survey, worker.TRANSITIONS)["first"].sum())
         count = count_stored_states(self.folder.uncommitted / "states")
         check_written(self.folder, written, count, transitions if self.space.graded else None)
-        self.local_tables.write(self.folder, journal)
-        record = LevelRecord(
-            number + 1, count, transitions, extract_violations(findings), self.fingerprints.digest(),
-            round(self.watch.seconds, 3), written.rows,
-        )  # fmt: skip
+        self.local_tables.write(self.folder, new_entries)
+        violations, digest = worker.extract_violations(survey), self.fingerprints.digest()
+        seconds = round(self.watch.seconds, 3)
+        record = LevelRecord(number + 1, count, transitions, violations, digest, seconds, written.rows)
         self.folder.commit(record)
         self._apply_record(record)
         self.sizes.append(count)
@@ -318,11 +289,40 @@ class SparkSearch(Search):
         bit = next(bit for bit, other in self.violations.items() if other is hit)
         if bit not in self.found_at:
             return self.replay_actions([])
-        name, level, action = self.found_at[bit]
-        return self.replay_actions(self.paths[name, level] + ([action] if action >= 0 else []))
+        fingerprint, level, action = self.found_at[bit]
+        return self.replay_actions(self.paths[fingerprint, level] + ([action] if action >= 0 else []))
 
     def find_paths(self, more: Iterable[tuple[Fingerprint, int]] = ()) -> None:
         """Find the actions that lead to every violation, and to each (fingerprint, level) in `more`."""
-        wanted = {(name, level) for name, level, _ in self.found_at.values()} | set(more)
+        wanted = {(fingerprint, level) for fingerprint, level, _ in self.found_at.values()} | set(more)
         wanted -= self.paths.keys()
         self.paths |= find_paths_to(wanted, self.run_task)
+
+
+def find_paths_to(
+    wanted: set[tuple[Fingerprint, int]], collect: Callable[[int, Any], pa.Table | None]
+) -> dict[tuple[Fingerprint, int], list[int]]:
+    """Return the actions from the initial state to each wanted (fingerprint, level). `collect` runs a `worker` task on
+    a level and returns its output.
+
+    Reads the levels one by one, backwards. Among several predecessors it takes the smallest fingerprint, so the run
+    does not depend on the number of workers.
+    """
+    current = {goal: goal[0] for goal in wanted}
+    actions: dict[tuple[Fingerprint, int], list[int]] = {goal: [] for goal in wanted}
+    for number in range(max((level for _, level in wanted), default=0), 0, -1):
+        goals = [goal for goal in sorted(wanted) if goal[1] >= number]
+        targets = np.array([current[goal] for goal in goals], np.int64).view(np.uint64)
+        found = collect(number - 1, lambda level, targets=targets: worker.make_predecessor_task(level, targets))
+        if found is None:
+            raise EnvironmentProblem("interrupted while the counterexample was put together; run the command again")
+        rows = [found.column(name).to_numpy() for name in ("target", "high", "low", "action")]
+        lanes = (rows[1].view(np.uint64), rows[2].view(np.uint64))
+        order = np.lexsort((rows[3], lanes[1], lanes[0], rows[0]))
+        _, firsts = np.unique(rows[0][order], return_index=True)
+        if len(firsts) != len(goals):
+            raise EnvironmentProblem("a state has no predecessor: the folder was changed or damaged")
+        for goal, index in zip(goals, order[firsts].tolist(), strict=True):
+            current[goal] = int(rows[1][index]), int(rows[2][index])
+            actions[goal].insert(0, int(rows[3][index]))
+    return actions

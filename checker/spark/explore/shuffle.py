@@ -1,8 +1,8 @@
 """Deduplicate successor states: tasks partition them by a hash, and one task per partition writes each state once.
 
 Spark moves the states as opaque blocks of bytes. A block is a sequence of *records* of 32-bit numbers: a length, then a
-state vector (`engine.rows`) without its trailing zeros. A negative length marks a state of an earlier level, which is
-not written again.
+state vector without its trailing zeros. A negative length marks a state of an earlier level, which is not written
+again.
 
 States that share their newest local state (the one with the highest number) share much of their history. They are
 stored side by side, so that the next expansion finds their local steps in the processor's cache.
@@ -61,7 +61,7 @@ class Expansion:
     the newest local state selects the partition; this spreads states evenly only if there are many local states.
     """
 
-    level: Any
+    context: Any
     parts: int
     folder: StoragePath
     name: str
@@ -69,9 +69,9 @@ class Expansion:
 
     def scatter(self, share: TaskFiles) -> Iterator[tuple[int, Any]]:
         """Yield (partition, block of records) pairs, and finally the survey of the input, addressed to partition 0."""
-        objects, findings = self.level.open(), Survey()
+        objects, survey = self.context.open(), Survey()
         blocks = [bytearray() for _ in range(self.parts)]
-        for rows, sign in self._vectors_to_send(share, objects, findings):
+        for rows, sign in self._vectors_to_send(share, objects, survey):
             records = np.empty(rows.size + len(rows), np.int32)
             ends = np.zeros(self.parts, np.int64)
             processes = objects.processes if self.by_newest else 0
@@ -82,18 +82,18 @@ class Expansion:
                 yield from enumerate(blocks)
                 blocks = [bytearray() for _ in range(self.parts)]
         yield from enumerate(blocks)
-        yield 0, findings.to_batch(objects)
+        yield 0, survey.to_batch(objects)
 
-    def _vectors_to_send(self, share: TaskFiles, objects: Replica, findings: Survey) -> Iterator[tuple[Array, int]]:
+    def _vectors_to_send(self, share: TaskFiles, objects: Replica, survey: Survey) -> Iterator[tuple[Array, int]]:
         """Yield the state vectors to send. Stop if a local step is missing, as the level will be redone."""
         is_complete = True
-        for block in expand_batches(objects, self.level.room, read_state_batches(share.files)):
-            findings.add(block)
+        for block in expand_batches(objects, self.context.capacity, read_state_batches(share.files)):
+            survey.add(block)
             is_complete = is_complete and not block.worker.missing.row_count[0]
             if is_complete:
                 yield block.successor_vectors, NEW
         for batch in read_state_batches(share.earlier if is_complete else []):
-            yield batch_to_vectors(batch, objects, objects.system.head + self.level.room.packets), EARLIER
+            yield batch_to_vectors(batch, objects, objects.system.head + self.context.capacity.packets), EARLIER
 
     def gather(self, part: int, sent: Iterable[tuple[int, Any]]) -> Iterator[WriteCounts | pa.RecordBatch]:
         """Write the new states of one partition and yield their counts. Pass surveys through unchanged."""
@@ -105,7 +105,7 @@ class Expansion:
                 data += item
         records = np.frombuffer(data, np.int32)
         starts, ways = distinct_records(records)
-        objects, batches = self.level.open(), []
+        objects, batches = self.context.open(), []
         newest = np.maximum.reduce([records[starts + 1 + process] for process in range(objects.processes)])
         order = np.sort(newest.astype(np.int64) << 32 | np.arange(len(starts))) & 0xFFFFFFFF  # a fast stable argsort
         starts, ways = starts[order], ways[order]
@@ -113,11 +113,8 @@ class Expansion:
             some = starts[begin : begin + BATCH_ROWS]
             rows = np.zeros((len(some), records[some].max(initial=objects.system.head)), np.int32)
             unpack_records(records, some, rows)
-            batches.append(
-                vectors_to_batch(
-                    rows, fingerprint_states(rows, objects, objects.local_names, objects.packet_names), objects
-                )
-            )
+            hashes = fingerprint_states(rows, objects, objects.local_fingerprints, objects.packet_fingerprints)
+            batches.append(vectors_to_batch(rows, hashes, objects))
         states = pa.Table.from_batches(batches).append_column("ways", pa.array(ways))
         write_states(states, self.folder / f"part-{part:05}-{self.name}.parquet")
         yield WriteCounts(len(states), int(ways.sum()))

@@ -1,4 +1,4 @@
-"""Convert global states between Arrow batches and the state vectors (`engine.rows`) that the kernels read."""
+"""Convert global states between Arrow batches and the kernels' state vectors (`explicit.state_vectors`)."""
 
 # mypy: disable-error-code="no-untyped-def"
 
@@ -31,18 +31,14 @@ DANGLING_IDS_MESSAGE = "states that refer to nothing: this folder was changed or
 def batch_to_vectors(batch: pa.RecordBatch, objects: LocalObjects, width: int) -> Array:
     """Convert a batch of states to state vectors of length `width`. Raises EnvironmentProblem if it is damaged."""
     locals_, faults, packets = (batch.column(name) for name in ("locals", "faults", "packets"))
-    n = objects.processes
-    lengths = np.diff(packets.offsets.to_numpy())
-    numbers = locals_.flatten().to_numpy(zero_copy_only=False), packets.flatten().to_numpy(zero_copy_only=False)
-    used = faults.to_numpy(zero_copy_only=False)
-    if (
-        batch.num_rows != 0
-        and (np.any(np.diff(locals_.offsets.to_numpy()) != n) or lengths.max() > width - objects.system.head)
-    ) or not are_ids_valid(numbers[0].astype(np.int32), numbers[1].astype(np.int32), used.astype(np.int64), objects):
+    n, head = objects.processes, objects.system.head
+    lengths, used = np.diff(packets.offsets.to_numpy()), faults.to_numpy(zero_copy_only=False)
+    local_ids, packet_ids = (c.flatten().to_numpy(zero_copy_only=False).astype(np.int32) for c in (locals_, packets))
+    is_misshapen = np.any(np.diff(locals_.offsets.to_numpy()) != n) or np.any(lengths > width - head)
+    if is_misshapen or not are_ids_valid(local_ids, packet_ids, used.astype(np.int64), objects):
         raise EnvironmentProblem(DANGLING_IDS_MESSAGE)
     rows = np.zeros((batch.num_rows, width), np.int32)
-    fill_vectors(rows, numbers[0].astype(np.int32), used.astype(np.int32), numbers[1].astype(np.int32), lengths, n,
-         objects.system.head)  # fmt: skip
+    fill_vectors(rows, local_ids, used.astype(np.int32), packet_ids, lengths, n, head)
     return rows
 
 

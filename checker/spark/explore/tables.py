@@ -2,7 +2,7 @@
 
 Every table also has a column `level`. For `states`, it is the distance from the initial state; for the other tables, it
 is the level whose expansion produced the row. Local states, packets and model states get the same numbers in every
-exploration of one problem. Column descriptions call a fingerprint a *name*.
+exploration of one problem.
 """
 
 from __future__ import annotations
@@ -29,8 +29,8 @@ class Column(NamedTuple):
 
 
 FINGERPRINT_COLUMNS = (
-    Column("high", LONG, "the upper 64 bits of the name: a hash of the content, alike in every run"),
-    Column("low", LONG, "the lower 64 bits of the name"),
+    Column("high", LONG, "the upper 64 bits of the fingerprint: a hash of the content, alike in every run"),
+    Column("low", LONG, "the lower 64 bits of the fingerprint"),
 )
 VIOLATIONS_COLUMN = Column(
     "violations", TEXT, "the properties that it violates by itself, separated by commas; or empty"
@@ -122,9 +122,8 @@ def read_state_batches(files: Iterable[StoragePath]) -> Iterator[pa.RecordBatch]
                 for batch in opened.iter_batches(BATCH_ROWS, columns=STATE_READ_SCHEMA.names, use_threads=False):
                     yield batch.cast(STATE_READ_SCHEMA)
         except (FileNotFoundError, PermissionError):
-            raise EnvironmentProblem(
-                f"a worker cannot read {file.parent.parent.parent}: {SHARED_FOLDER_HINT}"
-            ) from None
+            folder = file.parent.parent.parent
+            raise EnvironmentProblem(f"a worker cannot read {folder}: {SHARED_FOLDER_HINT}") from None
         except (pa.ArrowException, OSError, ValueError) as error:
             raise EnvironmentProblem(f"{file}: {str(error).splitlines()[0]}") from None
 
@@ -138,7 +137,6 @@ def write_states(states: pa.Table, file: StoragePath) -> None:
             write_statistics=False, write_page_checksum=True,
         )  # fmt: skip
     except OSError as error:
-        why = (
-            SHARED_FOLDER_HINT if error.errno in (errno.ENOENT, errno.EACCES, errno.EROFS) else error.strerror or error
-        )
+        is_inaccessible = error.errno in (errno.ENOENT, errno.EACCES, errno.EROFS)
+        why = SHARED_FOLDER_HINT if is_inaccessible else error.strerror or error
         raise EnvironmentProblem(f"a worker cannot write {file.parent.parent.parent}: {why}") from None

@@ -51,11 +51,11 @@ class WorkerContext:
 
     _cached: tuple[str, Replica] | None = None
 
-    def __init__(self, run: str, setting: Any, updates: list[Any], room: Capacity) -> None:
+    def __init__(self, run: str, setting: Any, updates: list[Any], capacity: Capacity) -> None:
         self.run = run
         self._setting = setting
         self._updates = updates
-        self.room = room
+        self.capacity = capacity
 
     def open(self) -> Replica:
         """Return this process's replica of the local objects, with all updates applied."""
@@ -86,14 +86,12 @@ class ExpandedBlock(NamedTuple):
     @property
     def successor_fingerprints(self) -> Array:
         """The fingerprints of the successors."""
-        return fingerprint_states(
-            self.successor_vectors, self.objects, self.objects.local_names, self.objects.packet_names
-        )
+        local, packet = self.objects.local_fingerprints, self.objects.packet_fingerprints
+        return fingerprint_states(self.successor_vectors, self.objects, local, packet)
 
 
-def allocate_buffers(processes: int, limits: Capacity, rows: int, width: int) -> ThreadBuffers:
-    """Allocate the buffers to expand `rows` states at a time."""
-    n, each = processes, limits
+def allocate_buffers(n: int, each: Capacity, rows: int, width: int) -> ThreadBuffers:
+    """Allocate the buffers to expand `rows` states of `n` processes at a time."""
 
     def count() -> Array:
         return np.zeros(1, np.int64)
@@ -145,7 +143,7 @@ def make_survey_task(context: WorkerContext) -> Callable[[Batches], Batches]:
 
     def survey_part(batches: Batches) -> Batches:
         found, objects = Survey(), context.open()
-        for block in expand_batches(objects, context.room, batches):
+        for block in expand_batches(objects, context.capacity, batches):
             found.add(block)
         yield found.to_batch(objects)
 
@@ -180,16 +178,10 @@ class Survey:
 
     def to_batch(self, objects: Replica) -> pa.RecordBatch:
         """Return the survey as one Arrow batch."""
-        kinds: list[Array] = []
-        firsts: list[Array] = []
-        seconds: list[Array] = []
-        thirds: list[Array] = []
+        blocks: list[list[Array]] = []
 
         def add_rows(kind: int, first: Any, second: Any = 0, third: Any = 0) -> None:
-            columns = np.broadcast_arrays(np.atleast_1d(first), second, third)
-            kinds.append(np.full(len(columns[0]), kind, np.int32))
-            for target, column in zip((firsts, seconds, thirds), columns, strict=True):
-                target.append(column.astype(np.int64))
+            blocks.append([c.astype(np.int64) for c in np.broadcast_arrays(kind, np.atleast_1d(first), second, third)])
 
         joints = sorted_unique(self.missing["joints"], objects.processes)
         pairs = sorted_unique(self.missing["pairs"], 2)
@@ -209,11 +201,10 @@ class Survey:
         for bit, (high, low, action) in sorted(self.violations.items()):
             lanes = np.array([high, low], np.uint64).view(np.int64)
             add_rows(BIT + bit, lanes[0], lanes[1], action)
-        total = sum(map(len, kinds))
-        offsets = np.minimum(np.arange(total + 1), len(joints)) * objects.processes
+        kinds, firsts, seconds, thirds = map(np.concatenate, zip(*blocks, strict=True))
+        offsets = np.minimum(np.arange(len(kinds) + 1), len(joints)) * objects.processes
         more = pa.ListArray.from_arrays(offsets.astype(np.int32), joints.reshape(-1).astype(np.int32))
-        columns = [np.concatenate(c) for c in (kinds, firsts, seconds, thirds)]
-        arrays = [*map(pa.array, (*columns[:3], columns[3].astype(np.int32))), more]
+        arrays = [*map(pa.array, (kinds.astype(np.int32), firsts, seconds, thirds.astype(np.int32))), more]
         return pa.RecordBatch.from_arrays(arrays, names=["kind", "first", "second", "third", "more"])
 
 
@@ -233,18 +224,13 @@ def make_predecessor_task(context: WorkerContext, targets: Array) -> Callable[[B
     """Return a task that finds the predecessors of the fingerprints `targets` (k, 2), each with target and action."""
 
     def search_part(batches: Batches) -> Batches:
-        for block in expand_batches(context.open(), context.room, batches):
+        for block in expand_batches(context.open(), context.capacity, batches):
             successors, hashes = block.worker.successors, block.successor_fingerprints
             for target, wanted in enumerate(targets):
                 indices = np.flatnonzero((hashes == wanted).all(axis=1))
                 before = block.fingerprints[successors.parent[indices] >> 1].view(np.int64)
-                columns = [
-                    np.full(len(indices), target, np.int32), before[:, 0], before[:, 1],
-                    successors.action[indices],
-                ]  # fmt: skip
-                yield pa.RecordBatch.from_arrays(
-                    [pa.array(c) for c in columns], names=["target", "high", "low", "action"]
-                )
+                columns = np.full(len(indices), target, np.int32), *before.T, successors.action[indices]
+                yield pa.RecordBatch.from_arrays([*map(pa.array, columns)], names=["target", "high", "low", "action"])
 
     return search_part
 
@@ -254,19 +240,19 @@ def read_states(folder: ExplorationFolder, number: int) -> list[pa.RecordBatch]:
     return list(read_state_batches(list_parquet_files(folder.level_path("states", number))))
 
 
-def select_survey_rows(findings: pa.Table, kind: int) -> dict[str, Array]:
+def select_survey_rows(survey: pa.Table, kind: int) -> dict[str, Array]:
     """Return the columns first, second and third of the survey rows of one kind."""
-    chosen = findings.drop_columns("more").filter(pc.equal(findings.column("kind"), kind))
+    chosen = survey.drop_columns("more").filter(pc.equal(survey.column("kind"), kind))
     return {name: chosen.column(name).to_numpy() for name in ("first", "second", "third")}
 
 
-def merge_surveys(findings: pa.Table, processes: int) -> dict[str, Array]:
+def merge_surveys(survey: pa.Table, processes: int) -> dict[str, Array]:
     """Return the missing local steps and the newly reached local states and packets, sorted and without duplicates."""
-    pairs = select_survey_rows(findings, PAIR)
-    joints = findings.filter(pc.equal(findings.column("kind"), JOINT)).column("more").combine_chunks()
+    pairs = select_survey_rows(survey, PAIR)
+    joints = survey.filter(pc.equal(survey.column("kind"), JOINT)).column("more").combine_chunks()
 
     def numbers(kind: int) -> Array:
-        return sorted_unique([select_survey_rows(findings, kind)["first"]], 0)
+        return sorted_unique([select_survey_rows(survey, kind)["first"]], 0)
 
     return {
         "pairs": sorted_unique([np.stack([pairs["first"], pairs["second"]], axis=1)], 2),
@@ -278,12 +264,12 @@ def merge_surveys(findings: pa.Table, processes: int) -> dict[str, Array]:
     }
 
 
-def extract_violations(findings: pa.Table) -> dict[int, tuple[int, int, int]]:
+def extract_violations(survey: pa.Table) -> dict[int, tuple[int, int, int]]:
     """Return (high, low, action) for each violated property bit, from the state with the smallest fingerprint."""
     found: dict[int, tuple[int, int, int]] = {}
-    for kind in sorted(findings.column("kind").unique().to_pylist()):
+    for kind in sorted(survey.column("kind").unique().to_pylist()):
         if kind >= BIT:
-            rows = select_survey_rows(findings, kind)
+            rows = select_survey_rows(survey, kind)
             lanes = (rows[name].astype(np.int64).view(np.uint64) for name in ("first", "second"))
             order = np.lexsort((rows["third"], *reversed(list(lanes))))
             found[kind - BIT] = tuple(int(rows[name][order[0]]) for name in ("first", "second", "third"))  # type: ignore[assignment]
