@@ -141,10 +141,10 @@ def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
 def test_gk_equals_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
     """GK-12b: the same states and steps, with SENT = PREV + CONC and RST's matrix as SP."""
     within = dict(bounds) | {"channel": channel}
-    ours, theirs = explored(GK(precedence="b"), **within), explored(RST(), **within)
-    assert {as_rst(state) for state in ours.states} == theirs.states
-    steps = {(as_rst(state), as_rst(after)) for state, edges in ours.edges.items() for _, after in edges}
-    assert steps == {(state, after) for state, edges in theirs.edges.items() for _, after in edges}
+    gk, rst = explored(GK(precedence="b"), **within), explored(RST(), **within)
+    assert {as_rst(state) for state in gk.states} == rst.states
+    steps = {(as_rst(state), as_rst(after)) for state, edges in gk.edges.items() for _, after in edges}
+    assert steps == {(state, after) for state, edges in rst.edges.items() for _, after in edges}
 
 
 def as_rst(state: ReferenceState) -> ReferenceState:
@@ -190,10 +190,5 @@ def test_self_addressed_messages() -> None:
     assert explore_summary(GK(own_copy="b"), network).violated == {}
     assert explore_summary(GK(own_copy="b", order="d"), network).violated == {"Delivery": 3, "NoNeedlessDelay": 3}
     for letter in "cd":
-        assert (
-            explore_summary(GK(own_copy=letter), at_send).states,
-            explore_summary(GK(own_copy=letter), at_send).violated,
-        ) == (
-            3268,
-            DELAYED,
-        )
+        summary = explore_summary(GK(own_copy=letter), at_send)
+        assert (summary.states, summary.violated) == (3268, DELAYED)

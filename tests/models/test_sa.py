@@ -207,7 +207,7 @@ def test_three_processes_three_multicasts(
     ids=str,
 )
 def test_three_processes_four_unicasts(readings: dict[str, Any], states: int, violated: dict[str, int]) -> None:
-    """The load of the source."""
+    """Unicasts are the workload of the paper."""
     found = explored(SA(**readings), processes=3, sends=4, dests="unicast")
     assert (len(found.states), found.violated) == (states, violated)
 

@@ -46,7 +46,7 @@ def longest_chain(t: Transit, to_p: list[Transit], delivered: tuple[int, ...]) -
 
 
 def requires_extra(column: tuple[int, ...], extra: Transit) -> bool:
-    """Whether `column` asks for this extra message: it is one of the first so many of its sender."""
+    """Whether `column` requires this extra message: it is one of the first so many of its sender."""
     k = extra.packet.sender - 1
     return column[k] >= carried_column(extra.packet)[k] + 1
 
@@ -94,7 +94,7 @@ SCENARIO = Path(__file__).parents[2] / "checker" / "papers" / "scenarios" / "SA-
 
 @pytest.mark.parametrize(("K", "longest"), [(2, 3), (9, 0)])
 def test_the_claims_about_chains_say_the_same(K: int, longest: int) -> None:
-    """C-SA-18-0 to C-SA-18-3: a copy of the scenario asks for a chain of three."""
+    """C-SA-18-0 to C-SA-18-3: a copy of the scenario waits for a chain of three."""
     model = SAWitness(K=K)
     scenario = load_scenario(SCENARIO)
     bounds = scripted_bounds(scenario, Bounds())

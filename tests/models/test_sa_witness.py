@@ -88,7 +88,7 @@ c: 2 -> 3
 d: 3 -> 2 after c
 e: 1 -> 2 after a, b
 """
-"""With K = 2 the send of d makes 3 send an extra message to 1, which asks for a and b."""
+"""With K = 2 the send of d makes 3 send an extra message to 1, which must wait for a and b."""
 
 
 @pytest.mark.parametrize(("readings", "verdict"), [({}, "violated"), ({"extras_merged": "b", "carried": "b"}, "holds")])

@@ -24,7 +24,7 @@ IMMUTABLE_ALTERNATIVES = {
 
 
 def is_plain(value: Any) -> bool:
-    """Whether `value` is nested tuples and frozensets of atoms, so that it has no `find_defect` and cannot be changed.
+    """Return whether `value` is nested tuples and frozensets of scalars, and so is a valid, immutable state.
 
     This is many times as fast as `find_defect`, because it takes a whole level of the value at a time, in C.
     """

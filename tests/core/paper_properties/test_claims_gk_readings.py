@@ -51,7 +51,7 @@ FALSE_CAUSALITY_LEFT = {"FC-pairs-0": 3, "FC-wait-0": 3}
 @pytest.mark.sweep
 @pytest.mark.parametrize(("dests", "saved"), [("unicast", 5), ("broadcast", 4)])
 def test_figure_3(dests: str, saved: int) -> None:
-    """`saved`: the steps to a wait of RST that GK saves."""
+    """`saved` is the length of a shortest run in which GK delivers a copy that RST would delay."""
     results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
     false = {id[5:]: result.false_after for id, result in results.items() if result.false_after}
     assert false == FALSE_BEFORE_EVENT | FALSE_AS_WORDED | FALSE_FOR_SMALLEST_MCV | FALSE_CAUSALITY_LEFT | {
@@ -114,12 +114,12 @@ def test_pairs_of_weak_causality() -> None:
 
 @pytest.mark.sweep
 def test_false_waits_by_length() -> None:
-    """GK-20b: messages that a copy asks for in vain, of all distinct copies of 3 unicasts."""
+    """GK-20b: count the distinct copies of 3 unicasts by the number of messages that they needlessly wait for."""
     model = GK()
-    vain: Counter[int] = Counter()
+    copies: Counter[int] = Counter()
     for _, before, message, past in distinct_sends(explore_cached(model, ("sends", 3), ("dests", "unicast"))):
-        vain.update(len(messages) for messages in false_waits(model, before, message, past).values())
-    assert vain == {0: 594, 1: 96}
+        copies.update(len(messages) for messages in false_waits(model, before, message, past).values())
+    assert copies == {0: 594, 1: 96}
 
 
 def test_waits_of_gk_compared_with_rst_and_semantic_order() -> None:
@@ -150,7 +150,7 @@ def test_a_wait_that_gk_saves() -> None:
     assert held_back_by_RST(3, sent, Past()) == {(1, 1)}
 
 
-def test_asked_for_lists_the_messages_that_a_matrix_requires() -> None:
+def test_awaited_messages_are_those_that_a_matrix_requires() -> None:
     past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 0)
     past = past.after_send(Message(1, 3, frozenset({2})), 0)
     assert awaited_messages(((0, 1, 0), (0, 0, 0), (0, 0, 0)), 2, past) == {(1, 1)}
