@@ -18,7 +18,7 @@ from .validation import Duration, Integer, as_settings, several, validate
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
 
-    from precede.checker.search.dispatch import CheckOutcome
+    from precede.checker.search.outcome import CheckOutcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -38,8 +38,8 @@ class ExploreOptions(ProblemOptions, SparkOptions):
 def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> CheckOutcome:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
-    from precede.checker.search.dispatch import CheckOutcome
     from precede.checker.search.explicit import Limits
+    from precede.checker.search.outcome import CheckOutcome
     from precede.checker.search.vacuity_checks import add_sending_report, downgrade_unfinished_scenario
     from precede.checker.spark.explore.exploration import explore_on_spark, with_stored_properties
     from precede.checker.spark.explore.jobs import SPARK_SETTINGS

@@ -18,7 +18,8 @@ from precede.checker.core.trace import write_trace
 from precede.checker.core.trace.text import format_run
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.papers.tasks import fast_java_startup
-from precede.checker.search.dispatch import CheckOutcome, check_problem
+from precede.checker.search.dispatch import check_problem
+from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import write_text
 from precede.checker.support.formats import DEMO

@@ -179,8 +179,7 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     if output != STDOUT:
         require_writable(Path(output), "-o")
     from precede.checker.core.trace import read_trace
-    from precede.checker.search.directed.scenario_check import require_reproduced
-    from precede.checker.search.directed.scenario_export import format_scenario
+    from precede.checker.search.directed.scenario_export import format_scenario, require_reproduced
 
     trace = read_trace(file)
     text = format_scenario(trace, "FILE" if output == STDOUT else output)

@@ -1,192 +1,33 @@
-"""Model-checks a problem: chooses the engine, runs it, and validates its result.
+"""Model-checks a problem: chooses the engine, runs it, and merges the results if both engines were needed.
 
 There are two engines. The *state engine* enumerates global states. *Histories* computes the reachable local states of
-each process (thread-modular reachability using causal pasts); it is often faster, but does not always apply. This
-module also checks the preconditions of symmetry reduction, and confirms the counterexamples of external programs.
+each process (thread-modular reachability using causal pasts); it is often faster, but does not always apply.
 """
 
 from __future__ import annotations
 
 import time
 import warnings
-from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, replace
-from functools import cached_property
+from dataclasses import replace
 from math import log
-from typing import TYPE_CHECKING, Any
 
-from rich.text import Text
-
-from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
-from precede.checker.core.programs.failures import ProgramError
-from precede.checker.core.programs.model import Program
-from precede.checker.core.programs.nodes import Node
-from precede.checker.core.properties import (
-    LIVENESS,
-    UserProperty,
-    add_claim_statement,
-    depends_on_delivery_order,
-    is_global,
-    property_name,
-    require_local,
-)
-from precede.checker.core.report import counterexample_heading, result_lines, shortest_violation
-from precede.checker.core.result import PropertyResult, Result
-from precede.checker.core.scenario import Scenario
-from precede.checker.core.semantics import Run
-from precede.checker.core.semantics.event_text import clarify_quiescence
-from precede.checker.core.semantics.explanations import replay_and_explain
-from precede.checker.core.semantics.monitor import Monitor
-from precede.checker.core.semantics.system import ImpossibleStep
-from precede.checker.core.semantics.violations import LoopMonitor
+from precede.checker.core.properties import is_global, property_name
+from precede.checker.core.result import Result
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
-from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import StopReason, is_interrupt
-from precede.models import Model
 from .explicit.abstraction_levels import FULL
 from .explicit.explore import explore
+from .explicit.process_symmetry import require_symmetric_problem
 from .histories.applicability import explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
-from .vacuity_checks import add_sending_report, downgrade_unfinished_scenario
-
-if TYPE_CHECKING:
-    from precede.checker.core.trace.data import Trace
-
-
-MERGED_STATES_NOTE = (
-    'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
-)
-OWN_MESSAGES_NOTE = "the deliveries of a process's own messages were left out; --self network judges them too"
-INCOMPLETE_STATE_ERROR = (
-    'the program\'s "state" is incomplete: with --merge-states a run violates {}, but the program does not make that '
-    "run. Put all that it remembers into the state, or omit --merge-states"
-)
-
-
-def confirm_program_result(result: Result, problem: Problem, program: Program) -> Result:
-    """Replay a program's counterexamples and add notes. Raises ProgramError if it now replies differently.
-
-    A run that is stuck only because `--timers` keeps a timer from firing is no violation: its verdict is incomplete.
-    """
-    ends: list[Node] = []
-    properties = tuple(_confirm_counterexample(found, problem, program, ends) for found in result.properties)
-    answers = program.answers
-    if ends or result.verdict == "holds":
-        answers.recheck_determinism(ends)
-    notes = [
-        f"the program answered {len(answers.steps):,} distinct sequences of inputs; "
-        f"{answers.pool.repeated:,} answers were asked for again, and were the same"
-    ]
-    if program.merge_states:
-        notes.append(MERGED_STATES_NOTE)
-    if problem.bounds.self_addressed == "forbidden" and any(map(depends_on_delivery_order, problem.properties)):
-        notes.append(OWN_MESSAGES_NOTE)
-    if answers.sets_timers:
-        times = "once" if program.timers == 1 else f"{program.timers} times"
-        notes.append(f"a timer fired at most {times} until its process sent or delivered a new message (--timers)")
-    if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
-        result = replace(result, complete=False, stopped=None)
-    return replace(result, properties=properties, notes=(*result.notes, *notes))
-
-
-def _confirm_counterexample(
-    found: PropertyResult, problem: Problem, program: Program, ends: list[Node]
-) -> PropertyResult:
-    """Replay the counterexample of one property without merging states, and add its final states to `ends`."""
-    counterexample = found.witness
-    if counterexample is None:
-        return found
-    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(found.name)
-    item = next(item for item in problem.properties if property_name(item) == found.name)
-    monitor = Monitor((item,))
-    violated = monitor.wrong_at_start(run)
-    for number, event in enumerate(counterexample.schedule):
-        if number == counterexample.loop:
-            loop.observe(run, None)
-        before = dict(run.locals)
-        try:
-            taken = run.take(event)
-        except ImpossibleStep:
-            raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name)) from None
-        violated = monitor.wrong_after(run, before, taken)
-        if counterexample.loop is not None and number >= counterexample.loop:
-            loop.observe(run, taken)
-    ends += [state for state in run.states.values() if isinstance(state, Node)]
-    if violated:
-        explained_run = replay_and_explain(
-            Run(problem.calls, problem.bounds, problem.scenario), item, counterexample.schedule
-        )
-        return replace(found, witness=explained_run)
-    if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
-        return found
-    if found.name in LIVENESS and (stopped := run.stopped_timers()):
-        note = (
-            f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process "
-            f"{stopped[0]} could help, which --timers {program.timers} does not let fire again; allow more"
-        )
-        return PropertyResult(found.name, "incomplete", note=note)
-    if program.merge_states:
-        raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name))
-    return found
-
-
-SYMMETRY_OPTION = "--symmetry"
-MAX_SYMMETRY_PROCESSES = 5
-"""The maximum number of processes for which all permutations are tried."""
-
-
-def require_symmetric_problem(
-    calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], scenario: Scenario | None = None
-) -> None:
-    """Raise UsageError if the problem distinguishes processes, or if causal pasts do not identify states.
-
-    The search itself tests whether the model treats processes alike. A model whose TLA+ specification declares that it
-    uses process numbers is refused here.
-    """
-    model, model_class = calls.model, type(calls.model)
-    require_local(properties, SYMMETRY_OPTION)
-    if scenario is not None:
-        raise UsageError(f"{SYMMETRY_OPTION} and --scenario exclude each other: a scenario tells processes apart")
-    if bounds.processes > MAX_SYMMETRY_PROCESSES:
-        raise UsageError(
-            f"{SYMMETRY_OPTION}: {bounds.processes} processes have too many renamings; at most {MAX_SYMMETRY_PROCESSES}"
-        )
-    if bounds.dests == "groups":
-        raise UsageError(f"{SYMMETRY_OPTION}: groups tell processes apart")
-    if any(bounds.faults):
-        raise UsageError(f"{SYMMETRY_OPTION} does not apply with faults: causal pasts then do not identify states")
-    if (
-        model.semantic
-        or not model.direct
-        or model_class.internal is not Model.internal
-        or model_class.joint is not Model.joint
-    ):
-        raise UsageError(
-            f"{SYMMETRY_OPTION} does not apply to {calls.loaded.name}: it supports only direct models with causal "
-            "order, whose states are identified by their causal pasts"
-        )
-    for item in properties:
-        if isinstance(item, UserProperty):
-            raise UsageError(f"{SYMMETRY_OPTION}: {item.name} is a property in Python, which may tell processes apart")
-    for name in model.parameters():
-        value = getattr(model, name)
-        if not isinstance(value, int) and value:
-            raise UsageError(f"{SYMMETRY_OPTION}: {name} tells processes apart")
-    _require_symmetric_specification(calls, bounds)
-
-
-def _require_symmetric_specification(calls: ModelCalls, bounds: Bounds) -> None:
-    from precede.checker.core.tla_specs import SPEC_MODULES, require_symmetry
-
-    loaded = calls.loaded
-    if loaded.name in SPEC_MODULES:
-        require_symmetry(loaded.name, loaded.readings, bounds, loaded.settings)
-
+from .outcome import CheckOutcome
+from .program_confirmation import confirm_program_result
+from .vacuity_checks import OnProgress, add_sending_report, downgrade_unfinished_scenario
 
 CALLED_IN_NO_RUN = (
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
@@ -208,7 +49,7 @@ MANY_RUNS_WARNING = (
 )
 
 
-def model_check(problem: Problem, on_progress: Callable[[Progress], None] | None = None) -> Result:
+def model_check(problem: Problem, on_progress: OnProgress = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
     histories/README.md, "When this engine is used", explains how `auto` chooses. Raises UsageError if the requested
@@ -227,14 +68,13 @@ def model_check(problem: Problem, on_progress: Callable[[Progress], None] | None
         return confirm_program_result(result, problem, program)
 
 
-def _search_short_runs_first(problem: Problem, on_progress: Callable[[Progress], None] | None) -> Result:
+def _search_short_runs_first(problem: Problem, on_progress: OnProgress) -> Result:
     """Search a program. A bug in a short run is reported at once, without waiting for the other properties."""
     limits = problem.limits or Limits()
     if problem.search != AUTO_SEARCH or limits.states is not None:
         return _choose_engine_and_search(problem, on_progress)
-    first = _choose_engine_and_search(
-        replace(problem, limits=replace(limits, states=INITIAL_SEARCH_STATES)), on_progress
-    )
+    short = replace(problem, limits=replace(limits, states=INITIAL_SEARCH_STATES))
+    first = _choose_engine_and_search(short, on_progress)
     if first.complete or (first.distinct_states or 0) < INITIAL_SEARCH_STATES:
         return first
     if first.verdict == "violated":
@@ -247,12 +87,10 @@ def _search_short_runs_first(problem: Problem, on_progress: Callable[[Progress],
     return replace(result, seconds=first.seconds + result.seconds)
 
 
-def _choose_engine_and_search(problem: Problem, on_progress: Callable[[Progress], None] | None) -> Result:
+def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Result:
     search = problem.search
     if search.engine == "histories" and search.order != "bfs":
-        raise UsageError(
-            "--engine histories has no --search, since it does not follow single runs; use --engine states"
-        )
+        raise UsageError("--engine histories has no --search, since it follows no single runs; use --engine states")
     if search.engine == "histories" and search.keep != "rows":
         raise UsageError(f"--engine histories keeps no global states, and so no {search.keep}; use --engine states")
     if search.symmetry:
@@ -272,7 +110,7 @@ def _choose_engine_and_search(problem: Problem, on_progress: Callable[[Progress]
 class _EngineRunner:
     """Runs several searches, one after another, within the time and state limits of one problem."""
 
-    def __init__(self, limits: Limits, on_progress: Callable[[Progress], None] | None) -> None:
+    def __init__(self, limits: Limits, on_progress: OnProgress) -> None:
         self.limits = limits
         self.on_progress = on_progress
         self.seconds = 0.0
@@ -386,12 +224,10 @@ def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
         return True
     counting = replace(problem, properties=())
     try:
-        one, two = (
-            engines.run_states(_with_sends(counting, sends), SHORT_SEARCH_STATES).distinct_states or 1
-            for sends in (1, 2)
-        )
+        results = [engines.run_states(_with_sends(counting, sends), SHORT_SEARCH_STATES) for sends in (1, 2)]
     except ModelError:  # the state engine reports it, unless it finds its counterexamples first
         return True
+    one, two = (result.distinct_states or 1 for result in results)
     return log(two) + log(two / one) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
 
 
@@ -407,10 +243,7 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
             if (states.distinct_states or 0) >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
                 histories = engines.run_histories(small, shorter_within=0, max_states=states.distinct_states)
                 verdicts = zip(histories.properties, states.properties, strict=True)
-                decides = all(
-                    by_histories.verdict != "incomplete" or by_states.verdict == "violated"
-                    for by_histories, by_states in verdicts
-                )
+                decides = all(own.verdict != "incomplete" or other.verdict == "violated" for own, other in verdicts)
                 return histories.stopped is None and decides and histories.effort < (states.distinct_states or 0)
     return False
 
@@ -447,65 +280,18 @@ def _merge_results(histories: Result, states: Result) -> Result:
     """Merge the results of both engines. The state engine's verdict wins where it has one."""
     by_name = {p.name: p for p in states.properties}
     properties = tuple(by_name.get(p.name, p) for p in histories.properties)
+    counts = ("judged", "distinct_states", "transitions", "depth", "peak_memory_bytes", "labels")
     return replace(
         histories,
         properties=properties,
         complete=all(p.verdict != "incomplete" or p.empty for p in properties),
         stopped=states.stopped if any(p.verdict == "incomplete" for p in properties) else None,
-        judged=states.judged,
-        distinct_states=states.distinct_states,
-        transitions=states.transitions,
-        depth=states.depth,
-        peak_memory_bytes=states.peak_memory_bytes,
-        labels=states.labels,
         notes=(*histories.notes, f"{', '.join(by_name)}: judged on global states (engine states)"),
+        **{name: getattr(states, name) for name in counts},
     )
 
 
-@dataclass(frozen=True)
-class CheckOutcome:
-    """A problem with its result and counterexample, as `precede check` prints it and `precede.check` returns it."""
-
-    problem: Problem
-    result: Result
-    verbose: bool = True
-    """Whether the text includes the tables of counts and labels."""
-
-    @property
-    def exit_code(self) -> int:
-        """The exit code of the result."""
-        return self.result.exit_code
-
-    def as_json(self) -> dict[str, Any]:
-        """Return the document of `--json`."""
-        return self.result.as_json()
-
-    @cached_property
-    def trace(self) -> Trace | None:
-        """The shortest counterexample as a recorded trace; None if there is none."""
-        violation = shortest_violation(self.result)
-        if violation is None or violation.witness is None:
-            return None
-        from precede.checker.core.trace.recorder import record_trace
-
-        calls, bounds, scenario, run = self.problem.calls, self.problem.bounds, self.problem.scenario, violation.witness
-        return record_trace(calls, bounds, run.schedule, property=violation.name, witness=run, scenario=scenario)
-
-    def lines(self) -> Iterator[str | Text]:
-        """Yield the verdict with what was covered, then the shortest counterexample step by step."""
-        yield from result_lines(self.result, self.problem.calls.model.title, self.verbose)
-        worst, trace = shortest_violation(self.result), self.trace
-        if worst is not None and worst.witness is not None and trace is not None:
-            from precede.checker.core.trace.text import format_run
-
-            explanation = add_claim_statement(
-                worst.name, clarify_quiescence(trace.names.reworded(worst.witness.explanation))
-            )
-            yield f"\nthe {counterexample_heading(self.result)}, to {worst.name}: {explanation}\n"
-            yield format_run(trace, differences=True)
-
-
-def check_problem(problem: Problem, on_progress: Callable[[Progress], None] | None = None) -> CheckOutcome:
+def check_problem(problem: Problem, on_progress: OnProgress = None) -> CheckOutcome:
     """Run `model_check`, then look for blocked senders. Raises the errors of `model_check`."""
     result = add_sending_report(problem, model_check(problem, on_progress), on_progress)
     return CheckOutcome(problem, replace(result, notes=(*result.notes, *problem.notes)))

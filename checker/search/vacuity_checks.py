@@ -1,4 +1,7 @@
-"""Extra searches that qualify a verdict: can the scenario finish, can a sender block, is the bound on sends reached?"""
+"""Follow-up searches that detect vacuous results, in which a property holds only because little can happen.
+
+They find out whether a scenario can finish, whether a sender can be blocked, and how many sends a run can have.
+"""
 
 from __future__ import annotations
 
@@ -6,12 +9,24 @@ from collections.abc import Callable
 from contextlib import nullcontext
 from dataclasses import replace
 
-from precede.checker.core.limits import LimitMonitor, Limits
+import numpy as np
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
 from precede.checker.core.result import Result, SendingReport
+from precede.checker.core.scenario import Scenario
 from precede.checker.support.progress import Progress
-from precede.checker.support.stop_reason import is_interrupt
-from .explicit.vacuity_searches import check_send_progress, explain_unfinished_scenario
+from precede.checker.support.stop_reason import OUT_OF_MEMORY, is_interrupt
+from .explicit.breadth_first import BreadthFirstSearch
+from .explicit.depth_first import DepthFirstSearch
+from .explicit.explore import build_counterexample, build_lasso_result
+from .explicit.fair_cycles import find_livelock
+from .explicit.property_monitors import assign_bits
+from .explicit.search import ViolationSite
+from .explicit.state_space import StateSpace
+from .explicit.tables import Array
 
 MAX_STATES = 1_000_000
 """The search for blocked senders may visit this many global states, or as many as the check itself stored."""
@@ -25,7 +40,7 @@ def downgrade_unfinished_scenario(problem: Problem, result: Result, on_progress:
     """Return the result with each `holds` changed to `incomplete` if no run finishes the problem's scenario."""
     if problem.scenario is None or all(p.verdict != "holds" for p in result.properties):
         return result
-    with problem.calls.marks_apart(), _watch_remaining_limits(problem, result, None, on_progress) as watch:
+    with problem.calls.marks_apart(), _new_monitor(problem, result, None, on_progress) as watch:
         reason = explain_unfinished_scenario(problem.calls, problem.bounds, problem.scenario, watch)
     result = replace(result, seconds=result.seconds + watch.seconds)
     if reason is None:
@@ -53,21 +68,111 @@ def add_sending_report(problem: Problem, result: Result, on_progress: OnProgress
         return replace(result, sending=SendingReport(allowed, reached=allowed, blocked=False))
     stored = result.distinct_states if result.engine != "spark" and result.omission_probability is None else None
     max_states = MAX_STATES_AFTER_WALKS if has_walked else max(MAX_STATES, (stored or 0) + 1)
-    with (
-        calls.program or nullcontext(),
-        calls.marks_apart(),
-        _watch_remaining_limits(problem, result, max_states, on_progress) as watch,
-    ):
+    watch = _new_monitor(problem, result, max_states, on_progress)
+    with calls.program or nullcontext(), calls.marks_apart(), watch:
         sending = check_send_progress(calls, bounds, problem.scenario, allowed, watch)
     return replace(result, sending=sending, seconds=result.seconds + watch.seconds)
 
 
-def _watch_remaining_limits(
-    problem: Problem, result: Result, states: int | None, on_progress: OnProgress
-) -> LimitMonitor:
+def _new_monitor(problem: Problem, result: Result, states: int | None, on_progress: OnProgress) -> LimitMonitor:
     """Return a monitor for the time and memory that the check has left."""
     limits = problem.limits or Limits()
     seconds = 0.0 if is_interrupt(result.stopped) else limits.seconds
-    return LimitMonitor(
-        replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds), on_progress
-    )
+    limits = replace(limits, states=states, seconds=seconds, spent=limits.spent + result.seconds)
+    return LimitMonitor(limits, on_progress)
+
+
+class _SendProgressSearch(BreadthFirstSearch):
+    """Expands only the states in which the bound allows another send: no others can refuse one."""
+
+    allowed_sends = 0
+    reached_sends = 0
+
+    @property
+    def is_decided(self) -> bool:
+        return self.reached_sends == self.allowed_sends and super().is_decided
+
+    def _frontier(self) -> Array:
+        numbers = super()._frontier()
+        rows = (half.row[begin : half.size[0]] for half, begin in zip(self.level, self.begin, strict=True))
+        sent = np.concatenate([self.space.locals.sent[own[:, : self.space.processes]].sum(axis=1) for own in rows])
+        self.reached_sends = max(self.reached_sends, int(sent.max()))
+        below: Array = numbers[sent < self.allowed_sends]
+        return below
+
+
+def check_send_progress(
+    calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, allowed: int, watch: LimitMonitor
+) -> SendingReport:
+    """Check SendProgress, and find the most sends of any run; the bound permits `allowed`.
+
+    Anything that is undecided when `watch` stops the search is None in the result.
+    """
+    space, bit = StateSpace(calls, bounds, scenario, judge_facts=False), assign_bits(("SendProgress",))["SendProgress"]
+    search = _SendProgressSearch.over(space, watch, ("SendProgress",), bit)
+    search.allowed_sends, counterexample = allowed, None
+    try:
+        search.run()
+        if search.complete and bit not in search.violations and (lasso := search.search_lasso(find_livelock)):
+            counterexample = build_lasso_result(search, "SendProgress", *lasso).witness
+    except (Aborted, MemoryError):
+        search.complete, watch.reason = False, watch.reason or OUT_OF_MEMORY
+    watch.finished = True
+    if bit in search.violations:
+        counterexample = build_counterexample(search, bit, "SendProgress")
+    reached = search.reached_sends if search.complete or search.reached_sends == allowed else None
+    if counterexample is None:
+        return SendingReport(allowed, reached, False if search.complete else None, stopped=watch.reason)
+    return SendingReport(allowed, reached, True, counterexample.explanation, watch.reason)
+
+
+class _ScenarioCompletionSearch(DepthFirstSearch):
+    """Stops at the first state with the `wanted_deliveries` of a whole scenario."""
+
+    wanted_deliveries = 0
+    is_finished = False
+
+    @property
+    def is_decided(self) -> bool:
+        return self.is_finished
+
+    def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
+        own = self.space.pasts.own[self.space.locals.past[rows[:, : self.space.processes]]]
+        deliveries = np.unpackbits(own.view(np.uint8), axis=2).sum(axis=(1, 2))
+        self.is_finished |= bool(np.any(deliveries >= self.wanted_deliveries))
+
+
+def explain_unfinished_scenario(
+    calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch: LimitMonitor
+) -> str | None:
+    """Return None if some run sends and delivers all messages of the scenario, and else the reason in words."""
+    faultless = replace(bounds, duplicates=0, losses=0, crashes=0, restarts=0)
+    for tried in dict.fromkeys((faultless, bounds)):
+        space = StateSpace(calls, tried, scenario, judge_facts=False)
+        search = _ScenarioCompletionSearch.over(space, watch)
+        search.wanted_deliveries = sum(len(message.dests) for message in scenario.messages)
+        try:
+            search.run()
+        except (Aborted, MemoryError):
+            watch.reason = watch.reason or OUT_OF_MEMORY
+        if search.is_finished:
+            return None
+        if not search.complete:
+            return f"no run that finishes the scenario was found: {watch.reason}"
+    reached = search.rows.row[: search.states, : space.processes]
+    return f"no run finishes the scenario: {_describe_missing_event(space, reached, scenario)}"
+
+
+def _describe_missing_event(space: StateSpace, reached: Array, scenario: Scenario) -> str:
+    """Describe the first send, or else delivery, that is in no `reached` state (shape: states, processes)."""
+    sent = space.locals.sent[reached].max(axis=0)
+    delivered = np.bitwise_or.reduce(space.pasts.own[space.locals.past[reached]], axis=0)
+    for message in scenario.messages:
+        if message.number > sent[message.sender - 1]:
+            return f"{message.name} is never sent"
+    for message in scenario.messages:
+        word, bit = divmod((message.sender - 1) * space.per_process + message.number - 1, 64)
+        for process in sorted(message.dests):
+            if not int(delivered[process - 1, word]) >> bit & 1:
+                return f"{message.name} is never delivered at {process}"
+    return "each delivery happens in some run, but no run has them all"

@@ -15,7 +15,7 @@ import pytest
 
 from precede.checker.analyses import benchmark
 from precede.checker.cli import demo_steps, run
-from precede.checker.search.dispatch import CheckOutcome
+from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.stop_reason import INTERRUPTED
 

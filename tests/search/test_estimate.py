@@ -13,8 +13,8 @@ import pytest
 from precede.checker.cli import run
 from precede.checker.core import programs
 from precede.checker.core.problem import build_problem
-from precede.checker.search.estimate import Forecast, forecast
-from precede.checker.search.estimate.forecast import NO_ESTIMATE, Estimate, extrapolate_count, format_estimate
+from precede.checker.search import estimate
+from precede.checker.search.estimate import NO_ESTIMATE, Estimate, Forecast, extrapolate_count, format_estimate
 from precede.checker.search.explicit import Limits
 from precede.checker.support.portable import free_memory
 from precede.checker.support.progress import Progress
@@ -33,7 +33,7 @@ COUNTS = {
 def at_once(monkeypatch):
     """Every search counts as long, and the small searches have all the time they need."""
     for name, value in {"FIRST_DELAY": 1e-9, "MIN_REPORTED_SECONDS": 0, "MAX_PAUSE": 600}.items():
-        monkeypatch.setattr(forecast, name, value)
+        monkeypatch.setattr(estimate, name, value)
 
 
 @pytest.mark.parametrize("name", COUNTS)
@@ -43,23 +43,23 @@ def test_extrapolating_from_four_sends_to_six_errs_by_at_most_a_sixth(name):
 
 def test_time_and_memory_are_scaled_from_the_search_so_far(monkeypatch):
     """After 10 s and 1 GiB this search has a tenth of its 50,456,316 states and 130,509,756 transitions."""
-    monkeypatch.setattr(forecast, "MAX_PAUSE", 600)
-    monkeypatch.setattr(forecast, "TIME_SHARE", 0.02)
-    monkeypatch.setattr(forecast, "free_memory", lambda: 100 * GIB)
+    monkeypatch.setattr(estimate, "MAX_PAUSE", 600)
+    monkeypatch.setattr(estimate, "TIME_SHARE", 0.02)
+    monkeypatch.setattr(estimate, "free_memory", lambda: 100 * GIB)
     lines = []
-    watching = Forecast(build_problem("rst", sends=6), lines.append)
-    watching(Progress(1, 0, 1, 0, 0.0, 0, "states"))
-    watching(Progress(5_045_631, 13_050_975, 1, 9, 10.0, GIB, "states"))
-    assert watching.said == pytest.approx((100, 10 * GIB, 2.42, 4), rel=0.1) and len(lines) == 1
-    watching(Progress(10_000_000, 26_000_000, 1, 9, 1000.0, 2 * GIB, ""))
+    forecast = Forecast(build_problem("rst", sends=6), lines.append)
+    forecast(Progress(1, 0, 1, 0, 0.0, 0, "states"))
+    forecast(Progress(5_045_631, 13_050_975, 1, 9, 10.0, GIB, "states"))
+    assert forecast.reported == pytest.approx((100, 10 * GIB, 2.42, 4), rel=0.1) and len(lines) == 1
+    forecast(Progress(10_000_000, 26_000_000, 1, 9, 1000.0, 2 * GIB, ""))
     assert len(lines) == 1
 
 
 def test_a_short_search_makes_no_small_searches(monkeypatch):
-    monkeypatch.setattr(forecast, "run_small_search", None)
-    watching = Forecast(build_problem("rst", sends=5), pytest.fail)
+    monkeypatch.setattr(estimate, "run_small_search", None)
+    forecast = Forecast(build_problem("rst", sends=5), pytest.fail)
     for seconds in (0.0, 1.0, 4.9):
-        watching(Progress(1000, 1000, 1, 1, seconds, GIB, "states"))
+        forecast(Progress(1000, 1000, 1, 1, seconds, GIB, "states"))
 
 
 @pytest.mark.parametrize(
@@ -81,14 +81,14 @@ def test_the_estimate_is_on_standard_error_and_changes_no_result(arguments, at_o
 
     result, said = checked()
     assert said.startswith("precede: estimate: about ")
-    monkeypatch.setattr(forecast, "FIRST_DELAY", float("inf"))
+    monkeypatch.setattr(estimate, "FIRST_DELAY", float("inf"))
     assert checked() == (result, "")
 
 
 def test_ctrl_c_during_a_small_search_stops_the_real_one(at_once, capsys, monkeypatch):
-    size_of, signals = forecast.measure_progress, [signal.SIGINT]
+    size_of, signals = estimate.measure_progress, [signal.SIGINT]
     monkeypatch.setattr(
-        forecast,
+        estimate,
         "measure_progress",
         lambda *given: (signals and signal.raise_signal(signals.pop())) or size_of(*given),
     )
@@ -102,7 +102,7 @@ def test_without_a_smaller_search_there_is_no_estimate(at_once, capsys):
 
 
 @pytest.mark.parametrize(
-    ("room", "limits", "warning"),
+    ("free_gib", "limits", "warning"),
     [
         (16, Limits(), None),
         (8, Limits(), "memory may not be enough, since 8.00 GiB are available; try fewer"),
@@ -111,9 +111,9 @@ def test_without_a_smaller_search_there_is_no_estimate(at_once, capsys):
         (16, Limits(seconds=60), "the time limit of 60 s will probably stop the search"),
     ],
 )
-def test_a_limit_that_may_be_reached_is_named(room, limits, warning):
-    question = replace(build_problem("rst"), limits=limits)
-    first, *rest = format_estimate(Estimate(251, 6.2 * GIB, 2.4, 4), question, "states", room * GIB)
+def test_a_limit_that_may_be_reached_is_named(free_gib, limits, warning):
+    problem = replace(build_problem("rst"), limits=limits)
+    first, *rest = format_estimate(Estimate(251, 6.2 * GIB, 2.4, 4), problem, "states", free_gib * GIB)
     assert first.startswith("estimate: about 4 minutes and 6 GiB") and "a factor of 3" in first
     assert [line[: len(warning or "")] for line in rest] == ([warning] if warning else [])
 

@@ -4,21 +4,24 @@ The oracle is a plain breadth-first enumeration of `Run` objects, which does not
 """
 
 from copy import copy
+from dataclasses import replace
 
 import pytest
 
 from precede import check
 from precede.checker.core.problem import build_problem
+from precede.checker.core.properties import UserProperty
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.checker.core.trace.replay import replay
+from precede.checker.search.dispatch import model_check
 from precede.checker.support.errors import UsageError
 
 
 def enumerate_runs(model, **options):
     """Yield (depth, run) for each distinct state and order of deliveries, breadth first and without the engine."""
-    question = build_problem(model, **options)
-    level, seen, depth = [Run(question.calls, question.bounds)], set(), 0
+    problem = build_problem(model, **options)
+    level, seen, depth = [Run(problem.calls, problem.bounds)], set(), 0
     while level:
         following = []
         for run in level:
@@ -82,18 +85,16 @@ def test_a_property_sees_once_each_combination_that_plain_runs_reach(model, opti
         seen.append((states, deliveries))
         return True
 
-    names = {"self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash"}
     options = {"processes": 3, "sends": 2, **options}
-    spelled = {(names | {"restarts": "restart"}).get(name, name): value for name, value in options.items()}
-    result = check(model, property=[noted, "TotalOrder", "Agreement"], **spelled)
+    # built by hand, since a user's function is called again with other orders of the sets in its arguments
+    own = UserProperty("noted", "global", frozenset({"states", "deliveries"}), noted)
+    problem = replace(build_problem(model, **options), properties=(own, "TotalOrder", "Agreement"))
+    _, *built_in = model_check(problem).properties
     runs = list(enumerate_runs(model, **options))
-    assert set(seen) == {(tuple(run.states.values()), run.deliveries) for _, run in runs} and len(seen) == len(
-        set(seen)
-    )
-    for name in ("TotalOrder", "Agreement"):
-        assert result.properties[name].trace_length == next(
-            (n for n, run in runs if is_violated_in_state(run, name)), None
-        )
+    assert set(seen) == {(tuple(run.states.values()), run.deliveries) for _, run in runs}
+    assert len(seen) == len(set(seen))
+    for found in built_in:
+        assert found.trace_length == next((n for n, run in runs if is_violated_in_state(run, found.name)), None)
 
 
 def test_a_bound_too_small_to_compare_orders_is_reported():

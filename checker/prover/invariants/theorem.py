@@ -20,8 +20,9 @@ from precede.checker.search.directed.blocked_senders import find_blocked_sender
 from precede.checker.search.directed.driver import find_violations
 from precede.checker.search.directed.minimization import record_found_run
 from precede.checker.search.directed.shrinking import Shrinker
-from precede.checker.search.dispatch import CheckOutcome, check_problem
+from precede.checker.search.dispatch import check_problem
 from precede.checker.search.explicit import Limits
+from precede.checker.search.outcome import CheckOutcome
 from precede.checker.support.errors import STUCK, VIOLATED, UsageError
 from precede.checker.support.progress import format_progress
 from precede.checker.support.stop_reason import INTERRUPTED, Stopped, StopReason

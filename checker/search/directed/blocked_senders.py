@@ -24,9 +24,8 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str |
     Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
     `tick` receives a progress message, and may raise to stop the search.
     """
-    bounds = replace(
-        calls.bounds, sends=SEMANTIC_SENDS if calls.model.semantic else LONG_RUN_SENDS, sends_per_process=None
-    )
+    sends = SEMANTIC_SENDS if calls.model.semantic else LONG_RUN_SENDS
+    bounds = replace(calls.bounds, sends=sends, sends_per_process=None)
     run, random = Run(ModelCalls(calls.loaded, bounds), bounds), Random(0)
     send = SendEvent(1, bounds.destination_sets(1)[0])
     for _ in range(STEPS_PER_SEND * bounds.sends):

@@ -134,14 +134,6 @@ def find_violations(
     return SeekResult(loaded, bounds, tuple(names), seed, statistics, violations)
 
 
-def _explain_vacuity(result: SeekResult) -> str | None:
-    """Return why the runs exercised no property; None if they exercised at least one."""
-    statistics = result.statistics
-    judged = EventCounts(statistics.sends, statistics.deliveries, statistics.steps)
-    needed = {REQUIRED_EVENTS.get(name, "steps") for name in result.properties}
-    return None if any(getattr(judged, what) for what in needed) else explain_vacuity(judged, result.loaded.model)
-
-
 def format_report(result: SeekResult) -> Iterator[str]:
     """Yield the result as lines of text, with the model and the bounds."""
     from precede.checker.core.report import describe_bounds, format_table
@@ -150,9 +142,11 @@ def format_report(result: SeekResult) -> Iterator[str]:
     command = f": {result.loaded.model.command}" if isinstance(result.loaded.model, Program) else ""
     yield f"{result.loaded.name}{command}{', readings ' + readings if readings else ''}"
     runs = f"{stats.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
+    counts = EventCounts(stats.sends, stats.deliveries, stats.steps)
+    is_exercised = any(getattr(counts, REQUIRED_EVENTS.get(name, "steps")) for name in result.properties)
     if result.violations:
         yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
-    elif why := _explain_vacuity(result):
+    elif not is_exercised and (why := explain_vacuity(counts, result.loaded.model)):
         yield f"incomplete: nothing was judged in {runs}: {why}"
     else:
         yield f"incomplete: nothing violated in {runs}: evidence, not proof"

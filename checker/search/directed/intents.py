@@ -132,7 +132,9 @@ class _Execution:
 
     def execute(self, intent: Intent) -> bool:
         """Execute the intent if possible; return whether the property is now violated."""
-        self._enter_loop(intent)
+        if self._loop is not None and intent.in_loop and self.loop_start is None:
+            self.loop_start = len(self.schedule)
+            self._loop.observe(self.run, None)
         event, before = self.resolver.resolve(intent), dict(self.run.locals)
         if event is None:
             return False
@@ -153,11 +155,6 @@ class _Execution:
     def closes_loop(self) -> bool:
         """Return whether the run is back at the start of its loop, is fair, and violates the property."""
         return self._loop is not None and self.loop_start is not None and self._loop.is_fair_violation(self.run)
-
-    def _enter_loop(self, intent: Intent) -> None:
-        if self._loop is not None and intent.in_loop and self.loop_start is None:
-            self.loop_start = len(self.schedule)
-            self._loop.observe(self.run, None)
 
 
 def _build_intent(run: Run, sends: dict[MessageId, int], event: Event) -> Intent:

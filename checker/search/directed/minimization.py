@@ -1,5 +1,4 @@
-"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds to see whether it is the
-smallest."""
+"""`precede trace shrink`: shrinks a recorded violation, then explores smaller bounds for a still smaller one."""
 
 from __future__ import annotations
 
@@ -150,6 +149,7 @@ class ShrinkResult:
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede trace shrink --json`."""
         assert self.trace.violation is not None
+        results = {quantity: self.results.get(quantity, SmallerRunResult(why="not explored")) for quantity in MINIMIZED}
         return SHRUNK.document(
             model=self.trace.model,
             readings=self.trace.readings,
@@ -158,21 +158,13 @@ class ShrinkResult:
             before=dict(zip(QUANTITIES, self.before, strict=True)),
             after=dict(zip(QUANTITIES, self.after, strict=True)),
             tried=self.tried,
-            proved={quantity: self._is_proved(quantity) for quantity in MINIMIZED},
-            reasons={quantity: self._reason_unproved(quantity) for quantity in MINIMIZED},
+            proved={quantity: outcome.holds for quantity, outcome in results.items()},
+            reasons={quantity: None if outcome.holds else outcome.why for quantity, outcome in results.items()},
             verdict=self.verdict,
             stopped=self.stopped,
             seconds=round(self.seconds, 3),
             exit_code=self.exit_code,
         )
-
-    def _is_proved(self, quantity: str) -> bool:
-        return quantity in self.results and self.results[quantity].holds
-
-    def _reason_unproved(self, quantity: str) -> str | None:
-        if self._is_proved(quantity):
-            return None
-        return self.results[quantity].why if quantity in self.results else "not explored"
 
 
 def select_violated_property(trace: Trace, loaded: LoadedModel, name: str | None) -> str | UserProperty:
@@ -182,10 +174,8 @@ def select_violated_property(trace: Trace, loaded: LoadedModel, name: str | None
             raise UsageError("the trace has no violation: name the property with --property")
         name = trace.violation.property
         if ":" in name or name.endswith(".py"):
-            raise UsageError(
-                f"the trace is about a property of your own, {printable(name)[:200]!r}; code is not run because a "
-                "file names it: give --property path/to/file.py:function"
-            )
+            hint = "code is not run because a file names it: give --property path/to/file.py:function"
+            raise UsageError(f"the trace is about a property of your own, {printable(name)[:200]!r}; {hint}")
     return select_properties([name], loaded.model, trace.model)[0]
 
 
@@ -240,16 +230,12 @@ def _minimize(
 def record_found_run(loaded: LoadedModel, found: ViolatingRun, item: str | UserProperty, source: str) -> Trace:
     """Record the run as a trace, with an explanation of the violation at its end."""
     calls = ModelCalls(loaded, found.bounds)
-    witness = _build_counterexample(Run(calls, found.bounds), found, item)
-    return record_trace(
-        calls, found.bounds, found.schedule, property=property_name(item), witness=witness, source=source
-    )
-
-
-def _build_counterexample(run: Run, found: ViolatingRun, item: str | UserProperty) -> Counterexample:
+    run, name = Run(calls, found.bounds), property_name(item)
     if found.loop is None:
-        return replay_and_explain(run, item, found.schedule)
-    return explain_lasso(run, property_name(item), found.schedule, found.loop)
+        witness = replay_and_explain(run, item, found.schedule)
+    else:
+        witness = explain_lasso(run, name, found.schedule, found.loop)
+    return record_trace(calls, found.bounds, found.schedule, property=name, witness=witness, source=source)
 
 
 def format_report(small: ShrinkResult) -> Iterator[str]:

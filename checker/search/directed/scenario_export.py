@@ -1,7 +1,7 @@
-"""Writes a recorded run as a scenario file (`checker.scenario`), which `precede check --scenario` can explore.
+"""Writes a recorded run as a scenario file (`core.scenario`), which `precede check --scenario` can explore.
 
 The scenario fixes the sends and, as far as its language can, the order of arrivals. The recorded run, up to its
-violation, is one of the runs that follow it.
+violation, is one of the runs that follow it; `require_reproduced` checks that.
 
 `arrive at D: X, Y` lets D receive Y only once X has arrived: D has delivered X, holds it, or must leave it waiting in
 transit. A lost message never arrives, and a copy of a duplicated message can still be in transit after its delivery. So
@@ -16,11 +16,25 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from precede.checker.core.causal_past import MessageId
+from precede.checker.core.limits import Limits
+from precede.checker.core.loading import LoadedModel, load_model
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import property_name, select_properties
 from precede.checker.core.result import SendEvent
+from precede.checker.core.scenario import parse_scenario, scripted_bounds
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.semantics.violations import LoopMonitor
 from precede.checker.core.trace.data import Trace, TracePacket, TraceStep
 from precede.checker.core.trace.lifetimes import in_transit_at_end, update_in_transit
 from precede.checker.core.trace.values import Value, printable
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import PrecedeError, UsageError
+
+MAX_STATES, MAX_SECONDS = 20_000, 10.0
+"""Limits for the search that checks whether the model raises an error in another run of the scenario."""
+ABLATION_SOURCE = "precede ablate"
+"""A trace whose `source` starts with this comes from a model with a step removed."""
 
 
 class Receipt(NamedTuple):
@@ -125,9 +139,8 @@ def format_scenario(trace: Trace, file: str = "FILE") -> str:
         raise UsageError("the trace has no send, and a scenario needs one message or more")
     lines = [*_format_header(trace, file), f"processes {trace.bounds.processes}"]
     lines += _format_sends(shown, names)
-    lines += [
-        f"arrive at {p}: {', '.join(names[id] for id in order)}" for p, order in derive_arrival_orders(shown).items()
-    ]
+    for process, order in derive_arrival_orders(shown).items():
+        lines.append(f"arrive at {process}: {', '.join(names[id] for id in order)}")
     return "\n".join(lines) + "\n"
 
 
@@ -198,3 +211,56 @@ def _format_sends(trace: Trace, names: dict[MessageId, str]) -> Iterator[str]:
             yield f"{names[step.id]}: {sender} -> {to}" + (f" after {', '.join(known)}" if known else "")
         for id, at in step.delivered:
             delivered.setdefault(at, {})[id] = None
+
+
+def require_reproduced(trace: Trace, text: str, model: str | None = None) -> None:
+    """Raise UsageError unless the scenario `text` allows the run of `trace` and reproduces its violation.
+
+    The run is replayed with the readings, parameters and bounds of the command in the scenario's header. A trace never
+    makes precede load code: a user's model is replayed only if `model` names it, and a user's property is not checked.
+    """
+    source = f"the trace was made by {printable(trace.source)[:200]}"
+    if trace.program or (model is None and _is_file_reference(trace.model)):
+        if trace.source.startswith(ABLATION_SOURCE):
+            raise UsageError(f"a scenario runs the whole model and cannot show this violation: {source}")
+        return
+    try:
+        loaded = load_model(model or trace.model, reading_arguments(trace), setting_arguments(trace))
+        reason = _explain_mismatch(trace, text, loaded)
+    except PrecedeError as error:
+        reason = str(error)
+    if reason is not None:
+        what = f"violation of {printable(trace.violation.property)}" if trace.violation else "run"
+        raise UsageError(f"no scenario can show this {what} with `precede check`: {reason}; {source}")
+
+
+def _is_file_reference(name: str) -> bool:
+    return ":" in name or name.endswith(".py")
+
+
+def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | None:
+    """Return why the recorded run does not reproduce the violation under the scenario; None if it does."""
+    scenario = parse_scenario(text, "of the trace")
+    bounds = scripted_bounds(scenario, trace.bounds)
+    run = Run(ModelCalls(loaded, bounds), bounds, scenario)
+    name = trace.violation.property if trace.violation else None
+    item = None if name is None or _is_file_reference(name) else select_properties([name], loaded.model, trace.model)[0]
+    monitor, loop = Monitor(() if item is None else (item,)), LoopMonitor(property_name(item or "Delivery"))
+    violated = monitor.wrong_at_start(run)
+    for number, event in enumerate(trace.schedule[: trace.violated_after]):
+        if number == trace.loop:
+            loop.observe(run, None)
+        before = dict(run.locals)
+        taken = run.take(event)
+        violated |= monitor.wrong_after(run, before, taken)
+        if trace.loop is not None and number >= trace.loop:
+            loop.observe(run, taken)
+    if item is None:
+        return None
+    if violated or monitor.is_stuck(run) or (trace.loop is not None and loop.is_fair_violation(run)):
+        if bounds.restarts:  # a restarted model can fail in another run of the script, which ends the search
+            from ..dispatch import model_check  # loads the engines, which writing a scenario does not need
+
+            model_check(Problem(run.calls, bounds, (item,), scenario, limits=Limits(MAX_STATES, MAX_SECONDS)))
+        return None
+    return f"the model {printable(trace.model)} does not violate it in this run"

@@ -2,7 +2,8 @@
 
 Each run is summarised by its *features*: the labelled statements that it executed, the number of undelivered messages
 in its causal pasts, and the number of facts that its processes store. A run with a rare feature joins the *corpus* and
-is later mutated. Finding no violation proves nothing.
+is later mutated: the next run follows its changed *script* (see `intents`), then continues at random. Finding
+no violation proves nothing.
 """
 
 from __future__ import annotations
@@ -16,23 +17,21 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.result import Schedule, SendEvent
+from precede.checker.core.result import ReceiveEvent, Schedule, SendEvent
 from precede.checker.core.semantics.monitor import Monitor
 from ..explicit import Limits
-from .biases import draw_biases
 from .call_cache import CachedCalls
-from .intents import Script, build_script
-from .mutations import mutate
-from .walks import Walk
+from .intents import Intent, Script, build_script
+from .walks import Biases, Walk, draw_biases, draw_destinations
 
+Mutation = Callable[[Script, Bounds, Biases, Random], Script]
+
+MAX_MUTATIONS = 3
 MUTATION_RATE = 0.5
 """The share of runs that are mutations of corpus runs, once the corpus is not empty."""
-
 RARITY_THRESHOLD = 3
 """A run joins the corpus if it has a feature that at most this many runs have had."""
-
 MAX_CORPUS_SIZE = 256
-
 TOURNAMENT_SIZE = 4
 """The next run to mutate is the best of this many corpus runs, drawn at random."""
 
@@ -114,22 +113,20 @@ class GuidedSearch:
         self._feature_counts.update(features)
         rare = [feature for feature in features if self._feature_counts[feature] <= RARITY_THRESHOLD]
         if rare:
-            self._add_to_corpus(
-                walk, min(rare, key=lambda feature: (self._feature_counts[feature], repr(feature))), rng
-            )
+            rarest = min(rare, key=lambda feature: (self._feature_counts[feature], repr(feature)))
+            self._add_to_corpus(walk, rarest, rng)
 
     def _select_from_corpus(self, rng: Random) -> Script:
         """Draw a few corpus runs and return the one with the rarest feature."""
         some = rng.sample(self._corpus, min(len(self._corpus), TOURNAMENT_SIZE))
-        script, _ = min(some, key=lambda kept: self._feature_counts[kept[1]])
-        return script
+        return min(some, key=lambda entry: self._feature_counts[entry[1]])[0]
 
     def _add_to_corpus(self, walk: Walk, rarest: Hashable, rng: Random) -> None:
-        kept = build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest
+        entry = build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest
         if len(self._corpus) < MAX_CORPUS_SIZE:
-            self._corpus.append(kept)
+            self._corpus.append(entry)
         else:
-            self._corpus[rng.randrange(MAX_CORPUS_SIZE)] = kept
+            self._corpus[rng.randrange(MAX_CORPUS_SIZE)] = entry
 
     def _format_progress(self, seconds: float) -> str:
         stats = self.statistics
@@ -148,3 +145,55 @@ def extract_features(walk: Walk, calls: CachedCalls) -> set[Hashable]:
     features.add(("waits", walk.waits))
     features.update(("overtaken", *far) for far in walk.overtaking)
     return features
+
+
+def mutate(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    """Return the script after one to `MAX_MUTATIONS` random mutations."""
+    for _ in range(rng.randint(1, MAX_MUTATIONS)):
+        if script:
+            script = rng.choice(MUTATIONS)(script, bounds, biases, rng)
+    return script
+
+
+def _truncate(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    return script[: rng.randrange(len(script))]
+
+
+def _drop_event(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    index = rng.randrange(len(script))
+    return (*script[:index], *script[index + 1 :])
+
+
+def _delay_receipt(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    """Move one receipt to a later position."""
+    receipts = [index for index, intent in enumerate(script) if isinstance(intent.event, ReceiveEvent)]
+    if not receipts:
+        return script
+    index = rng.choice(receipts)
+    rest = (*script[:index], *script[index + 1 :])
+    later = rng.randint(index, len(rest))
+    return (*rest[:later], script[index], *rest[later:])
+
+
+def _readdress(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    """Give one message new destinations."""
+    sends = [index for index, intent in enumerate(script) if isinstance(intent.event, SendEvent)]
+    if not sends:
+        return script
+    index = rng.choice(sends)
+    event = script[index].event
+    assert isinstance(event, SendEvent)
+    dests = draw_destinations(bounds, event.process, biases, rng) or event.dests
+    return (*script[:index], script[index]._replace(event=event._replace(dests=dests)), *script[index + 1 :])
+
+
+def _insert_send(script: Script, bounds: Bounds, biases: Biases, rng: Random) -> Script:
+    """Insert a send. Its packets are received after the script has ended."""
+    sender = rng.choice(biases.members)
+    dests = draw_destinations(bounds, sender, biases, rng)
+    index = rng.randint(0, len(script))
+    new = Intent(SendEvent(sender, dests), -1 - rng.randrange(2**32))
+    return (*script[:index], new, *script[index:]) if dests else script
+
+
+MUTATIONS: tuple[Mutation, ...] = (_truncate, _drop_event, _delay_receipt, _delay_receipt, _readdress, _insert_send)

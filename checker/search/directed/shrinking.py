@@ -146,17 +146,12 @@ def _addressees(event: Event) -> list[int]:
 
 def _eliminate_process(script: Script, removed: int, other: int | None) -> Script:
     """Drop process `removed` and close the gap in the numbers. If `other` is given, it takes over the steps."""
-    kept = [p for p in range(1, 1 + _highest_process(script)) if p != removed]
-    mapping = {p: p - (p > removed) for p in kept}
+    named = [p for i in script for p in (*_actors(i.event), *_addressees(i.event), i.sender or 0)]
+    mapping = {p: p - (p > removed) for p in range(1, 1 + max(named, default=1)) if p != removed}
     if other is not None:
         mapping[removed] = mapping.get(other, other - (other > removed))
     lost = {i.send for i in script if isinstance(i.event, SendEvent) and not _send_survives(i.event, mapping)}
     return tuple(_map_processes(i, mapping) for i in script if i.send not in lost and _intent_survives(i, mapping))
-
-
-def _highest_process(script: Script) -> int:
-    actors = [p for i in script for p in (*_actors(i.event), *_addressees(i.event), i.sender or 0)]
-    return max(actors, default=1)
 
 
 def _send_survives(event: SendEvent, mapping: dict[int, int]) -> bool:
@@ -244,22 +239,19 @@ class Shrinker:
         bounds, script = renumber_processes(current.bounds, current.script)
         same = self._replay_script(bounds, script, current.loop is not None)
         best = same if same is not None and measure_run(same) <= measure_run(current) else current
-        return tighten_bounds(
-            best, spare_sends=int(self.property == "SendProgress")
-        )  # the bound must allow the refused send
+        # for SendProgress, the bound must allow the refused send
+        return tighten_bounds(best, spare_sends=int(self.property == "SendProgress"))
 
     def _apply_reduction(self, current: ViolatingRun, reduction: Reduction) -> ViolatingRun:
         """Apply one reduction repeatedly, as long as it gives a smaller violating run."""
         start = 0
         while not self.should_stop():
             for number, smaller in enumerate(islice(reduction(current.bounds, current.script), start, None), start):
-                better = self._try_candidate(current, smaller)
-                if better is not None or self.should_stop():
-                    start = number
+                if (better := self._try_candidate(current, smaller)) or self.should_stop():
+                    start, current = number, better or current
                     break
             else:
-                return current
-            current = better or current
+                break
         return current
 
     def _try_candidate(self, current: ViolatingRun, smaller: Candidate) -> ViolatingRun | None:
@@ -294,13 +286,6 @@ def tighten_bounds(current: ViolatingRun, spare_sends: int = 0) -> ViolatingRun:
     """Return the run with bounds that allow no more sends and faults than it has, plus `spare_sends`."""
     kinds = [event.kind for event in current.schedule if isinstance(event, FaultEvent)]
     sends = max(1, spare_sends + sum(isinstance(event, SendEvent) for event in current.schedule))
-    bounds = replace(
-        current.bounds,
-        sends=sends,
-        sends_per_process=None,
-        duplicates=kinds.count("duplicate"),
-        losses=kinds.count("lose"),
-        crashes=kinds.count("crash"),
-        restarts=kinds.count("restart"),
-    )
+    bounds = replace(current.bounds, sends=sends, sends_per_process=None, duplicates=kinds.count("duplicate"))
+    bounds = replace(bounds, losses=kinds.count("lose"), crashes=kinds.count("crash"), restarts=kinds.count("restart"))
     return current._replace(bounds=bounds)

@@ -2,12 +2,13 @@
 
 The idea comes from probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). Packets get random priorities,
 and a few packets are delayed. This finds violations that need few delays much more often than choosing each event
-uniformly.
+uniformly. Each run draws its own `Biases`, so that different runs favour different violations.
 """
 
 from __future__ import annotations
 
 from random import Random
+from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
@@ -16,23 +17,88 @@ from precede.checker.core.result import Event, FaultEvent, ReceiveEvent, SendEve
 from precede.checker.core.semantics import ImpossibleStep, Run, StepTaken
 from precede.checker.core.semantics.local_steps import Transit
 from precede.checker.core.semantics.monitor import Monitor
-from .biases import Biases, draw_destinations
 from .intents import IntentResolver, Script
 
 MAX_STEPS = 300
 """A run is cut off after this many steps."""
-
 SEND_ATTEMPTS = 4
 """How many destination sets are tried when the model refuses to send."""
-
 P_LATE_AFTER_SCRIPT = 0.5
 """The probability that a packet still in transit at the end of a script becomes late."""
-
 P_INTERNAL_STEP = 0.7
 """The probability of an internal or joint step when no packet, except late ones, can be received."""
-
 P_FAULT = 0.1
 """The probability of a fault before each step, as long as the bounds allow one."""
+
+LATE_CHOICES = (0.0, 0.0, 0.03, 0.06, 0.12, 0.3)
+SLOW_CHOICES = (0.0, 0.5, 1.0)
+AGAIN_CHOICES = (0.0, 0.5, 0.8)
+CHAINED_CHOICES = (0.0, 0.5, 0.8, 0.95)
+SINGLE_CHOICES = (0.1, 0.5, 0.9)
+SENDING_CHOICES = (0.05, 0.2, 0.5, 0.8)
+"""The values from which the fields of `Biases` are drawn."""
+
+
+class Biases(NamedTuple):
+    """The biases of one run with at most `sends` sends. All floats are probabilities.
+
+    - `members`: the processes that send and, unless broadcasts or groups fix the destinations, are addressed.
+    - `late`: a packet is late, that is, stays in transit as long as anything else can happen.
+    - `slow`: a packet to the process `target` is late.
+    - `aimed`: `target` is among the destinations of a message.
+    - `again`: the last sender sends again.
+    - `chained`: otherwise, the process that delivered last sends next, which builds causal chains.
+    - `single`: a multicast has only one destination.
+    - `sending`: a send comes before the receipts that are possible.
+    - `released`: a late packet is received before the next send.
+    """
+
+    sends: int
+    members: tuple[int, ...]
+    late: float
+    slow: float
+    chained: float
+    again: float
+    single: float
+    target: int
+    aimed: float
+    sending: float
+    released: float
+
+
+def draw_biases(bounds: Bounds, rng: Random) -> Biases:
+    """Draw the biases of one run."""
+    n = bounds.processes
+    few = rng.randint(min(2, bounds.sends), bounds.sends)
+    members = tuple(sorted(rng.sample(range(1, n + 1), rng.randint(2, n))))
+    return Biases(
+        sends=bounds.sends if rng.random() < 0.5 else few,
+        members=members,
+        late=rng.choice(LATE_CHOICES),
+        slow=rng.choice(SLOW_CHOICES),
+        chained=rng.choice(CHAINED_CHOICES),
+        again=rng.choice(AGAIN_CHOICES),
+        single=rng.choice(SINGLE_CHOICES),
+        target=rng.choice(members),
+        aimed=rng.choice((0.0, 0.5, 0.9)),
+        sending=rng.choice(SENDING_CHOICES),
+        released=rng.choice((0.0, 0.1, 0.4)),
+    )
+
+
+def draw_destinations(bounds: Bounds, sender: int, biases: Biases, rng: Random) -> frozenset[int]:
+    """Draw the destinations for a message of `sender`; empty if it may address nobody."""
+    if bounds.dests in ("broadcast", "groups"):
+        sets = bounds.destination_sets(sender)
+        return rng.choice(sets) if sets else frozenset()
+    others = [p for p in biases.members if p != sender or bounds.self_addressed != "forbidden"]
+    if not others:
+        return frozenset()
+    aimed = biases.target in others and rng.random() < biases.aimed
+    if bounds.dests == "unicast" or rng.random() < biases.single:
+        return frozenset({biases.target if aimed else rng.choice(others)})
+    dests = frozenset(rng.sample(others, rng.randint(2, len(others)) if len(others) > 1 else 1))
+    return dests | {biases.target} if aimed else dests
 
 
 class Walk:
@@ -131,10 +197,10 @@ class Walk:
 
     def _try_send_from(self, process: int) -> bool:
         dests = draw_destinations(self._bounds, process, self._biases, self._rng)
-        return bool(dests) and self._try_event(SendEvent(process, dests, self._draw_alternative(process, dests)))
-
-    def _draw_alternative(self, process: int, dests: frozenset[int]) -> int:
-        return self._rng.choice(self.run.send_alternatives(process, dests) or [0])
+        if not dests:
+            return False
+        alternative = self._rng.choice(self.run.send_alternatives(process, dests) or [0])
+        return self._try_event(SendEvent(process, dests, alternative))
 
     def _try_receive(self, late: bool) -> bool:
         """Receive the receivable packet of highest priority, among the late packets or among the others."""
@@ -159,10 +225,7 @@ class Walk:
         return bool(events) and self._try_event(self._rng.choice(events))
 
     def _try_fault(self) -> bool:
-        faults = self.run.enabled_faults()
-        if not faults:
-            return False
-        fault = self._rng.choice(faults)
+        fault = self._rng.choice(faults) if (faults := self.run.enabled_faults()) else None
         return isinstance(fault, FaultEvent) and self._try_event(fault)
 
 

@@ -21,10 +21,9 @@ import numpy as np
 from precede.checker.core.result import Schedule
 from .call_batches import list_new_receives_in_level
 from .enabled_actions import RENDEZVOUS
-from .search import CycleFinder, Search, ViolationSite, pad_states
+from .search import CycleFinder, Search, ThreadPair, ViolationSite, pad_states
 from .successors import expand_states
 from .tables import Array, StateStore, reserve_map
-from .thread_pair import ThreadPair
 from .visited import half_of, insert_half
 
 PREFETCH_BATCH_SIZE = 2500
@@ -65,9 +64,8 @@ class CallPrefetcher:
         )  # fmt: skip
         del even, odd  # `expand` may replace them by longer state vectors
         goes_on: list[bool] = []
-        is_done = space.call_receives_by_copy(
-            wanted[:found], self._search.watch.is_interrupted, lambda: goes_on.append(expand(self._ready))
-        )
+        stop = self._search.watch.is_interrupted
+        is_done = space.call_receives_by_copy(wanted[:found], stop, lambda: goes_on.append(expand(self._ready)))
         self._ready += read
         return is_done and all(goes_on)
 
@@ -122,12 +120,8 @@ class BreadthFirstSearch(Search):
 
     def _frontier(self) -> Array:
         """Return the numbers of the states of the current level."""
-        return np.concatenate(
-            [
-                2 * np.arange(begin, half.size[0], dtype=np.int32) + number
-                for number, (half, begin) in enumerate(zip(self.level, self.begin, strict=True))
-            ]
-        )
+        indices = (np.arange(self.begin[h], self.level[h].size[0], dtype=np.int32) for h in (0, 1))
+        return np.concatenate([2 * own + half for half, own in enumerate(indices)])
 
     def _archive_parents(self) -> None:
         """In a graded search, move the level's parents and actions to `parents`, and free its hash table."""
@@ -146,17 +140,15 @@ class BreadthFirstSearch(Search):
         """Fill the next level; return False if the search was stopped."""
         if self.space.graded:
             self.next_level = [self._allocate_half(len(numbers)) for _ in self.level]
-            before = self.states
         else:
             self.next_level = self.level
-            before = 0
-        self._position, self._states_before = 0, before
+        self._position, self._states_before = 0, self.states if self.space.graded else 0
         if not should_prefetch_calls(self, len(numbers)):
             return self._expand_until(numbers, len(numbers))
-        early = CallPrefetcher(self, self.level, numbers)
+        prefetcher = CallPrefetcher(self, self.level, numbers)
         while self._position < len(numbers):
             self.threads.close()
-            if not early.fetch_next_batch(lambda answered: self._expand_until(numbers, answered)):
+            if not prefetcher.fetch_next_batch(lambda ready: self._expand_until(numbers, ready)):
                 return False
         return True
 
@@ -219,11 +211,11 @@ class BreadthFirstSearch(Search):
         for number, half in enumerate(self.next_level):
             self.next_level[number] = self.reserve_store(half, total)
 
-        def enter(half: int) -> None:
+        def insert(half: int) -> None:
             for own in successors:
                 insert_half(self.next_level[half], half, own)
 
-        self.threads.run_both(enter, len(numbers))
+        self.threads.run_both(insert, len(numbers))
 
     def trace_to(self, hit: ViolationSite) -> tuple[Schedule, Array, Array]:
         """Return the run to a violation, and the state vectors before and after its last event."""

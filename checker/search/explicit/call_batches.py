@@ -56,7 +56,7 @@ def store_receive_steps(pairs, known_steps, results):
 
 @inlined
 def next_number(locals, local):
-    """Return the number that the model sees on the next message, plus INCARNATION times the incarnation."""
+    """Return the number that the model sees on the next message, plus INCARNATION_FACTOR times the incarnation."""
     return locals.sent[local] + 1 - locals.earlier[local] + INCARNATION_FACTOR * locals.earlier[local]
 
 
@@ -84,9 +84,6 @@ def prepare_sends(wanted, answered, pasts, locals, choices, work):
             number = next_number(locals, local)
             key = send_key(locals.model[local], number, owner, choice, choices)
             work.answer[index] = answered.values[find_slot(answered.keys, key)]
-
-
-# mypy: disable-error-code="no-untyped-def"
 
 
 @kernel

@@ -128,17 +128,9 @@ class ResultStore:
         last = alternatives[-1]
         for step in alternatives:
             state, packets, messages, depends, _ = step
-            self._new.fromlist(
-                [
-                    self.intern_state(state),
-                    0 if step is last else 1,
-                    self.no_dependency if depends is None else depends,
-                    copied + len(self._new_copied),
-                    len(packets),
-                    delivered + len(self._new_delivered),
-                    len(messages),
-                ]
-            )
+            depends = self.no_dependency if depends is None else depends
+            slices = copied + len(self._new_copied), len(packets), delivered + len(self._new_delivered), len(messages)
+            self._new.fromlist([self.intern_state(state), 0 if step is last else 1, depends, *slices])
             if packets:
                 if len(packets) > self.max_transmitted:
                     self.max_transmitted = len(packets)
@@ -146,8 +138,7 @@ class ResultStore:
             if messages:
                 if len(messages) > self.max_delivered:
                     self.max_delivered = len(messages)
-                for message in messages:
-                    self._new_delivered.append(self._intern_message(message))
+                self._new_delivered += map(self._intern_message, messages)
         return first
 
     def store_joint(self, alternatives: Sequence[Joint]) -> list[list[int]]:
@@ -181,10 +172,8 @@ class ResultStore:
     @property
     def sizes(self) -> TableSizes:
         """The current lengths of the tables. Call `flush` first."""
-        return TableSizes(
-            len(self.states), len(self.copies), len(self.messages), int(self.answers.size[0]),
-            int(self.copied.size[0]), int(self.delivered.size[0]),
-        )  # fmt: skip
+        stored = (int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
+        return TableSizes(len(self.states), len(self.copies), len(self.messages), *stored)
 
     def interned_since(self, base: TableSizes) -> InternedValues:
         """Return the values interned since the snapshot `base`."""
@@ -313,10 +302,10 @@ def _concatenate_blocks(blocks: list[ResultBlock]) -> tuple[Array, Array, Array,
 
 def _renumber(numbers: Array, known: int, new: Sequence[Value], number_of: Callable[[Value], int]) -> Array:
     """Translate the worker process's numbers into ours. Its number `known + i` means `new[i]`."""
-    met, places = np.unique(numbers, return_index=True)
-    in_turn = met[np.argsort(places)]
+    distinct, places = np.unique(numbers, return_index=True)
+    by_first_use = distinct[np.argsort(places)]
     here = np.arange(known + len(new), dtype=np.int32)
-    for number in in_turn[in_turn >= known].tolist():
+    for number in by_first_use[by_first_use >= known].tolist():
         here[number] = number_of(new[number - known])
     return here[numbers]
 

@@ -15,7 +15,7 @@ from .abstraction_levels import find_representative
 from .tables import mix
 
 MULTI_DEPENDENCY = 1 << 30
-"""A flag: the other bits of the dependency are a mask of event numbers (see `histories.dependencies`)."""
+"""A flag: the other bits of the dependency are a mask of event numbers (see `histories.applicability`)."""
 
 
 @kernel

@@ -134,9 +134,8 @@ class Decoder:
         """Return the packet or signal with this number."""
         packets = self.space.packets
         event = int(packets.event[number])
-        return PacketInTransit(
-            self.space.model.copies[packets.copy[number]], self.decode_send(event) if event else None
-        )
+        sent = self.decode_send(event) if event else None
+        return PacketInTransit(self.space.model.copies[packets.copy[number]], sent)
 
     def decode_packet(self, number: int) -> tuple[Packet, Past]:
         """Return a message's packet as the model sees it, and the causal past before its send."""
@@ -150,11 +149,8 @@ class Decoder:
 
     def state(self, row: Array) -> GlobalState:
         """Decode a state vector of a direct model (one without buffers, relays or signals)."""
-        n = self.space.processes
-        return (
-            tuple(self.decode_local(number) for number in row[:n].tolist()),
-            frozenset(self.decode_packet(number) for number in self.packet_numbers(row)),
-        )
+        locals_ = row[: self.space.processes].tolist()
+        return tuple(map(self.decode_local, locals_)), frozenset(map(self.decode_packet, self.packet_numbers(row)))
 
     def decode_full_state(self, row: Array) -> FullState:
         """Decode a state vector of any model."""
@@ -238,9 +234,8 @@ class Decoder:
         place = sum(int(space.packets.channel[other]) == channel for other in order[:taken])
         sender, to = divmod(channel, n)
         if kind:
-            return FaultEvent(PACKET_ACTIONS[kind], to + 1, sender + 1, place), taken if PACKET_ACTIONS[
-                kind
-            ] == "lose" else None
+            fault = PACKET_ACTIONS[kind]
+            return FaultEvent(fault, to + 1, sender + 1, place), taken if fault == "lose" else None
         sent = self.decode_transit(packet).sent
         message = sent.id if sent else None
         if space.calls.model.direct and not space.bounds.duplicates:

@@ -30,10 +30,10 @@ def count_events(space: StateSpace, local_states: Array) -> EventCounts:
 
 def may_have_refused_send(space: StateSpace) -> bool:
     """Return whether any call of the model so far may have refused a send; a rendezvous needs receipts too."""
-    asked = [space.send_cache, *[space.receive_cache] * (space.calls.channel_rule == "rendezvous")]
+    caches = [space.send_cache, *[space.receive_cache] * (space.calls.channel_rule == "rendezvous")]
     if space.calls.channel_rule == "rendezvous" and space.bounds.crashes:
         return True
-    return any(np.any(answers.values[answers.keys != 0] < 0) for answers in asked)
+    return any(np.any(cache.values[cache.keys != 0] < 0) for cache in caches)
 
 
 @kernel

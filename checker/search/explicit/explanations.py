@@ -5,19 +5,13 @@ from __future__ import annotations
 from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
+from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.explanations import explain_stray_delivery
 from precede.models import Packet
+from . import local_checks
 from .call_results import CRASHED
 from .decoding import Decoder, FullState
-from .local_checks import (
-    CAUSAL_ORDER,
-    DEADLOCK,
-    INTEGRITY,
-    NEEDLESS_DELAY,
-    PACKET_MISSING,
-    STATE_MISSING,
-    STATE_REDUNDANT,
-)
+from .local_checks import PACKET_MISSING, STATE_MISSING, STATE_REDUNDANT
 from .property_monitors import MINIMALITY_PARTS
 from .tables import Array
 
@@ -28,41 +22,39 @@ def explain_violation(
     """Return the run with an explanation of the violation at its end. `before` and `after` are the state vectors around
     its last event; they are the same if a state, rather than a step, violates the property."""
     last = schedule[-1] if schedule else None
-    if bit == CAUSAL_ORDER:
+    if bit == local_checks.CAUSAL_ORDER:
         return _explain_early_delivery(schedule, decoder.decode_full_state(before), decoder.decode_full_state(after))
-    if bit == INTEGRITY:
+    if bit == local_checks.INTEGRITY:
         if stray := explain_stray_delivery(schedule, [local[1] for local in decoder.decode_full_state(after).locals]):
             return stray
         process = getattr(last, "process", None)
         text = f"process {process} delivers a message that it has delivered before"
         return Counterexample(schedule, text, process, getattr(last, "message", None))
-    if bit == NEEDLESS_DELAY:
+    if bit == local_checks.NEEDLESS_DELAY:
         process, sent = _find_needless_delay(decoder, after)
-        text = (
-            f"process {process} holds {format_message_id(sent.id)} back although every message to it that must precede "
-            f"{format_message_id(sent.id)} is delivered there"
-        )
+        held = format_message_id(sent.id)
+        text = f"process {process} holds {held} back although every message to it that must precede {held} "
+        text += "is delivered there"
         return Counterexample(schedule, text, process, sent.id)
-    if bit == DEADLOCK:
-        waiting = sorted(find_undelivered(decoder.decode_full_state(after)))
-        listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
-        text = f"nothing can happen any more, and these are not delivered: {listed}"
-        return Counterexample(schedule, text, waiting[0][0], waiting[0][1])
+    if bit == local_checks.DEADLOCK:
+        return explain_undelivered(decoder, schedule, after, "nothing can happen any more, and these are not delivered")
     if bit in MINIMALITY_PARTS.values():
         return _explain_minimality(decoder, bit, schedule, after, last)
     return Counterexample(schedule, f"{name} does not hold", getattr(last, "process", None))
 
 
+def explain_undelivered(decoder: Decoder, schedule: Schedule, last: Array, heading: str) -> Counterexample:
+    """Return the run with `heading` and a list of the copies that are undelivered in its `last` state."""
+    waiting = sorted(find_undelivered(decoder.decode_full_state(last)))
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
+    return Counterexample(schedule, f"{heading}: {listed}", *waiting[0])
+
+
 def find_undelivered(state: FullState) -> set[tuple[int, MessageId]]:
     """Return the (destination, message) pairs that are sent and undelivered, except at crashed destinations."""
-    found = set()
-    for _, past, _, _ in state.locals:
-        for sent in past.sent:
-            for d in sent.message.dests:
-                there = state.locals[d - 1]
-                if there[0] is not CRASHED and (sent.id, d) not in there[1].delivered:
-                    found.add((d, sent.id))
-    return found
+    copies = {(d, sent.id) for _, past, _, _ in state.locals for sent in past.sent for d in sent.message.dests}
+    delivered = {d: past.delivered for d, (local, past, _, _) in enumerate(state.locals, 1) if local is not CRASHED}
+    return {(d, id) for d, id in copies if d in delivered and (id, d) not in delivered[d]}
 
 
 def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullState) -> Counterexample:
@@ -125,11 +117,8 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
     for packet, sent in state.transit:
         if isinstance(packet, Packet) and sent is not None and packet.to in sent.message.dests:
             local, past, _, _ = state.locals[packet.to - 1]
-            if (
-                local is not CRASHED
-                and _is_deliverable(sent, past, packet.to)
-                and not decoder.space.calls.receive(local, packet)
-            ):
+            is_due = local is not CRASHED and _is_deliverable(sent, past, packet.to)
+            if is_due and not decoder.space.calls.receive(local, packet):
                 found.append((packet.to, sent))
     for process, (local, past, held, _) in enumerate(state.locals, 1):
         if held:
@@ -142,8 +131,3 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
 def _is_deliverable(sent: Sent, past: Past, process: int) -> bool:
     here = past.delivered_at(process)
     return sent.id not in here and sent.must_precede() & sent.past.to(process) <= here
-
-
-def format_message_id(message: MessageId) -> str:
-    """Format a message as "sender.number"."""
-    return f"{message[0]}.{message[1]}"

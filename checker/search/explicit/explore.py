@@ -26,34 +26,31 @@ from precede.checker.support.progress import Progress
 from precede.checker.support.stop_reason import INTERRUPTED, OUT_OF_MEMORY
 from precede.models import Packet, Signal
 from .breadth_first import BreadthFirstSearch
-from .decoding import Decoder, FullState, GlobalState
+from .decoding import FullState, GlobalState
 from .depth_first import DepthFirstSearch
 from .event_counts import count_events, may_have_refused_send
-from .explanations import explain_violation, find_undelivered, format_message_id
+from .explanations import explain_undelivered, explain_violation
 from .fair_cycles import find_lasso, find_livelock
 from .hash_compaction import CYCLES_NOT_SEARCHED, HashCompactionSearch
 from .local_checks import DEADLOCK
 from .process_symmetry import SymmetrySearch
-from .property_monitors import MINIMALITY_PARTS, PropertyMonitor, assign_bits
+from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .random_walks import RandomWalks
-from .search import CycleFinder, Search
+from .search import CycleFinder, Search, record_early_stop
 from .state_space import StateSpace
 from .tables import Array
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
-SEARCH_BY_STORAGE: dict[str, type[Search] | None] = {
-    "rows": None,
-    "fingerprints": HashCompactionSearch,
-    "orbits": SymmetrySearch,
-}
+SEARCH_BY_STORAGE: dict[str, type[Search]] = {"fingerprints": HashCompactionSearch, "orbits": SymmetrySearch}
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
+NO_FACTS_RESULT = PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
 
 
 def explore(
     calls: ModelCalls,
     bounds: Bounds,
-    properties: tuple[str | UserProperty, ...],
+    properties: Properties,
     *,
     search: str = "bfs",
     keep: str = "rows",
@@ -67,7 +64,7 @@ def explore(
 
     `search` is bfs (gives shortest counterexamples), dfs or random (`walks` walks, chosen by `seed`). `keep` says what
     bfs stores: rows (whole state vectors), fingerprints (64-bit hashes) or orbits (one hash for all states that differ
-    only by a permutation of processes; `checker.symmetric` says when that is allowed).
+    only by a permutation of processes; `require_symmetric_problem` says when that is allowed).
 
     Raises UsageError for options that do not apply, and ModelError or PropertyError if the model or a user's property
     fails. After a limit, Ctrl-C or lack of memory the result is incomplete and contains everything found so far.
@@ -82,20 +79,15 @@ def explore(
     with LimitMonitor(limits or Limits(), on_progress, "states") as watch:
         try:
             space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
-            decoder = Decoder(space)
-            kind = SEARCH_BY_STORAGE[keep] or SEARCHES[search]
-            run = kind(space, decoder, PropertyMonitor(decoder, checked), watch, list(bits.values()))
+            kind = SEARCHES[search] if keep == "rows" else SEARCH_BY_STORAGE[keep]
+            run = kind.over(space, watch, checked, *bits.values())
         except Aborted:
             raise ModelError(f"{calls.loaded.name}: start does not return") from None
         if isinstance(run, RandomWalks):
             run.seed, run.walks = seed, walks
-        try:
+        with record_early_stop(watch):
             run.check_initial_state()
             run.run()
-        except MemoryError:
-            watch.reason = OUT_OF_MEMORY
-        except Aborted as broken:
-            watch.record(broken)
         exhaustive = run.complete
         finders = _select_cycle_finders(run, bits) if run.complete else {}
         skipped = list(finders) if isinstance(run, HashCompactionSearch) and run.returns else []
@@ -109,18 +101,14 @@ def explore(
             watch.reason = (watch.reason or OUT_OF_MEMORY) + ", in the search for fair cycles"
         watch.finished = True
         stopped = None if run.complete else watch.reason or "every requested property is decided"
-        results = [
-            build_property_result(run, name, bits[name])
-            if name in bits
-            else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
-            for name in map(property_name, properties)
-        ]
+        names = map(property_name, properties)
+        results = [build_property_result(run, name, bits[name]) if name in bits else NO_FACTS_RESULT for name in names]
         results = [build_lasso_result(run, p.name, *lasso) if (lasso := lassos.get(p.name)) else p for p in results]
         if skipped:
             stopped = CYCLES_NOT_SEARCHED
             results = [PropertyResult(p.name, "incomplete") if p.name in skipped else p for p in results]
         event_counts = count_events(space, space.locals.reached[: int(space.locals.size[0])] != 0)
-        counted = search != "random"
+        nonvacuous = downgrade_vacuous(results, properties, event_counts, calls.model)
         return Result(
             engine="states",
             search=search,
@@ -128,13 +116,8 @@ def explore(
             bounds=bounds,
             complete=run.complete and not skipped,
             stopped=stopped,
-            properties=tuple(
-                map(
-                    run.monitor.global_monitor.qualify_result,
-                    downgrade_vacuous(results, properties, event_counts, calls.model),
-                )
-            ),
-            distinct_states=run.states if counted else None,
+            properties=tuple(map(run.monitor.global_monitor.qualify_result, nonvacuous)),
+            distinct_states=None if search == "random" else run.states,
             transitions=run.transitions,
             depth=run.depth,
             local_states=int(np.sum(run.multiplicities("locals"), dtype=np.int64)),
@@ -160,7 +143,7 @@ def iter_full_states(calls: ModelCalls, bounds: Bounds) -> Iterator[FullState]:
 
 
 def iter_transitions(calls: ModelCalls, bounds: Bounds) -> Iterator[tuple[FullState, str, FullState]]:
-    """Yield every transition once: the state before, the action's name (`Decoder.action_name`), the state after."""
+    """Yield every transition once: the state before, the action's name (`Decoder.kind`), the state after."""
     for search, row in _all_rows(calls, bounds):
         before = search.decoder.decode_full_state(row)
         for action, after in search.successors(row):
@@ -174,10 +157,8 @@ def iter_states(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = N
 
 def _all_rows(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> Iterator[tuple[Search, Array]]:
     """Yield each reachable row with its search. Raises KeyboardInterrupt if Ctrl-C stops the search."""
-    space = StateSpace(calls, bounds, scenario, judge_facts=False)
-    decoder = Decoder(space)
     with LimitMonitor(Limits(), None) as watch:
-        search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
+        search = BreadthFirstSearch.over(StateSpace(calls, bounds, scenario, judge_facts=False), watch)
         yield from ((search, row) for level in search.levels() for rows in level for row in rows)
         if watch.reason is not None:
             raise KeyboardInterrupt
@@ -208,22 +189,19 @@ def _select_cycle_finders(run: Search, bits: dict[str, int]) -> dict[str, CycleF
 
 def build_lasso_result(run: Search, name: str, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Return the violation of a liveness property by a run that goes round a fair cycle for ever."""
-    if name == "Delivery" or (name == "Agreement" and run.space.calls.program):  # `program_verdicts` replays programs
-        return replace(build_delivery_lasso_result(run, prefix, cycle), name=name)
-    schedule, space = run.replay_actions(prefix + cycle)[0], run.space
-    with space.calls.marks_apart():
-        witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
+    (schedule, _, last), space = run.replay_actions(prefix + cycle), run.space
+    if name == "Delivery" or (name == "Agreement" and space.calls.program):  # `program_confirmation` replays programs
+        heading = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered"
+        witness = replace(explain_undelivered(run.decoder, schedule, last, heading), loop=len(prefix))
+    else:
+        with space.calls.marks_apart():
+            witness = explain_lasso(Run(space.calls, space.bounds, space.scenario), name, schedule, len(prefix))
     return PropertyResult(name, "violated", witness)
 
 
 def build_delivery_lasso_result(run: Search, prefix: list[int], cycle: list[int]) -> PropertyResult:
     """Return the violation of Delivery by a run that goes round a fair cycle for ever."""
-    schedule, _, after = run.replay_actions(prefix + cycle)
-    waiting = sorted(find_undelivered(run.decoder.decode_full_state(after)))
-    listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
-    text = f"the last {len(cycle)} steps can go on for ever, fairly, and these are never delivered: {listed}"
-    witness = Counterexample(schedule, text, waiting[0][0], waiting[0][1], loop=len(prefix))
-    return PropertyResult("Delivery", "violated", witness)
+    return build_lasso_result(run, "Delivery", prefix, cycle)
 
 
 def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
@@ -231,9 +209,7 @@ def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
     schedule, before, after = run.trace_to(run.violations[bit])
     item, calls = run.monitor.by_name.get(name, name), run.space.calls
     has_words = isinstance(item, UserProperty) and item.words is not None
-    if (
-        has_words or item in GLOBAL_PROPERTIES
-    ) and not calls.program:  # `program_verdicts` explains the runs of programs
+    if (has_words or item in GLOBAL_PROPERTIES) and not calls.program:  # `program_confirmation` explains programs
         with calls.marks_apart():
             scenario = run.space.scenario if item == "SendProgress" else None
             return replay_and_explain(Run(calls, run.space.bounds, scenario), item, schedule)
@@ -244,9 +220,9 @@ def _count_minimality_violations(run: Search) -> dict[str, int | None]:
     """Count the reached local states and packets that lack required information or hold redundant information."""
     counts: dict[str, int | None] = {}
     for part, bit in MINIMALITY_PARTS.items():
-        bundle = "locals" if part.endswith("states") else "packets"
-        weights = run.multiplicities(bundle)
-        wrong = weights[(getattr(run.space, bundle).flags[: len(weights)] & bit) != 0]
+        table = "locals" if part.endswith("states") else "packets"
+        multiplicities = run.multiplicities(table)
+        wrong = multiplicities[(getattr(run.space, table).flags[: len(multiplicities)] & bit) != 0]
         counts[part] = int(np.sum(wrong, dtype=np.int64)) if run.complete else None
     return counts
 
@@ -271,16 +247,11 @@ def collect_packets(
     with LimitMonitor(limits, on_progress) as watch:
         try:
             space = StateSpace(calls, bounds, None, judge_facts=False)
-            decoder = Decoder(space)
-            search = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, [])
+            search = BreadthFirstSearch.over(space, watch)
         except Aborted:
             raise ModelError(f"{calls.loaded.name}: start does not return") from None
-        try:
+        with record_early_stop(watch):
             search.run()
-        except MemoryError:
-            watch.reason = OUT_OF_MEMORY
-        except Aborted as broken:
-            watch.record(broken)
         watch.finished = True
         packets = space.packets
         reached = np.flatnonzero(packets.reached[: packets.size[0]])

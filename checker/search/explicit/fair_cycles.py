@@ -114,25 +114,29 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     inner = edges.target >= 0
     if not inner.any():
         return None
-    from scipy.sparse import coo_array  # few searches need it, and it takes longer to import than the engine
-    from scipy.sparse.csgraph import connected_components
-
     is_node = np.zeros(2 * max(int(half.size[0]) for half in halves), bool)
     is_node[edges.source] = is_node[edges.target[inner]] = True
     nodes, node_of = np.flatnonzero(is_node), np.cumsum(is_node, dtype=np.int32) - 1
     sources, targets = node_of[edges.source], node_of[edges.target[inner]]
-    graph = coo_array((np.ones(len(targets), np.int8), (sources[inner], targets)), shape=(len(nodes), len(nodes)))
-    _, component = connected_components(graph, connection="strong")
+    _, component = _find_strong_components(len(nodes), sources[inner], targets)
     inside = np.zeros(len(edges.source), bool)
     inside[inner] = component[sources[inner]] == component[targets]
     representative = nodes[np.unique(component, return_index=True)[1]]
     for chosen in _find_fair_components(component, sources, inside, edges.duty):
         number = representative[chosen]
-        if bit is None or len(
-            search.monitor.global_monitor.find_violations(bit, halves[number & 1].row[number >> 1][None])
-        ):
+        row = halves[number & 1].row[number >> 1]
+        if bit is None or len(search.monitor.global_monitor.find_violations(bit, row[None])):
             return find_fair_cycle(nodes, component == chosen, sources, inner, targets, inside, edges)
     return None
+
+
+def _find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple[int, Array]:
+    """Return the number of strongly connected components of a graph, and the component of each node."""
+    from scipy.sparse import coo_array, csgraph  # few searches need it, and it takes longer to import than the engine
+
+    graph = coo_array((np.ones(len(sources), bool), (sources, targets)), shape=(nodes, nodes))
+    count, component = csgraph.connected_components(graph, connection="strong")
+    return count, component
 
 
 def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edges:
@@ -144,16 +148,13 @@ def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edg
     for begin in range(0, total, block):
         batch = new_edges(block * search.max_successors)
         search.reset_buffers(worker, 1)
-        add_edges(
-            halves[0], halves[1], split, begin, min(begin + block, total), batch, *search.kernel_arguments(worker)
-        )
+        add_edges(*halves, split, begin, min(begin + block, total), batch, *search.kernel_arguments(worker))
         size = int(batch.size[0])
         append(edges, *(column[:size] for column in batch[:-1]))
         for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():
             for packet in search.held_by_scenario(halves[number & 1].row[number >> 1]):  # enabled, and never taken
                 append(edges, *np.array([[number], [-1], [-1], [packet]]))
-        if search.watch.must_stop(search.states, search.transitions, 0, search.depth):
-            raise Aborted
+        _check_limits(search)
     size = int(edges.size[0])
     source, target, action, duty = (column[:size] for column in edges[:-1])
     return Edges(source, target, action, duty, edges.size)
@@ -193,11 +194,10 @@ def find_fair_cycle(
     target_of[inner] = targets
     enabled: dict[int, set[int]] = {}
     for edge in np.flatnonzero(chosen[sources]).tolist():
-        enabled.setdefault(int(sources[edge]), set()).add(int(edges.duty[edge]))
+        source, duty = int(sources[edge]), int(edges.duty[edge])
+        enabled.setdefault(source, set()).add(duty)
         if inside[edge]:
-            graph.add_edge(
-                int(sources[edge]), int(target_of[edge]), action=int(edges.action[edge]), duty=int(edges.duty[edge])
-            )
+            graph.add_edge(source, int(target_of[edge]), action=int(edges.action[edge]), duty=duty)
     start = min(graph.nodes)
     best: list[tuple[int, int, int]] | None = None
     for _, first, key in sorted(graph.out_edges(start, keys=True)):
@@ -235,11 +235,7 @@ def find_livelock(search: Search, halves: list[StateStore], split: bool) -> Lass
     sources, targets = edges.source[inner], edges.target[inner]
     if not len(sources):
         return None
-    from scipy.sparse import coo_array  # slow to import, and seldom needed
-    from scipy.sparse.csgraph import connected_components
-
-    graph = coo_array((np.ones(len(sources), bool), (sources, targets)), shape=(len(rows), len(rows)))
-    count, component = connected_components(graph, connection="strong")
+    count, component = _find_strong_components(len(rows), sources, targets)
     inside = inner & (component[edges.source] == component[edges.target])
     always_refused = np.full((count, refused.shape[1]), 255, np.uint8)
     np.bitwise_and.at(always_refused, component, refused)

@@ -19,20 +19,14 @@ import numpy as np
 
 from precede.checker.core.result import Schedule
 from precede.checker.support.errors import EnvironmentProblem
-from .fingerprints import (
-    count_pairs,
-    insert_new_states,
-    merge_sets,
-    new_fingerprint_set,
-    new_state_buffer,
-    omission_probability,
-    reserve_set,
-)
-from .search import Search, ThreadBuffers, ViolationSite, pad_states
+from . import fingerprints
+from .fingerprints import count_pairs, insert_new_states, merge_sets, new_fingerprint_set, reserve_set
+from .search import Search, ThreadBuffers, ThreadPair, ViolationSite, pad_states
 from .successors import expand_states
 from .symmetry_hashes import fingerprint_states
 from .tables import Array
-from .thread_pair import ThreadPair
+
+CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
 
 
 class FileSegment(NamedTuple):
@@ -89,13 +83,8 @@ class RowFile:
 
 
 def _disk_error(error: OSError) -> EnvironmentProblem:
-    where = tempfile.gettempdir()
-    return EnvironmentProblem(
-        f"{where}: {error.strerror}; the search keeps states in this folder (set TMPDIR to use another one)"
-    )
-
-
-CYCLES_NOT_SEARCHED = "there may be cycles, and they are not looked for where only fingerprints are kept"
+    hint = "the search keeps states in this folder (set TMPDIR to use another one)"
+    return EnvironmentProblem(f"{tempfile.gettempdir()}: {error.strerror}; {hint}")
 
 
 class HashCompactionSearch(Search):
@@ -141,19 +130,19 @@ class HashCompactionSearch(Search):
             self.pairs += count_pairs(sum(int(seen.size[0]) for seen in self.seen))
         else:
             self.earlier = [merge_sets(old, seen) for old, seen in zip(self.earlier, self.seen, strict=True)]
-        self.seen = []
+        self.seen = []  # free the old sets first
         self.seen = [new_fingerprint_set(expected // 2), new_fingerprint_set(expected // 2)]
 
     def _insert_initial_state(self) -> None:
         hashes, orbits = np.zeros(1, np.uint64), np.zeros(1, np.int64)
-        self.name(self.initial[None], 1, hashes, orbits)
+        self.fingerprint(self.initial[None], 1, hashes, orbits)
         half = int(hashes[0] >> np.uint64(63))
         self.seen[half].names[hashes[0] & np.uint64(len(self.seen[half].names) - 1)] = hashes[0]
         self.seen[half].size[0] = 1
         self.next_level[half].append(np.concatenate([[1], self.initial])[None].astype(np.int32))
         self.origins[half].append(np.full((1, 2), -1, np.int32))
 
-    def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
+    def fingerprint(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
         """Write each state's fingerprint into `hashes`, and the number of states that it represents into `orbits`."""
         fingerprint_states(rows, count, self.space.system.head, hashes, orbits)
 
@@ -165,7 +154,7 @@ class HashCompactionSearch(Search):
     def omission(self) -> float:
         """An upper bound on the probability that a fingerprint collision hid a state."""
         pairs = self.pairs if self.space.graded else count_pairs(self.stored)
-        return omission_probability(pairs + self.count_object_pairs())
+        return fingerprints.omission_probability(pairs + self.count_object_pairs())
 
     def _expand_level(self) -> bool:
         """Fill the next level; return False if the search was stopped."""
@@ -218,7 +207,7 @@ class HashCompactionSearch(Search):
             part, successors = parts[index], self.workers[index].successors
             expand_states(even, odd, part, 0, len(part), *self.kernel_arguments(self.workers[index]))
             orbits[index] = np.zeros(int(successors.size[0]), np.int64)
-            self.name(successors.row, int(successors.size[0]), successors.hash, orbits[index])
+            self.fingerprint(successors.row, int(successors.size[0]), successors.hash, orbits[index])
 
         self.threads.run_both(expand, len(numbers))
         for worker in self.workers:
@@ -226,16 +215,15 @@ class HashCompactionSearch(Search):
             self.collect_violations(worker.found, lambda _: self.depth)
         self.transitions += sum(map(self._count_transitions, self.workers))
         most = sum(len(sizes) for sizes in orbits)
-        fresh = [new_state_buffer(most, len(self.initial)) for _ in self.next_level]
+        fresh = [fingerprints.new_state_buffer(most, len(self.initial)) for _ in self.next_level]
         self.seen = [reserve_set(seen, most) for seen in self.seen]
 
-        def enter(half: int) -> None:
+        def insert(half: int) -> None:
+            earlier, seen = self.earlier[half], self.seen[half]
             for worker, sizes in zip(self.workers, orbits, strict=True):
-                insert_new_states(
-                    self.earlier[half], self.seen[half], half, worker.successors, sizes, self.offsets, fresh[half]
-                )
+                insert_new_states(earlier, seen, half, worker.successors, sizes, self.offsets, fresh[half])
 
-        self.threads.run_both(enter, len(numbers))
+        self.threads.run_both(insert, len(numbers))
         for half, found in enumerate(fresh):
             size = int(found.size[0])
             self.next_level[half].append(found.row[:size])

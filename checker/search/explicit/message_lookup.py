@@ -1,4 +1,4 @@
-"""Kernels that resolve a message returned by the model to its send event; `run.local` applies the same rule."""
+"""Kernels that resolve a message returned by the model to its send event; `core.semantics` has the same rule."""
 
 # mypy: disable-error-code="no-untyped-def, assignment"
 

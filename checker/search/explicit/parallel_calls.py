@@ -103,8 +103,8 @@ class ParallelCaller:
         This process runs `meanwhile` before it takes its share. Model calls within `meanwhile` are not shared.
         """
         model, call = self._model, self._functions[kind]
-        helper = self._get_worker(len(requests), interrupted)
-        if helper is None:
+        worker = self._get_worker(len(requests), interrupted)
+        if worker is None:
             meanwhile()
             return call_sequentially(model, call, requests, interrupted)
         model.flush()
@@ -113,12 +113,12 @@ class ParallelCaller:
         reply: WorkerReply | None = None
         self._in_batch = True
         try:
-            helper.begin(CallBatch(kind, requests, model.interned_since(helper.synced)))
-            helper.synced = base
+            worker.begin(CallBatch(kind, requests, model.interned_since(worker.synced)))
+            worker.synced = base
             meanwhile()
-            mine = self._call_own_share(helper.block_queue, call, requests, interrupted)
+            mine = self._call_own_share(worker.block_queue, call, requests, interrupted)
             if mine is not None:
-                reply = helper.end()
+                reply = worker.end()
         finally:
             self._in_batch = False
             if reply is None:
@@ -180,7 +180,7 @@ class WorkerProcess:
         if not process:
             os.close(writer)
             os.close(reader)
-            _serve(model, functions, interrupted, batch_pipe, reply_pipe, self.block_queue)
+            _serve(model, functions, interrupted, [batch_pipe, reply_pipe], self.block_queue)
         os.close(batch_pipe)
         os.close(reply_pipe)
         self._to_worker = os.fdopen(writer, "wb")
@@ -214,22 +214,17 @@ def _kill_worker(owner: int, process: int, *pipes: BinaryIO) -> None:
 
 
 def _serve(
-    model: ResultStore,
-    functions: Sequence[ModelCall],
-    interrupted: Interrupted,
-    batch_pipe: int,
-    reply_pipe: int,
-    queue: BlockQueue,
+    model: ResultStore, functions: Sequence[ModelCall], interrupted: Interrupted, pipes: list[int], queue: BlockQueue
 ) -> None:
-    """Process batches until the main process closes the pipe or a call fails. Never returns."""
+    """Read batches from the first pipe and reply on the second, until it closes or a call fails. Never returns."""
     try:
         gc.disable()  # a collection would copy all memory
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # the main process stops the worker
         model.check_facts = False
         known = model.sizes
-        with os.fdopen(batch_pipe, "rb") as incoming, os.fdopen(reply_pipe, "wb") as writer:
+        with os.fdopen(pipes[0], "rb") as reader, os.fdopen(pipes[1], "wb") as writer:
             while True:
-                batch: CallBatch = pickle.load(incoming)
+                batch: CallBatch = pickle.load(reader)
                 model.replace_since(known, batch.new)
                 known = model.sizes
                 model.calls.forget_marks()
@@ -260,13 +255,11 @@ def slice_block(block: int, requests: Array) -> Array:
     return requests[block * BLOCK_SIZE : (block + 1) * BLOCK_SIZE]
 
 
-def call_sequentially(
-    model: ResultStore, call: ModelCall, requests: Array, interrupted: Interrupted
-) -> list[int] | None:
+def call_sequentially(model: ResultStore, call: ModelCall, requests: Array, stop: Interrupted) -> list[int] | None:
     """Make the calls in this process; return the index of each result, or None if interrupted."""
     values = []
     for request in requests.tolist():
-        if interrupted():
+        if stop():
             return None
         values.append(model.store(call(*request)))
     return values

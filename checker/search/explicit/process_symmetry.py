@@ -13,42 +13,39 @@ Each stored state was really reached from a stored parent, so a counterexample n
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from itertools import permutations
 from math import factorial
 from typing import Any
 
 import numpy as np
 
+from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor, Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.properties import UserProperty, require_local
+from precede.checker.core.scenario import Scenario
 from precede.checker.support.errors import UsageError
+from precede.models import Model
+from . import symmetry_hashes
 from .breadth_first import BreadthFirstSearch
 from .enabled_actions import MissingSteps
 from .fingerprints import count_pairs
 from .hash_compaction import HashCompactionSearch
 from .random_walks import RandomWalks
+from .search import Search
 from .state_space import StateSpace
-from .symmetry_hashes import (
-    PACKET_AND_PAST,
-    SEMANTIC,
-    STATE_AND_PAST,
-    ObjectHashes,
-    Permutations,
-    find_asymmetry,
-    fingerprint_orbits,
-    hash_object_orbits,
-    hash_objects,
-    new_call_outcomes,
-)
+from .symmetry_hashes import PACKET_AND_PAST, SEMANTIC, STATE_AND_PAST, ObjectHashes, Permutations, find_asymmetry
 from .tables import Array
 
+MAX_PROCESSES = 5
+"""The maximum number of processes for which all permutations are tried."""
 UNREDUCED_STATES = 5_000
 """Levels are explored in full until they contain more than this many states."""
-
 SAMPLE_WALKS = 300
 """The number of random walks through the unreduced states after the search."""
 
-NOT_APPLICABLE = "--symmetry does not apply"
+SYMMETRY_OPTION = "--symmetry"
+NOT_APPLICABLE = f"{SYMMETRY_OPTION} does not apply"
 NUMBERS_MATTER = "process numbers matter to the model"
 REASONS = {
     SEMANTIC: "the order of messages is semantic",
@@ -57,25 +54,68 @@ REASONS = {
 }
 
 
-class UnreducedSearch(BreadthFirstSearch):
-    """Explores all states of the first levels, to test the model's symmetry."""
+def require_symmetric_problem(
+    calls: ModelCalls, bounds: Bounds, properties: tuple[str | UserProperty, ...], scenario: Scenario | None = None
+) -> None:
+    """Raise UsageError if the problem distinguishes processes, or if causal pasts do not identify states.
 
-    check_symmetry: Callable[[MissingSteps], bool]
+    The search itself tests whether the model treats processes alike. A model whose TLA+ specification declares that it
+    uses process numbers is refused here.
+    """
+    model, model_class = calls.model, type(calls.model)
+    require_local(properties, SYMMETRY_OPTION)
+    if scenario is not None:
+        raise UsageError("--symmetry and --scenario exclude each other: a scenario tells processes apart")
+    if bounds.processes > MAX_PROCESSES:
+        raise UsageError(f"--symmetry: {bounds.processes} processes have too many renamings; at most {MAX_PROCESSES}")
+    if bounds.dests == "groups":
+        raise UsageError("--symmetry: groups tell processes apart")
+    if any(bounds.faults):
+        raise UsageError("--symmetry does not apply with faults: causal pasts then do not identify states")
+    has_own_steps = model_class.internal is not Model.internal or model_class.joint is not Model.joint
+    if model.semantic or not model.direct or has_own_steps:
+        raise UsageError(
+            f"--symmetry does not apply to {calls.loaded.name}: it supports only direct models with causal "
+            "order, whose states are identified by their causal pasts"
+        )
+    for item in properties:
+        if isinstance(item, UserProperty):
+            raise UsageError(f"--symmetry: {item.name} is a property in Python, which may tell processes apart")
+    for name in model.parameters():
+        value = getattr(model, name)
+        if not isinstance(value, int) and value:
+            raise UsageError(f"--symmetry: {name} tells processes apart")
+    from precede.checker.core.tla_specs import SPEC_MODULES, require_symmetry
+
+    loaded = calls.loaded
+    if loaded.name in SPEC_MODULES:
+        require_symmetry(loaded.name, loaded.readings, bounds, loaded.settings)
+
+
+class SymmetryTest(Search):
+    """A search without reduction that tests the model's symmetry for the search `reduced`, and stops with it.
+
+    It reports no progress, and its states do not count against the limit on states.
+    """
+
+    def __init__(self, reduced: SymmetrySearch) -> None:
+        super().__init__(reduced.space, reduced.decoder, reduced.monitor, LimitMonitor(Limits(), None), [])
+        self.watch.is_interrupted = reduced.watch.is_interrupted  # type: ignore[method-assign]
+        self.reduced = reduced
 
     def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps and check their symmetry; return False if interrupted."""
-        return super().compute_missing(missing) and self.check_symmetry(missing)
+        return super().compute_missing(missing) and self.reduced.check_symmetry(missing)
 
 
-class UnreducedWalks(RandomWalks):
-    """Takes random walks through the unreduced states, to test the model's symmetry."""
+class UnreducedSearch(SymmetryTest, BreadthFirstSearch):
+    """Explores all states of the first levels."""
+
+
+class UnreducedWalks(SymmetryTest, RandomWalks):
+    """Takes random walks through the unreduced states."""
 
     walks = SAMPLE_WALKS
-    check_symmetry: Callable[[MissingSteps], bool]
-
-    def compute_missing(self, missing: MissingSteps) -> bool:
-        """Compute the missing local steps and check their symmetry; return False if interrupted."""
-        return super().compute_missing(missing) and self.check_symmetry(missing)
 
 
 class SymmetrySearch(HashCompactionSearch):
@@ -85,7 +125,7 @@ class SymmetrySearch(HashCompactionSearch):
         super().__init__(*arguments)
         self.object_hashes = new_object_hashes(self.space)
         self.permutations = build_permutations(self.space)
-        self.outcomes = new_call_outcomes()
+        self.outcomes = symmetry_hashes.new_call_outcomes()
         self._hash_new_objects()
 
     def run(self) -> None:
@@ -93,18 +133,17 @@ class SymmetrySearch(HashCompactionSearch):
         if len(set(self.space.locals.flags[self.initial[: self.space.processes]].tolist())) > 1:
             raise UsageError(f"{NOT_APPLICABLE}: {NUMBERS_MATTER}, whose initial states assert different facts")
         self._check_first_levels()
-        super().run()
+        if self.watch.reason is None:
+            super().run()
         if self.complete:
-            self.complete = False
-            self._sample_unreduced()
-            self.complete = True
+            self.complete = False  # also if the walks are aborted
+            UnreducedWalks(self).run()
+            self.complete = self.watch.reason is None
 
-    def name(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
+    def fingerprint(self, rows: Array, count: int, hashes: Array, orbits: Array) -> None:
         """Write the fingerprints of the states' orbits into `hashes`, and the orbits' sizes into `orbits`."""
-        images = np.zeros(self.object_hashes.past.shape[1], np.uint64)
-        fingerprint_orbits(
-            rows, count, self.space.processes, self.space.locals, self.object_hashes, images, hashes, orbits
-        )
+        space, hashed, images = self.space, self.object_hashes, np.zeros(len(self.permutations.process), np.uint64)
+        symmetry_hashes.fingerprint_orbits(rows, count, space.processes, space.locals, hashed, images, hashes, orbits)
 
     def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps and check their symmetry; return False if interrupted."""
@@ -135,11 +174,11 @@ class SymmetrySearch(HashCompactionSearch):
     def multiplicities(self, table: str) -> Array:
         """Return for each local state or packet the size of its orbit if it is the first reached member, else 0."""
         self._hash_new_objects()
-        objects = getattr(self.space, table)
+        objects, hashed = getattr(self.space, table), self.object_hashes
         size = int(objects.size[0])
-        names = self.object_hashes.packet[:size] if table == "packets" else self.object_hashes.past[objects.past[:size]]
+        images = hashed.packet[:size] if table == "packets" else hashed.past[objects.past[:size]]
         hashes, orbits = np.zeros(size, np.uint64), np.zeros(size, np.int64)
-        hash_object_orbits(names, hashes, orbits)
+        symmetry_hashes.hash_object_orbits(images, hashes, orbits)
         reached = np.flatnonzero(objects.reached[:size])
         first = reached[np.unique(hashes[reached], return_index=True)[1]]
         found = np.zeros(size, np.int64)
@@ -147,35 +186,26 @@ class SymmetrySearch(HashCompactionSearch):
         return found
 
     def _hash_new_objects(self) -> None:
-        space, names = self.space, self.object_hashes
+        space, hashed = self.space, self.object_hashes
         for array, needed in (
-            (names.past, space.pasts.size), (names.model, space.pasts.size), (names.event, space.sends.size),
-            (names.copies, space.sends.size), (names.packet, space.packets.size),
+            (hashed.past, space.pasts.size), (hashed.model, space.pasts.size), (hashed.event, space.sends.size),
+            (hashed.copies, space.sends.size), (hashed.packet, space.packets.size),
         ):  # fmt: skip
             if len(array) < needed[0]:
                 array.resize((max(int(needed[0]), len(array) + len(array) // 2), *array.shape[1:]), refcheck=False)
-        hash_objects(space.per_process, self.permutations, space.pasts, space.sends, space.locals, space.packets, names)
-        if names.error[0]:
-            raise UsageError(f"{NOT_APPLICABLE}: {REASONS[int(names.error[0])]}")
-
-    def _sample_unreduced(self) -> None:
-        """Take random walks without reduction. Raises UsageError if a permuted call gives a different result."""
-        walks = UnreducedWalks(self.space, self.decoder, self.monitor, self._new_limit_monitor(), [])
-        walks.check_symmetry = self.check_symmetry
-        walks.run()
-
-    def _new_limit_monitor(self) -> LimitMonitor:
-        return LimitMonitor(Limits(seconds=self.watch.limits.seconds), None)
+        tables = space.pasts, space.sends, space.locals, space.packets
+        symmetry_hashes.hash_objects(space.per_process, self.permutations, *tables, hashed)
+        if hashed.error[0]:
+            raise UsageError(f"{NOT_APPLICABLE}: {REASONS[int(hashed.error[0])]}")
 
     def _check_first_levels(self) -> None:
         """Raise UsageError unless each of the first levels is closed under permutation."""
-        search = UnreducedSearch(self.space, self.decoder, self.monitor, self._new_limit_monitor(), [])
-        search.check_symmetry = self.check_symmetry
+        search = UnreducedSearch(self)
         for level in search.levels():
             rows = np.concatenate(level)
             self._hash_new_objects()
             hashes, orbits = np.zeros(len(rows), np.uint64), np.zeros(len(rows), np.int64)
-            self.name(rows, len(rows), hashes, orbits)
+            self.fingerprint(rows, len(rows), hashes, orbits)
             first = np.unique(hashes, return_index=True)[1]
             if orbits[first].sum() != len(rows):
                 since = f"since a state at depth {search.depth} is reachable and one of its renamings is not"

@@ -24,26 +24,40 @@ from precede.checker.core.result import PropertyResult
 from precede.checker.core.semantics.violations import common_messages, find_disagreement, find_inversion
 from precede.checker.support.errors import UsageError
 from precede.models import Message
+from . import local_checks
 from .decoding import Decoder
 from .enabled_actions import MissingSteps
-from .local_checks import (
-    CAUSAL_ORDER,
-    DEADLOCK,
-    FIRST_USER_BIT,
-    INTEGRITY,
-    NEEDLESS_DELAY,
-    PACKET_MISSING,
-    PACKET_REDUNDANT,
-    STATE_MISSING,
-    STATE_REDUNDANT,
-)
+from .local_checks import FIRST_USER_BIT, PACKET_MISSING, PACKET_REDUNDANT, STATE_MISSING, STATE_REDUNDANT
 from .tables import CRASHED_ID, Array, find_slot, pair_key
+
+Properties = tuple[str | UserProperty, ...]
+LazyValues = dict[str, Callable[[], Any]]
+"""For each parameter that a property may have, a function that decodes its value."""
+Arguments = tuple[LazyValues, dict[str, Any]]
 
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
 NO_PAIR_NOTE = "nothing was judged: no two processes ever delivered the same two messages"
 ONE_SENDER_NOTE = (
     "only messages of the same sender were compared, since no two processes shared messages of two senders"
 )
+
+
+MINIMALITY_PARTS = {
+    "missing in states": STATE_MISSING,
+    "redundant in states": STATE_REDUNDANT,
+    "missing in packets": PACKET_MISSING,
+    "redundant in packets": PACKET_REDUNDANT,
+}
+MAX_PYTHON_PROPERTIES = 23
+"""The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
+
+BUILT_IN_BITS = {
+    "CausalOrder": local_checks.CAUSAL_ORDER,
+    "Delivery": local_checks.DEADLOCK,
+    "Integrity": local_checks.INTEGRITY,
+    "NoNeedlessDelay": local_checks.NEEDLESS_DELAY,
+    "Minimality": STATE_MISSING | STATE_REDUNDANT | PACKET_MISSING | PACKET_REDUNDANT,
+}
 
 
 class GlobalMonitor:
@@ -53,7 +67,7 @@ class GlobalMonitor:
     state that would violate the property if a run stayed there.
     """
 
-    def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...], bits: dict[str, int]) -> None:
+    def __init__(self, decoder: Decoder, properties: Properties, bits: dict[str, int]) -> None:
         self.decoder, self.space = decoder, decoder.space
         self.items = {bits[property_name(item)]: item for item in properties if is_global(item)}
         self.pending: set[int] = set()
@@ -64,23 +78,21 @@ class GlobalMonitor:
 
     def find_violations(self, bit: int, rows: Array) -> Array:
         """Return the indices of the `rows` that violate the property of `bit` (Agreement: if they are quiescent)."""
-        item, answers = self.items[bit], self._cache[bit]
+        item, results = self.items[bit], self._cache[bit]
         locals_ = rows[:, : self.space.processes]
         keys = np.ascontiguousarray(np.hstack(self._cache_key_columns(item, locals_)), np.int32)
         packed = keys.view(f"V{keys.shape[1] * keys.itemsize}").ravel()
         distinct, places, inverse = np.unique(packed, return_index=True, return_inverse=True)
         wrong = []
         for key, place in zip(distinct.tolist(), places.tolist(), strict=True):
-            if key not in answers:
-                answers[key] = self._is_violated(item, locals_[place].tolist())
-            wrong.append(answers[key])
+            if key not in results:
+                results[key] = self._is_violated(item, locals_[place].tolist())
+            wrong.append(results[key])
         return np.flatnonzero(np.array(wrong, bool)[inverse])
 
     def qualify_result(self, result: PropertyResult) -> PropertyResult:
         """Weaken `holds` for TotalOrder to `incomplete`, or add a note, if the bound left little to compare."""
-        if result.verdict != "holds":
-            return result
-        if result.name != "TotalOrder" or self._max_senders > 1:
+        if result.verdict != "holds" or result.name != "TotalOrder" or self._max_senders > 1:
             return result
         if not self._max_senders:
             return replace(result, verdict="incomplete", note=NO_PAIR_NOTE, empty=True)
@@ -95,16 +107,14 @@ class GlobalMonitor:
         needs = {"deliveries"} if isinstance(item, str) else item.needs
         columns = [models] if "states" in needs else []
         columns += [pasts] if "pasts" in needs else []
-        return (
-            [*columns, self._sequence_numbers()[self.space.pasts.timeline[pasts]]] if "deliveries" in needs else columns
-        )
+        columns += [self._sequence_numbers()[self.space.pasts.timeline[pasts]]] if "deliveries" in needs else []
+        return columns
 
     def _sequence_numbers(self) -> Array:
         """Return, for each timeline, the number of its sequence of deliveries."""
         timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
-        if new := [
-            self._sequences.setdefault(self.decoder.delivery_sequence(t), len(self._sequences)) for t in timelines
-        ]:
+        new = [self._sequences.setdefault(self.decoder.delivery_sequence(t), len(self._sequences)) for t in timelines]
+        if new:
             self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])
         return self._sequence_of
 
@@ -114,7 +124,7 @@ class GlobalMonitor:
         if item == "Agreement":
             down = [p for p, model in enumerate(models, 1) if model == CRASHED_ID]
             return find_disagreement([decoder.delivered_set(past) for past in pasts], down) is not None
-        values: dict[str, Callable[[], Any]] = {
+        values: LazyValues = {
             "model": lambda: space.calls.model,
             "states": lambda: tuple(None if model == CRASHED_ID else space.model.states[model] for model in models),
             "pasts": lambda: tuple(map(decoder.decode_past, pasts)),
@@ -129,37 +139,13 @@ class GlobalMonitor:
         return find_inversion(deliveries) is not None
 
 
-MINIMALITY_PARTS = {
-    "missing in states": STATE_MISSING,
-    "redundant in states": STATE_REDUNDANT,
-    "missing in packets": PACKET_MISSING,
-    "redundant in packets": PACKET_REDUNDANT,
-}
-MAX_PYTHON_PROPERTIES = 23
-"""The most Python properties in one search: one for each bit of `flags` from `FIRST_USER_BIT` upwards."""
-
-BUILT_IN_BITS = {
-    "CausalOrder": CAUSAL_ORDER,
-    "Delivery": DEADLOCK,
-    "Integrity": INTEGRITY,
-    "NoNeedlessDelay": NEEDLESS_DELAY,
-    "Minimality": STATE_MISSING | STATE_REDUNDANT | PACKET_MISSING | PACKET_REDUNDANT,
-}
-
-
-def assign_bits(properties: tuple[str | UserProperty, ...]) -> dict[str, int]:
+def assign_bits(properties: Properties) -> dict[str, int]:
     """Map each property's name to its violation bits. Raises UsageError for too many Python properties."""
-    if sum(isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES for item in properties) > MAX_PYTHON_PROPERTIES:
+    in_python = [item for item in properties if isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES]
+    if len(in_python) > MAX_PYTHON_PROPERTIES:
         raise UsageError(f"--property: at most {MAX_PYTHON_PROPERTIES} properties of your own in one search")
-    bits = {}
-    own = 0
-    for item in properties:
-        if isinstance(item, UserProperty) or item in GLOBAL_PROPERTIES:
-            bits[property_name(item)] = FIRST_USER_BIT << own
-            own += 1
-        else:
-            bits[item] = BUILT_IN_BITS[item]
-    return bits
+    bits = BUILT_IN_BITS | {property_name(item): FIRST_USER_BIT << index for index, item in enumerate(in_python)}
+    return {name: bits[name] for name in map(property_name, properties)}
 
 
 class CachedProperty(NamedTuple):
@@ -174,21 +160,15 @@ class CachedProperty(NamedTuple):
 class PropertyMonitor:
     """Evaluates a user's properties on new local states, packets and steps, once for each distinct argument list."""
 
-    def __init__(self, decoder: Decoder, properties: tuple[str | UserProperty, ...]) -> None:
+    def __init__(self, decoder: Decoder, properties: Properties) -> None:
         self.decoder = decoder
         self.space = decoder.space
         bits = assign_bits(properties)
-        own = [p for p in properties if isinstance(p, UserProperty)]
-        self.by_kind = {
-            kind: [
-                CachedProperty(
-                    p, bits[p.name], itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs)), {}
-                )
-                for p in own
-                if p.kind == kind
-            ]
-            for kind in ("state", "packet", "step")
-        }
+        self.by_kind: dict[str, list[CachedProperty]] = {"state": [], "packet": [], "step": []}
+        for p in properties:
+            if isinstance(p, UserProperty) and p.kind in self.by_kind:
+                key_of = itemgetter(*sorted(p.needs | {"past"} if p.for_each_past else p.needs))
+                self.by_kind[p.kind].append(CachedProperty(p, bits[p.name], key_of, {}))
         self.active = any(self.by_kind.values())
         self.by_name = {property_name(item): item for item in properties}
         self.global_monitor = GlobalMonitor(decoder, properties, bits)
@@ -198,14 +178,14 @@ class PropertyMonitor:
         self._packets = 1
         self._joint_steps = 0
 
-    def _evaluate(self, kind: str, values: dict[str, Callable[[], Any]], key: dict[str, Any]) -> int:
+    def _evaluate(self, kind: str, values: LazyValues, key: dict[str, Any]) -> int:
         """Return the bits of the violated properties of one kind; `key` has a number for each of the `values`."""
         bits = 0
-        for item, bit, key_of, answers in self.by_kind[kind]:
-            asked = key_of(key)
-            violates = answers.get(asked)
+        for item, bit, key_of, results in self.by_kind[kind]:
+            cache_key = key_of(key)
+            violates = results.get(cache_key)
             if violates is None:
-                violates = answers[asked] = not item.judge(**{name: values[name]() for name in item.needs})
+                violates = results[cache_key] = not item.judge(**{name: values[name]() for name in item.needs})
             if violates:
                 bits |= bit
         return bits
@@ -228,9 +208,8 @@ class PropertyMonitor:
         known = self.space.known_steps
         for local, packet in missing.pairs[: missing.pair_count[0]].tolist():
             self._check_step(local, packet, int(known.values[find_slot(known.keys, pair_key(local, packet))]))
-        self.check_sends_and_internals(
-            missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
-        )
+        senders, others = missing.locals[: missing.local_count[0]], missing.others[: missing.other_count[0]]
+        self.check_sends_and_internals(senders, others)
         joint = self.space.joint_steps
         new, self._joint_steps = slice(self._joint_steps, int(joint.size[0])), int(joint.size[0])
         for after in joint.next[new].T:
@@ -246,11 +225,10 @@ class PropertyMonitor:
                 space.steps.flags[fault] |= space.locals.flags[space.steps.next[fault]]
         for local in senders.tolist():
             process = int(space.pasts.owner[space.locals.past[local]])
+            number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
             for choice, dests in enumerate(space.choices[process].tolist()):
                 if dests >= 0:
-                    message = Message(
-                        process + 1, int(space.locals.sent[local] - space.locals.earlier[local]) + 1, space.sets[dests]
-                    )
+                    message = Message(process + 1, number, space.sets[dests])
                     self._check_step(local, message, int(space.send_steps.items[space.locals.sends[local] + choice]))
 
     def check_receipts(self, pairs: Array, results: Array) -> None:
@@ -273,11 +251,11 @@ class PropertyMonitor:
             space.steps.flags[step] |= flags
             step = int(space.steps.alternative[step])
 
-    def _state_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+    def _state_arguments(self, number: int) -> Arguments:
         locals_, pasts = self.space.locals, self.space.pasts
         model, past = int(locals_.model[number]), int(locals_.past[number])
         process = int(pasts.owner[past]) + 1
-        values: dict[str, Callable[[], Any]] = {
+        values: LazyValues = {
             "model": lambda: self.space.calls.model,
             "process": lambda: process,
             "state": lambda: self.space.model.states[model],
@@ -285,19 +263,17 @@ class PropertyMonitor:
         }
         return values, {"model": 0, "process": process, "state": model, "past": past}
 
-    def _packet_arguments(self, number: int) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+    def _packet_arguments(self, number: int) -> Arguments:
         packets = self.space.packets
         copy, past = int(packets.copy[number]), int(self.space.sends.past[packets.event[number]])
-        values: dict[str, Callable[[], Any]] = {
+        values: LazyValues = {
             "model": lambda: self.space.calls.model,
             "packet": lambda: self.space.model.copies[copy],
             "past": lambda: self.decoder.decode_past(past),
         }
         return values, {"model": 0, "packet": copy, "past": past}
 
-    def _step_arguments(
-        self, before: int, event: Message | int | None, after: int
-    ) -> tuple[dict[str, Callable[[], Any]], dict[str, Any]]:
+    def _step_arguments(self, before: int, event: Message | int | None, after: int) -> Arguments:
         values, key = self._state_arguments(after)
         model = int(self.space.locals.model[before])
         values["before"] = lambda: self.space.model.states[model]

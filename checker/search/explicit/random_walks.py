@@ -25,9 +25,7 @@ class RandomWalks(Search):
 
     def run(self) -> None:
         """Walk until all walks are taken, a limit is reached or every property is decided."""
-        longest = self.space.bounds.sends + self.space.max_packets + 1
-        if not self.space.graded:
-            longest = MAX_WALK_LENGTH
+        longest = self.space.bounds.sends + self.space.max_packets + 1 if self.space.graded else MAX_WALK_LENGTH
         self.path = np.zeros(longest, np.int64)
         self.length = np.zeros(1, np.int64)
         self.random = np.array([seed_generator(self.seed)], np.uint64)

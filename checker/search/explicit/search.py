@@ -1,4 +1,4 @@
-"""The base class of all explicit-state searches: buffers, first violations, and computing missing local steps.
+"""The base class of all explicit-state searches: buffers, threads, first violations, and computing missing local steps.
 
 A `row` is a state vector (see `state_vectors`). Kernels expand states from cached local steps. If a step is not cached,
 the search calls the Python model and expands the state again.
@@ -6,18 +6,21 @@ the search calls the Python model and expands the state again.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from typing import Any, NamedTuple, Self
 
 import numpy as np
 
-from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.limits import Aborted, LimitMonitor
 from precede.checker.core.properties import LIVENESS
 from precede.checker.core.result import Schedule
 from precede.checker.support.errors import ModelError
+from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from .decoding import Decoder
 from .enabled_actions import RENDEZVOUS, MissingSteps
-from .property_monitors import PropertyMonitor
+from .property_monitors import Properties, PropertyMonitor
 from .state_space import StateSpace
 from .state_vectors import FirstViolations, Scratch, Successors
 from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
@@ -26,9 +29,9 @@ from .visited import rehash_states
 
 BLOCK_SIZE = 8192
 """The number of states expanded before the search checks its limits and computes missing local steps."""
-
 PROPERTY_BITS = 31
-
+MIN_PARALLEL_STATES = 256
+"""With fewer states than this, a second thread costs more than it saves."""
 MAX_IN_TRANSIT = 500
 """The most packets that one state may have in transit."""
 
@@ -42,6 +45,31 @@ class ThreadBuffers(NamedTuple):
     successors: Successors
 
 
+class ThreadPair:
+    """This thread and one more, which starts when it is first needed and lives until `close`."""
+
+    def __init__(self, is_second_processor_busy: Callable[[], bool]) -> None:
+        self._is_busy = is_second_processor_busy
+        self._pool: ThreadPoolExecutor | None = None
+
+    def run_both(self, task: Callable[[int], None], states: int) -> None:
+        """Call `task(0)` and `task(1)`, in parallel if `states` is large enough and a second processor is free."""
+        if states < MIN_PARALLEL_STATES or self._is_busy():
+            task(0)
+            task(1)
+            return
+        self._pool = self._pool or ThreadPoolExecutor(1)
+        second = self._pool.submit(task, 1)
+        task(0)
+        second.result()
+
+    def close(self) -> None:
+        """Wait for the second thread and end it, so that the process can fork. `run_both` starts it again."""
+        if self._pool is not None:
+            self._pool.shutdown()
+            self._pool = None
+
+
 class Lasso(NamedTuple):
     """The number of a state, and the actions of a fair cycle through it."""
 
@@ -53,13 +81,12 @@ CycleFinder = Callable[["Search", list[StateStore], bool], Lasso | None]
 """A function like `fair_cycles.find_lasso`."""
 
 
-class ViolationSite:
+class ViolationSite(NamedTuple):
     """The first violation of a property bit: `action` from state `row` at `depth`, or (action -1) that state."""
 
-    def __init__(self, depth: int, row: int, action: int) -> None:
-        self.depth = depth
-        self.row = row
-        self.action = action
+    depth: int
+    row: int
+    action: int
 
     @property
     def steps(self) -> int:
@@ -86,6 +113,12 @@ class Search:
         self.complete = False
         self.workers: tuple[ThreadBuffers, ...] = ()
         self.block = max(1, min(BLOCK_SIZE, 200_000 // self.max_successors))
+
+    @classmethod
+    def over(cls, space: StateSpace, watch: LimitMonitor, properties: Properties = (), *wanted: int) -> Self:
+        """Return a search of `space` that checks `properties`, and stops once all `wanted` bit masks are violated."""
+        decoder = Decoder(space)
+        return cls(space, decoder, PropertyMonitor(decoder, properties), watch, list(wanted))
 
     def check_initial_state(self) -> None:
         """Record the violations in the initial state. Call this before `run`."""
@@ -157,26 +190,21 @@ class Search:
         """Allocate the buffers to expand `rows` states at a time."""
         space = self.space
         capacity = rows * self.max_successors
-        width = len(self.initial)
+        parents, actions = np.zeros(capacity, np.int32), np.zeros(capacity, np.int32)
+        vectors, hashes = np.zeros((capacity, len(self.initial)), np.int32), np.zeros(capacity, np.uint64)
         return ThreadBuffers(
             space.new_missing(rows, self.max_successors),
             FirstViolations(*(np.zeros(length, np.int64) for length in (1, PROPERTY_BITS, PROPERTY_BITS))),
             Scratch(np.zeros(space.max_packets, np.int64), np.zeros(space.max_packets, np.bool_)),
-            Successors(
-                np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),
-                np.zeros(capacity, np.int32), np.zeros(1, np.int64),
-            ),
-        )  # fmt: skip
+            Successors(vectors, hashes, parents, actions, np.zeros(1, np.int64)),
+        )
 
     def reset_buffers(self, worker: ThreadBuffers, rows: int) -> None:
         """Empty a thread's buffers, and reserve capacity for the successors and missing steps of `rows` states."""
         missing, space = worker.missing, self.space
-        for count in (
-            missing.pair_count, missing.local_count, missing.other_count, missing.joint_count, missing.row_count,
-            missing.length,
-        ):  # fmt: skip
+        for count in (missing.pair_count, missing.local_count, missing.other_count, missing.joint_count):
             count[0] = 0
-        worker.successors.size[0] = 0
+        missing.row_count[0] = missing.length[0] = worker.successors.size[0] = 0
         worker.found.mask[0] = sum(self.violations)
         reserve(worker.successors, rows * self.max_successors)
         for array, each in (
@@ -198,15 +226,12 @@ class Search:
 
     def widen(self, length: int) -> None:
         """Lengthen all state vectors to hold more packets in transit. Raises ModelError beyond `MAX_IN_TRANSIT`."""
+        name = self.space.calls.loaded.name
         if length == TOO_MANY_ALTERNATIVES:
-            raise ModelError(
-                f"{self.space.calls.loaded.name}: more than {MAX_ALTERNATIVES} alternatives in one rendezvous"
-            )
+            raise ModelError(f"{name}: more than {MAX_ALTERNATIVES} alternatives in one rendezvous")
         if length - self.space.system.head > MAX_IN_TRANSIT:
-            raise ModelError(
-                f"{self.space.calls.loaded.name}: more than {MAX_IN_TRANSIT} packets in transit: does a step transmit "
-                "without end? Bound what it repeats"
-            )
+            hint = "does a step transmit without end? Bound what it repeats"
+            raise ModelError(f"{name}: more than {MAX_IN_TRANSIT} packets in transit: {hint}")
         length += 8
         self.space.max_packets = length - self.space.system.head
         self.initial = pad_states(self.initial, length)
@@ -216,11 +241,9 @@ class Search:
 
     def new_store(self, expected: int, spare: int = 0) -> StateStore:
         """Return an empty store for `expected` states, plus `spare` entries that take no memory until written."""
-        width, capacity = len(self.initial), expected + spare
-        return StateStore(
-            np.zeros((capacity, width), np.int32), np.zeros(capacity, np.int32), np.zeros(capacity, np.int32),
-            new_hash_index(expected, np.uint64), np.zeros(1, np.int64),
-        )  # fmt: skip
+        parents, actions = np.zeros(expected + spare, np.int32), np.zeros(expected + spare, np.int32)
+        rows = np.zeros((expected + spare, len(self.initial)), np.int32)
+        return StateStore(rows, parents, actions, new_hash_index(expected, np.uint64), np.zeros(1, np.int64))
 
     def new_initial_store(self) -> StateStore:
         """Return a store that holds the initial state."""
@@ -260,14 +283,12 @@ class Search:
 
     def _expand_on_demand(self, rows: Array) -> ThreadBuffers:
         """Expand these states outside the search's own order; return the buffers with their successors."""
+        numbers = 2 * np.arange(len(rows), dtype=np.int32)
         while True:
-            rows = pad_states(rows, len(self.initial))
-            worker = self.workers[0]
+            rows, worker = pad_states(rows, len(self.initial)), self.workers[0]
             self.reset_buffers(worker, len(rows))
             worker.found.mask[0] = 0
-            expand_states(
-                rows, rows, 2 * np.arange(len(rows), dtype=np.int32), 0, len(rows), *self.kernel_arguments(worker)
-            )
+            expand_states(rows, rows, numbers, 0, len(rows), *self.kernel_arguments(worker))
             if not worker.missing.row_count[0]:
                 return worker
             if worker.missing.length[0]:
@@ -278,16 +299,16 @@ class Search:
 
     def check_global(self, rows: Array, site_at: Callable[[int], ViolationSite]) -> None:
         """Check the global properties on reachable states; `site_at` builds the violation for an index in `rows`."""
-        across = self.monitor.global_monitor
-        for bit, item in across.items.items():
+        monitor = self.monitor.global_monitor
+        for bit, item in monitor.items.items():
             if bit in self.violations or not len(rows):
                 continue
             if item == "SendProgress":
                 wrong = np.flatnonzero(self.refused_sends(rows).any(axis=1))
             else:
-                wrong = across.find_violations(bit, rows)
+                wrong = monitor.find_violations(bit, rows)
             if item in LIVENESS and len(wrong):
-                across.pending.add(bit)
+                monitor.pending.add(bit)
                 wrong = wrong[self._find_quiescent(rows[wrong])]
             if len(wrong):
                 self.violations[bit] = site_at(int(wrong[0]))
@@ -305,11 +326,11 @@ class Search:
             may_send &= ~(space.script.after[line] & ~space.pasts.own[space.locals.past[locals_]]).any(axis=2)
             choices = space.script.choice[line][:, :, None] == np.arange(system.width)
         refused: Array = (may_send[:, :, None] & choices).reshape(len(rows), -1)
-        asking = np.flatnonzero(refused.any(axis=1))
-        found = self._expand_on_demand(rows[asking]).successors
+        senders = np.flatnonzero(refused.any(axis=1))
+        found = self._expand_on_demand(rows[senders]).successors
         place = found.action[: found.size[0]] // MAX_ALTERNATIVES
         sends = np.flatnonzero(place < refused.shape[1])
-        refused[asking[found.parent[sends] >> 1], place[sends]] = False
+        refused[senders[found.parent[sends] >> 1], place[sends]] = False
         return refused
 
     def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
@@ -332,8 +353,8 @@ class Search:
 
     def _find_quiescent(self, rows: Array) -> list[int]:
         """Return the indices of the states in which no progress step is enabled."""
-        still = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
-        return [index for index in still.tolist() if not self.held_by_scenario(rows[index])]
+        quiescent = np.setdiff1d(np.arange(len(rows)), self.progress_steps(rows)[0])
+        return [index for index in quiescent.tolist() if not self.held_by_scenario(rows[index])]
 
     def collect_violations(self, found: FirstViolations, depth_of: Callable[[int], int]) -> None:
         """Copy the violations that a kernel has recorded, for the properties that have none yet."""
@@ -342,6 +363,17 @@ class Search:
                 position = bit.bit_length() - 1
                 row = int(found.row[position])
                 self.violations[bit] = ViolationSite(depth_of(row), row, int(found.action[position]))
+
+
+@contextmanager
+def record_early_stop(watch: LimitMonitor) -> Iterator[None]:
+    """Turn lack of memory, or an aborted model call, into the reason why the search has stopped."""
+    try:
+        yield
+    except MemoryError:
+        watch.reason = OUT_OF_MEMORY
+    except Aborted as aborted:
+        watch.record(aborted)
 
 
 def expansion_arguments(space: Any, marked: Any, worker: ThreadBuffers) -> tuple[Any, ...]:

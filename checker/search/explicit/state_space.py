@@ -11,49 +11,21 @@ from typing import Any
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
 from precede.checker.core.model_calls import ModelCalls
-from precede.checker.core.scenario import Scenario
+from precede.checker.core.scenario import Scenario, required_arrivals
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Step
-from .call_batches import (
-    INCARNATION_FACTOR,
-    cache_receive_results,
-    cache_send_results,
-    deduplicate_missing,
-    list_new_receives,
-    list_new_sends,
-    prepare_receives,
-    prepare_sends,
-    store_receive_steps,
-)
+from . import call_batches, local_steps
+from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
 from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, MissingSteps, ScenarioMasks, SystemConfig
 from .interning import intern_joint
-from .local_steps import (
-    IN_ORDER,
-    INTERNAL,
-    NONE,
-    NOT_ADDRESSED,
-    OTHER_DESTINATIONS,
-    UNKNOWN_EVENT,
-    StepBatch,
-    StepRules,
-    build_fault_steps,
-    build_joint_steps,
-    build_steps,
-    flag_needless_delays,
-    intern_start,
-)
-from .parallel_calls import ParallelCaller, do_nothing
-from .scenario_masks import build_scenario_masks, number_destination_sets
+from .local_steps import INTERNAL, NONE, StepBatch, StepRules, build_fault_steps, build_steps, intern_start
+from .parallel_calls import Interrupted, Meanwhile, ParallelCaller, do_nothing
 from .tables import Array, Storage, append, reserve, reserve_hashed, reserve_map
 
-CHANNEL_RULES = {
-    "unordered": UNORDERED,
-    "fifo": FIFO,
-    "fifo-delivery": FIFO_DELIVERY,
-    "rendezvous": RENDEZVOUS,
-}
+CHANNEL_RULES = {"unordered": UNORDERED, "fifo": FIFO, "fifo-delivery": FIFO_DELIVERY, "rendezvous": RENDEZVOUS}
 COPY, MESSAGE = 0, 1
 """The kinds of call for `ParallelCaller.call_all`: receive a copy, send a message."""
 
@@ -116,7 +88,7 @@ class StateSpace(Storage):
     def track_delivery_order(self) -> None:
         """Make the order of each process's deliveries part of its state. Semantic models have it there already."""
         if not self.calls.model.semantic:
-            self.model.no_dependency = IN_ORDER
+            self.model.no_dependency = local_steps.IN_ORDER
         elif not self.calls.model.direct:
             raise UsageError("the order of deliveries cannot be judged for a model that is semantic and not direct")
         else:
@@ -125,43 +97,30 @@ class StateSpace(Storage):
     def initial_state(self) -> Array:
         """Intern the initial global state and return its state vector, which is always the same."""
         row = np.zeros(self.system.head + self.max_packets, np.int32)
-        starts = []
+        starts, facts = [], self.model.state_facts
         for process in range(self.processes):
-            model = self.model.intern_state(self.calls.start(process + 1))
-            starts.append(model)
-            self.pasts = reserve_hashed(self.pasts, 2)
-            self.locals = reserve_hashed(self.locals, 2)
-            row[process] = intern_start(
-                model, process, self.pasts, self.sends, self.locals, self.rules, self.model.state_facts
-            )
+            starts.append(self.model.intern_state(self.calls.start(process + 1)))
+            self.pasts, self.locals = reserve_hashed(self.pasts, 2), reserve_hashed(self.locals, 2)
+            row[process] = intern_start(starts[-1], process, self.pasts, self.sends, self.locals, self.rules, facts)
         if self.bounds.crashes:
             self.starts = np.array(starts, np.int32)
         return row
 
     def new_missing(self, rows: int, successors: int) -> MissingSteps:
         """Return empty lists for the missing steps of `rows` states with `successors` successors each."""
-        each = self.max_missing_pairs(successors)
-
-        def count() -> Array:
-            return np.zeros(1, np.int64)
-
-        def list_of(length: int, *shape: int) -> Array:
-            return np.zeros((length, *shape), np.int32)
-
-        n = self.processes
-        return MissingSteps(
-            list_of(rows * each, 2), count(), list_of(rows * n), count(), list_of(rows * n), count(),
-            list_of(rows, n), count(), np.zeros(rows, np.int32), count(), count(),
-        )  # fmt: skip
+        n, pairs = self.processes, rows * self.max_missing_pairs(successors)
+        shapes = (pairs, 2), (rows * n,), (rows * n,), (rows, n), (rows,)
+        lists = [array for shape in shapes for array in (np.zeros(shape, np.int32), np.zeros(1, np.int64))]
+        return MissingSteps._make([*lists, np.zeros(1, np.int64)])
 
     def max_missing_pairs(self, successors: int) -> int:
         """Return an upper bound on the number of receipts that can be missing for one state."""
         return self.max_packets + (successors if self.system.channel == RENDEZVOUS else 0)
 
-    def compute_missing(self, missing: MissingSteps, interrupted: Callable[[], bool]) -> bool:
+    def compute_missing(self, missing: MissingSteps, interrupted: Interrupted) -> bool:
         """Remove duplicates from `missing` and compute all its local steps; return False if interrupted."""
         self.known_steps = reserve_map(self.known_steps, int(missing.pair_count[0]))
-        deduplicate_missing(missing, self.known_steps, self.locals)
+        call_batches.deduplicate_missing(missing, self.known_steps, self.locals)
         pairs, locals_, others = (int(c[0]) for c in (missing.pair_count, missing.local_count, missing.other_count))
         if not self.call_receives(missing.pairs[:pairs], interrupted):
             return False
@@ -178,9 +137,7 @@ class StateSpace(Storage):
         self._compute_joint_steps(missing.joints[: missing.joint_count[0]])
         return True
 
-    def call_receives(
-        self, pairs: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = do_nothing
-    ) -> bool:
+    def call_receives(self, pairs: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
         """Call the model for distinct (local state, packet) pairs; return False if interrupted.
 
         `meanwhile` runs concurrently with the calls, or before them.
@@ -190,35 +147,29 @@ class StateSpace(Storage):
         found = list_new_receives(pairs, len(pairs), self.locals, self.packets, self.receive_cache, wanted)
         return self.call_receives_by_copy(wanted[:found], interrupted, meanwhile)
 
-    def call_receives_by_copy(
-        self, wanted: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None]
-    ) -> bool:
+    def call_receives_by_copy(self, wanted: Array, interrupted: Interrupted, meanwhile: Meanwhile) -> bool:
         """Like `call_receives`, for (model state, copy) pairs that are marked as requested in the cache."""
         states, copies = self.model.states, self.model.copies
-        self._prefetch_from_program(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
+        self._prefetch(lambda: [(states[s], copies[c]) for s, c in wanted.tolist()], interrupted)
         values = self.caller.call_all(COPY, wanted, interrupted, meanwhile)
         if values is None:
             return False
         self.model.flush()
-        cache_receive_results(self.receive_cache, wanted, np.array(values, np.int32))
+        call_batches.cache_receive_results(self.receive_cache, wanted, np.array(values, np.int32))
         return True
 
-    def call_sends(
-        self, senders: Array, interrupted: Callable[[], bool], meanwhile: Callable[[], None] = do_nothing
-    ) -> bool:
+    def call_sends(self, senders: Array, interrupted: Interrupted, meanwhile: Meanwhile = do_nothing) -> bool:
         """Like `call_receives`, for the sends of distinct local states."""
         wanted = np.zeros((len(senders) * self.choices.shape[1], 4), np.int32)
         self.send_cache = reserve_map(self.send_cache, len(wanted))
         found = list_new_sends(senders, len(senders), self.locals, self.pasts, self.choices, self.send_cache, wanted)
-        states = self.model.states
-        self._prefetch_from_program(
-            lambda: [(states[s], self._build_message(*m)) for s, *m in wanted[:found].tolist()], interrupted
-        )
-        values = self.caller.call_all(MESSAGE, wanted[:found], interrupted, meanwhile)
+        states, wanted = self.model.states, wanted[:found]
+        self._prefetch(lambda: [(states[s], self._build_message(*m)) for s, *m in wanted.tolist()], interrupted)
+        values = self.caller.call_all(MESSAGE, wanted, interrupted, meanwhile)
         if values is None:
             return False
         self.model.flush()
-        cache_send_results(self.send_cache, wanted[:found], np.array(values, np.int32), self.choices)
+        call_batches.cache_send_results(self.send_cache, wanted, np.array(values, np.int32), self.choices)
         return True
 
     def _raise_model_error(self) -> None:
@@ -226,12 +177,12 @@ class StateSpace(Storage):
         if not self.rules.error[0]:
             return
         name, process = self.calls.loaded.name, int(self.rules.error[1]) + 1
-        if self.rules.error[0] == UNKNOWN_EVENT:
+        if self.rules.error[0] == local_steps.UNKNOWN_EVENT:
             raise ModelError(f"{name}: process {process} depends on an event that has not happened there yet")
-        if self.rules.error[0] == NOT_ADDRESSED:
+        if self.rules.error[0] == local_steps.NOT_ADDRESSED:
             raise ModelError(f"{name}: process {process} delivers its own message, which is not addressed to it")
         what = "that it has neither sent nor received"
-        if self.rules.error[0] == OTHER_DESTINATIONS:
+        if self.rules.error[0] == local_steps.OTHER_DESTINATIONS:
             what = "with other destinations than those that it was sent to"
         elif self.calls.program:
             self.calls.program.answers.require_known_messages()
@@ -259,24 +210,18 @@ class StateSpace(Storage):
         earlier, number = divmod(number, INCARNATION_FACTOR)
         return self.calls.build_message(owner + 1, number, self.sets[self.choices[owner, choice]], earlier)
 
-    def _prefetch_from_program(
-        self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Callable[[], bool]
-    ) -> None:
+    def _prefetch(self, wanted: Callable[[], list[tuple[Any, Any]]], interrupted: Interrupted) -> None:
         """If the model is an external program, send it the `wanted` (state, input) pairs in one batch."""
         if self.calls.program:
             self.calls.program.ask_ahead(wanted(), interrupted)
 
-    def call_internals(self, locals_: Array, interrupted: Callable[[], bool]) -> Array | None:
+    def call_internals(self, locals_: Array, interrupted: Interrupted) -> Array | None:
         """Call the model for internal steps; return the index of each result, or None if interrupted."""
         if self.calls.program and not self.calls.program.answers.sets_timers:
             return np.full(len(locals_), -1, np.int32)
-        states = self.model.states
-        self._prefetch_from_program(
-            lambda: [(states[s], None) for s in self.locals.model[locals_].tolist() if s], interrupted
-        )
-        keys = (
-            self.locals.model[locals_].astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
-        )
+        states, models = self.model.states, self.locals.model[locals_]
+        self._prefetch(lambda: [(states[s], None) for s in models.tolist() if s], interrupted)
+        keys = models.astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
         distinct, first, places = np.unique(keys, return_index=True, return_inverse=True)
         values = np.zeros(len(distinct), np.int32)
         for place in np.argsort(first).tolist():  # new states get their numbers in the order of the local states
@@ -298,7 +243,7 @@ class StateSpace(Storage):
         """Build the send steps of these local states from cached calls."""
         width = self.choices.shape[1]
         work = new_step_batch(len(wanted) * width)
-        prepare_sends(wanted, self.send_cache, self.pasts, self.locals, self.choices, work)
+        call_batches.prepare_sends(wanted, self.send_cache, self.pasts, self.locals, self.choices, work)
         self._build_batch(work)
         self.locals.sends[wanted] = int(self.send_steps.size[0]) + width * np.arange(len(wanted))
         append(self.send_steps, work.result)
@@ -308,7 +253,7 @@ class StateSpace(Storage):
         work = new_step_batch(len(wanted))
         work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal, NONE
         if self.system.has_internal:
-            flag_needless_delays(
+            local_steps.flag_needless_delays(
                 wanted, internal, self.pasts, self.sends, self.held, self.locals, self.model.answers,
                 self.model.delivered, self.model.message_table,
             )  # fmt: skip
@@ -316,9 +261,8 @@ class StateSpace(Storage):
         self.locals.internal[wanted] = work.result
         if len(self.starts):
             self._reserve(len(wanted))
-            build_fault_steps(
-                wanted, self.starts, self.pasts, self.sends, self.locals, self.steps, self.rules, self.model.state_facts
-            )
+            facts = self.model.state_facts
+            build_fault_steps(wanted, self.starts, self.pasts, self.sends, self.locals, self.steps, self.rules, facts)
 
     def _build_batch(self, work: StepBatch) -> None:
         """Build local steps in chunks, which limits the memory reserved for the worst case."""
@@ -348,10 +292,8 @@ class StateSpace(Storage):
         for row in distinct:
             numbers.append(intern_joint(self.joints, row, self.processes))
             models = [int(self.locals.model[local]) for local in row]
-            up = all(models)
-            answers = self.model.store_joint(
-                self.calls.joint(tuple(self.model.states[m] for m in models)) if up else ()
-            )
+            joint = self.calls.joint(tuple(self.model.states[m] for m in models)) if all(models) else ()  # none crashed
+            answers = self.model.store_joint(joint)
             first.append(len(states) if answers else -1)
             states += answers
             more += [1] * (len(answers) - 1) + [0] * bool(answers)
@@ -361,7 +303,7 @@ class StateSpace(Storage):
         total = len(states)
         self.locals = reserve_hashed(self.locals, total * self.processes + 1)
         reserve(self.joint_steps, total)
-        build_joint_steps(
+        local_steps.build_joint_steps(
             np.array(numbers, np.int64), np.array(first, np.int64), self.joints, self.joint_steps,
             np.array(states, np.int32).reshape(-1, self.processes), np.array(more, np.int32), self.pasts, self.sends,
             self.locals, self.rules, self.model.state_facts,
@@ -371,3 +313,48 @@ class StateSpace(Storage):
 def new_step_batch(count: int) -> StepBatch:
     """Return an empty batch of `count` local steps."""
     return StepBatch(*(np.zeros(count, np.int64) for _ in StepBatch._fields))
+
+
+def number_destination_sets(bounds: Bounds, scenario: Scenario | None) -> tuple[list[frozenset[int]], Array]:
+    """Return all possible destination sets, and per process the numbers of those it may choose (padded with -1)."""
+    allowed = {p: [] if scenario else list(bounds.destination_sets(p)) for p in range(1, bounds.processes + 1)}
+    for message in scenario.messages if scenario else ():
+        if message.dests not in allowed[message.sender]:
+            allowed[message.sender].append(message.dests)
+    sets = sorted({dests for own in allowed.values() for dests in own}, key=lambda dests: (len(dests), sorted(dests)))
+    choices = np.full((bounds.processes, max(len(own) for own in allowed.values())), -1, np.int32)
+    for process, own in allowed.items():
+        for choice, dests in enumerate(own):
+            choices[process - 1, choice] = sets.index(dests)
+    return sets, choices
+
+
+def build_scenario_masks(
+    bounds: Bounds, scenario: Scenario | None, sets: list[frozenset[int]], choices: Array
+) -> ScenarioMasks:
+    """Return the masks of a scenario; their field `on` is empty if there is no scenario."""
+    slots = bounds.processes * bounds.per_process
+    words = -(-slots // 64)
+    if scenario is None:
+        none = np.zeros((1, 1, words), np.uint64)
+        return ScenarioMasks(np.zeros(0, np.uint8), np.zeros((1, 1), np.int32), none, none)
+    choice = np.full((bounds.processes, bounds.per_process), -1, np.int32)
+    after = np.zeros((bounds.processes, bounds.per_process, words), np.uint64)
+    arrived = np.zeros((bounds.processes, slots, words), np.uint64)
+
+    def slot_of(message: MessageId) -> int:
+        return (message[0] - 1) * bounds.per_process + message[1] - 1
+
+    def add(mask: Array, message: MessageId) -> None:
+        slot = slot_of(message)
+        mask[slot >> 6] |= np.uint64(1) << np.uint64(slot & 63)
+
+    for message in scenario.messages:
+        own = choices[message.sender - 1].tolist()
+        choice[message.sender - 1, message.number - 1] = own.index(sets.index(message.dests))
+        for earlier in message.after:
+            add(after[message.sender - 1, message.number - 1], earlier)
+        for process in message.dests:
+            for earlier in required_arrivals(scenario, process, message.id, bounds.channel):
+                add(arrived[process - 1, slot_of(message.id)], earlier)
+    return ScenarioMasks(np.ones(1, np.uint8), choice, after, arrived)

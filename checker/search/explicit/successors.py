@@ -105,7 +105,7 @@ def add_rendezvous(
 ):  # fmt: skip
     """Add every combination of an alternative of the send `first` with alternatives of the receipts of its packets.
 
-    Combinations are numbered as in `run.rendezvous`. Returns False if a receipt is not computed yet.
+    Combinations are numbered as in `core.semantics`. Returns False if a receipt is not computed yet.
     """
     complete = True
     ways = count_alternatives(steps, first)

@@ -184,9 +184,6 @@ def hash_object_orbits(images, hashes, orbits):
         orbits[index] = images.shape[1] // same
 
 
-# mypy: disable-error-code="no-untyped-def"
-
-
 MAX_STORED_CALLS = 1 << 20
 """The size of the table of calls. Once it is full, new calls are compared but no longer stored."""
 
@@ -201,9 +198,8 @@ class CallOutcomes(NamedTuple):
 
 def new_call_outcomes() -> CallOutcomes:
     """Return an empty table of call outcomes."""
-    return CallOutcomes(
-        np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(1, np.int64)
-    )
+    calls, answers = np.zeros(MAX_STORED_CALLS, np.uint64), np.zeros(MAX_STORED_CALLS, np.uint64)
+    return CallOutcomes(calls, answers, np.zeros(1, np.int64))
 
 
 @kernel

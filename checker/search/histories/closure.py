@@ -19,29 +19,12 @@ from ..explicit.parallel_calls import do_nothing
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
+from . import symmetry, violations
 from .index import index_events, index_locals, index_packets
 from .pairing import drop_blocked, pair_late, pair_locals, pair_packets
-from .symmetry import (
-    EVERY_ORBIT,
-    MAX_FULL_CHECK_PAIRS,
-    checksum_receipts,
-    checksum_sends,
-    count_represented,
-    drop_unsampled,
-    hash_events,
-    new_checksums,
-    new_symmetry,
-    reserve_symmetry,
-)
-from .tables import CHECK_ONLY, PairBuffer, new_index
-from .violations import (
-    any_unjustified_wait,
-    new_violation_log,
-    record_initial,
-    record_internals,
-    record_receives,
-    record_sends,
-)
+from .symmetry import EVERY_ORBIT, MAX_FULL_CHECK_PAIRS, checksum_receipts, checksum_sends, hash_events, new_symmetry
+from .tables import CHECK_ONLY, iter_pair_batches, new_index, new_pair_buffer
+from .violations import any_unjustified_wait, record_initial, record_internals, record_receives, record_sends
 
 BATCH_SIZE = 1 << 14
 """The number of (local state, packet) pairs in one batch."""
@@ -79,10 +62,10 @@ class Closure:
         self.monitor = monitor
         self.assume_symmetry = assume_symmetry
         self.watch = watch
-        self.violations = new_violation_log()
+        self.violations = violations.new_violation_log()
         self.index = new_index(space.processes)
         self.symmetry = new_symmetry(space.processes, space.bounds.sends, EVERY_ORBIT if by_symmetry else 0)
-        self.checksums = new_checksums(self.symmetry, space.processes)
+        self.checksums = symmetry.new_checksums(self.symmetry, space.processes)
         self.pairs = 0
         self.check_only_pairs = 0
         self.rounds = 0
@@ -91,9 +74,7 @@ class Closure:
         """Whether the order of a channel has prevented a receipt."""
         self.has_unjustified_wait = False
         """Whether a packet has waited although its receiver had delivered all its causal predecessors."""
-        self.buffer = PairBuffer(
-            np.zeros((MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64)
-        )
+        self.buffer = new_pair_buffer(MAX_FULL_CHECK_PAIRS if by_symmetry else BATCH_SIZE)
         self._indexed_locals = 0
         self._indexed_packets = 1
         self._indexed_events = 1
@@ -136,10 +117,8 @@ class Closure:
         locals_, packets, events = new
         self._grow_index()
         index_events(self.index, *events, space.pasts, space.sends)
-        self.symmetry = reserve_symmetry(self.symmetry, events[1])
-        hash_events(
-            space.pasts, space.sends, space.rules.dest_bits, space.per_process, self.symmetry, *events,
-        )  # fmt: skip
+        self.symmetry = symmetry.reserve_symmetry(self.symmetry, events[1])
+        hash_events(space.pasts, space.sends, space.rules.dest_bits, space.per_process, self.symmetry, *events)
         begin = locals_[0]
         while True:
             index = self.index
@@ -156,11 +135,9 @@ class Closure:
 
     def _grow_index(self) -> None:
         """Give the index one entry for each local state, packet and event."""
-        for entries, objects in (
-            (self.index.locals, self.space.locals),
-            (self.index.packets, self.space.packets),
-            (self.index.events, self.space.sends),
-        ):
+        index, space = self.index, self.space
+        tables = (index.locals, space.locals), (index.packets, space.packets), (index.events, space.sends)
+        for entries, objects in tables:
             size = int(objects.size[0])
             reserve(entries, size - int(entries.size[0]))
             entries.size[0] = size
@@ -213,7 +190,7 @@ class Closure:
 
         While the worker process calls the model for one batch, this one stores the previous batch and finds the next.
         """
-        batches = self._iter_batches(new)
+        batches = filter(len, self._iter_batches(new))
         pairs = next(batches, None)
         is_done = True
         while pairs is not None and is_done:
@@ -233,8 +210,8 @@ class Closure:
 
     def _build_pending(self) -> None:
         """Build the local steps for the latest batch of model calls."""
-        enter, self._pending_build = self._pending_build, do_nothing
-        enter()
+        build, self._pending_build = self._pending_build, do_nothing
+        build()
 
     def _build_receipts(self, pairs: Array) -> None:
         space = self.space
@@ -252,19 +229,15 @@ class Closure:
             )  # fmt: skip
             self.check_only_pairs += only_compared
             self.pairs -= only_compared
-            if (
-                self.assume_symmetry
-                and self.symmetry.one_in == EVERY_ORBIT
-                and self.pairs + self.check_only_pairs > MAX_FULL_CHECK_PAIRS
-            ):
+            is_large = self.pairs + self.check_only_pairs > MAX_FULL_CHECK_PAIRS
+            if self.assume_symmetry and self.symmetry.one_in == EVERY_ORBIT and is_large:
                 self._switch_to_sampling()
         record_receives(
             pairs, results, first_new, self.index.locals, self.violations, space.steps, space.pasts, space.sends,
             space.packets, space.locals,
         )  # fmt: skip
-        self.has_unjustified_wait |= any_unjustified_wait(
-            pairs, results, space.pasts, space.sends, space.packets, space.locals
-        )
+        if any_unjustified_wait(pairs, results, space.pasts, space.sends, space.packets, space.locals):
+            self.has_unjustified_wait = True
         space.steps.size[0] = first_step  # no pair is met twice, so the next batch may overwrite these steps
 
     def _filter_by_channel(self, pairs: Array) -> Array:
@@ -283,8 +256,8 @@ class Closure:
         """From now on, check symmetry on a sample of the orbits only."""
         space = self.space
         self.symmetry = self.symmetry._replace(one_in=self.checksums.one_in)
-        drop_unsampled(self.index.locals, self.symmetry, space.pasts, space.locals)
-        self.buffer = PairBuffer(np.zeros((BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64))
+        symmetry.drop_unsampled(self.index.locals, self.symmetry, space.pasts, space.locals)
+        self.buffer = new_pair_buffer(BATCH_SIZE)
 
     def _iter_batches(self, new: PendingRanges) -> Iterator[Array]:
         """Yield all compatible pairs with a new member, in batches that fit the buffer."""
@@ -310,32 +283,17 @@ class Closure:
                 space.packets,
             ))  # fmt: skip
 
-        yield from self._fill_batches(new_locals, *locals_)
-        yield from self._fill_batches(new_packets, *packets)
+        yield from iter_pair_batches(self, new_locals, *locals_)
+        yield from iter_pair_batches(self, new_packets, *packets)
         if self._late:
-            yield from self._fill_batches(late_packets, 0, locals_[0])
-
-    def _fill_batches(self, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
-        """Yield the pairs of the objects `begin` to `end - 1`, in batches.
-
-        `add_pairs(i)` fills the buffer starting with object i, and returns the first object that it has not finished.
-        """
-        while begin < end:
-            stopped_at = add_pairs(begin)
-            if self.buffer.size[0] == 0 and stopped_at == begin:
-                self.buffer = PairBuffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
-                continue
-            begin = stopped_at
-            if self.buffer.size[0]:
-                yield self.buffer.pairs[: self.buffer.size[0]].copy()
-            self.buffer.size[0] = 0
+            yield from iter_pair_batches(self, late_packets, 0, locals_[0])
 
     @property
     def retained(self) -> Array:
         """A mask of the local states that symmetry reduction retains. Those not yet indexed count as retained."""
         kept = np.ones(int(self.space.locals.size[0]), bool)
-        filed = self.index.locals.frontier[: self._indexed_locals]
-        kept[: self._indexed_locals] = (filed != 0) & (filed != CHECK_ONLY)
+        frontiers = self.index.locals.frontier[: self._indexed_locals]
+        kept[: self._indexed_locals] = (frontiers != 0) & (frontiers != CHECK_ONLY)
         return kept
 
     @property
@@ -349,7 +307,7 @@ class Closure:
         if len(np.unique(compared)) > 1:
             return None
         counts = np.zeros(len(self.symmetry.names), np.uint64)
-        total = count_represented(
+        total = symmetry.count_represented(
             self.symmetry, self.index.frontiers, self.index.locals, self.space.pasts, self.space.locals,
             self._indexed_locals, counts,
         )  # fmt: skip

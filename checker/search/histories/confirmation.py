@@ -1,38 +1,57 @@
-"""Confirms a violation in the closure by finding a real run, since the closure may over-approximate.
+"""Confirms the violations and the label coverage of a closure by real runs, since the closure may over-approximate.
 
 A *candidate* is a violating step of the closure. Its *script* lists, for each process, the sends in the step's causal
 past. The explicit-state engine explores every run with exactly these sends, shortest first. If a candidate does not
 determine the length of its run, `shorten_counterexamples` then looks for a shorter run with other sends.
+
+A model call leaves a coverage *mark* when a labelled statement runs, changes a variable or waits. Random runs confirm
+marks first. For each remaining mark, `confirm_labels` picks a call that left it, and explores that call's script.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, replace
+from itertools import product
+from random import Random
+
+import numpy as np
 
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name
-from precede.checker.core.result import Counterexample
+from precede.checker.core.result import Counterexample, LabelCount
 from precede.checker.core.scenario import Scenario, ScriptedMessage, scripted_bounds
+from precede.checker.core.semantics import Run
 from ..explicit.breadth_first import BreadthFirstSearch
-from ..explicit.decoding import Decoder
 from ..explicit.explore import build_counterexample
 from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.property_monitors import PropertyMonitor, assign_bits
+from ..explicit.property_monitors import assign_bits
 from ..explicit.state_space import StateSpace
+from ..explicit.tables import Array
 from .closure import Closure
 from .tables import SendScript
 from .transmission_closure import TransmissionClosure
 from .transmission_steps import newest_known
 from .violations import newest_known_send
 
+AnyClosure = Closure | TransmissionClosure
+Property = str | UserProperty
 
-def extract_script(closure: Closure | TransmissionClosure, bit: int, rank: int) -> SendScript:
+MAX_SCRIPTS = 24
+"""The most scripts to explore for one property bit, or for the marks that random runs missed."""
+MAX_RANDOM_RUNS = 40
+"""The most random runs to take for confirming marks."""
+MAX_EXAMPLES = 3
+"""Examples tried for each model call: at most this many local states, and as many packets."""
+MAX_SHORTENING_STATES = 50_000
+"""By default, the search for a shorter run stops after this many global states."""
+
+
+def extract_script(closure: AnyClosure, bit: int, rank: int) -> SendScript:
     """Return the sends known to the local state and packet of candidate `rank` for property bit number `bit`."""
-    violations = closure.violations
-    local, packet, after = (
-        int(column[bit, rank]) for column in (violations.local, violations.packet, violations.after)
-    )
+    log = closure.violations
+    local, packet, after = (int(column[bit, rank]) for column in (log.local, log.packet, log.after))
     if isinstance(closure, TransmissionClosure):
         return _extract_node_script(closure, local, max(0, packet))
     return extract_pair_script(closure.space, after if packet < 0 else local, packet)
@@ -40,13 +59,9 @@ def extract_script(closure: Closure | TransmissionClosure, bit: int, rank: int) 
 
 def extract_pair_script(space: StateSpace, local: int, packet: int) -> SendScript:
     """Return the sends that a local state and a packet (0 or less for none) of a direct model know."""
-    past = int(space.locals.past[local])
-    return tuple(
-        _destinations_up_to(
-            space, int(newest_known_send(space.pasts, space.sends, space.packets, past, packet, process))
-        )
-        for process in range(space.processes)
-    )
+    past, processes = int(space.locals.past[local]), range(space.processes)
+    newest = (newest_known_send(space.pasts, space.sends, space.packets, past, packet, p) for p in processes)
+    return tuple(_destinations_up_to(space, int(event)) for event in newest)
 
 
 def _extract_node_script(closure: TransmissionClosure, node: int, parcel: int) -> SendScript:
@@ -68,17 +83,6 @@ def _destinations_up_to(space: StateSpace, event: int) -> tuple[frozenset[int], 
     return tuple(reversed(dests))
 
 
-AnyClosure = Closure | TransmissionClosure
-
-MAX_SCRIPTS = 24
-"""The most scripts to explore for one property bit."""
-
-MAX_SHORTENING_STATES = 50_000
-"""By default, the search for a shorter run stops after this many global states."""
-
-Property = str | UserProperty
-
-
 @dataclass(frozen=True)
 class Confirmation:
     """The confirming run for one property bit, or None, and the number of scripts explored."""
@@ -87,12 +91,9 @@ class Confirmation:
     searched: int
 
 
-def confirm_violation(
-    closure: AnyClosure, bit: int, item: Property, watch: LimitMonitor, scenario: Scenario | None
-) -> Confirmation:
+def confirm_violation(closure: AnyClosure, bit: int, item: Property, watch: LimitMonitor) -> Confirmation:
     """Explore the candidates' scripts, cheapest first. Among candidates of equal cost, the shortest run wins."""
-    index = bit.bit_length() - 1
-    violations = closure.violations
+    index, violations, scenario = bit.bit_length() - 1, closure.violations, closure.space.scenario
     searched: set[SendScript] = set()
     best: Counterexample | None = None
     cost = -1
@@ -112,22 +113,17 @@ def confirm_violation(
 
 
 def shorten_counterexamples(
-    calls: ModelCalls,
-    items: dict[int, Property],
-    found: dict[int, Counterexample],
-    watch: LimitMonitor,
-    max_states: int,
-    scenario: Scenario | None,
+    closure: AnyClosure, items: dict[int, Property], found: dict[int, Counterexample], max_states: int
 ) -> bool:
     """Replace the runs in `found` by shorter ones, if there are any. `items` maps each bit to its property.
 
     Returns whether the runs are now known to be shortest.
     """
+    calls, scenario, watch = closure.space.calls, closure.space.scenario, closure.watch
     checked = tuple(dict.fromkeys(items[bit] for bit in found))
     space = StateSpace(calls, calls.bounds, scenario, judge_facts="Minimality" in checked)
-    decoder = Decoder(space)
     here = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
-    run = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, checked), watch, list(here.values()))
+    run = BreadthFirstSearch.over(space, watch, checked, *here.values())
     run.check_initial_state()
     # a needless delay shows only when its state is expanded, one level later than a wrong step
     longest = max(len(witness.schedule) + (bit == NEEDLESS_DELAY) for bit, witness in found.items())
@@ -137,8 +133,7 @@ def shorten_counterexamples(
             break
     for bit, own in here.items():
         if own in run.violations:
-            item = items[bit]
-            shorter = build_counterexample(run, own, property_name(item))
+            shorter = build_counterexample(run, own, property_name(items[bit]))
             if len(shorter.schedule) < len(found[bit].schedule):
                 found[bit] = shorter
     levels.close()
@@ -153,8 +148,7 @@ def _find_counterexample(
     name = property_name(item)
     bit = _translate_bit(bit, item, (item,))
     space = StateSpace(calls, bounds, scenario, judge_facts=name == "Minimality")
-    decoder = Decoder(space)
-    run = BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, (item,)), watch, [bit])
+    run = BreadthFirstSearch.over(space, watch, (item,), bit)
     run.check_initial_state()
     if scenario is not None:
         run.run()
@@ -164,11 +158,9 @@ def _find_counterexample(
 def explore_script(calls: ModelCalls, script: SendScript, watch: LimitMonitor) -> None:
     """Explore every run with exactly these sends."""
     scenario = _script_to_scenario(script, None)
-    if scenario is None:
-        return
-    space = StateSpace(calls, scripted_bounds(scenario, calls.bounds), scenario, judge_facts=False)
-    decoder = Decoder(space)
-    BreadthFirstSearch(space, decoder, PropertyMonitor(decoder, ()), watch, []).run()
+    if scenario is not None:
+        space = StateSpace(calls, scripted_bounds(scenario, calls.bounds), scenario, judge_facts=False)
+        BreadthFirstSearch.over(space, watch).run()
 
 
 def _translate_bit(bit: int, item: Property, checked: tuple[Property, ...]) -> int:
@@ -188,3 +180,88 @@ def _script_to_scenario(script: SendScript, whole: Scenario | None) -> Scenario 
         for number, dests in enumerate(own, 1)
     )
     return Scenario("confirmation", "", len(script), messages)
+
+
+def confirm_labels(closure: Closure, watch: LimitMonitor) -> tuple[tuple[LabelCount, ...], list[str]]:
+    """Return the closure's label counts without unconfirmed marks, and the labels that had such marks."""
+    calls = closure.space.calls
+    closure_marks = dict(calls.marks)
+    apparent_marks = mark_indices(closure_marks)
+    with calls.marks_apart():
+        for number in range(MAX_RANDOM_RUNS):
+            if apparent_marks <= mark_indices(calls.marks) or watch.is_interrupted():
+                break
+            take_random_run(calls, Random(number))
+        _explore_marking_scripts(closure, apparent_marks, watch)
+        real = mark_indices(calls.marks)
+    confirmed: dict[bytes, int] = {}
+    for marks, count in closure_marks.items():
+        kept = bytes(mark if place in real else 0 for place, mark in enumerate(marks))
+        confirmed[kept] = confirmed.get(kept, 0) + count
+    labels, apparent = calls.labels(confirmed) or (), calls.labels(closure_marks) or ()
+    return labels, [label.label for label, other in zip(labels, apparent, strict=True) if label != other]
+
+
+def mark_indices(records: Iterable[bytes]) -> set[int]:
+    """Return the indices of all marks that are set in these coverage records."""
+    return {place for marks in records for place, mark in enumerate(marks) if mark}
+
+
+def take_random_run(calls: ModelCalls, rng: Random) -> None:
+    """Execute one run, drawing each step uniformly from the enabled ones."""
+    run = Run(calls, calls.bounds)
+    while events := run.enabled():
+        run.take(rng.choice(events))
+
+
+def _explore_marking_scripts(closure: Closure, marks: set[int], watch: LimitMonitor) -> None:
+    """Explore scripts whose runs may leave those of the `marks` that are still unconfirmed."""
+    calls = closure.space.calls
+    tried: set[SendScript] = set()
+
+    def missing() -> set[int]:
+        return marks - mark_indices(calls.marks) if len(tried) < MAX_SCRIPTS else set()
+
+    for local, packet in _iter_marking_calls(closure, missing):
+        script = extract_pair_script(closure.space, local, packet)
+        if script not in tried:
+            tried.add(script)
+            explore_script(calls, script, watch)
+        if not missing():
+            return
+
+
+def _iter_marking_calls(closure: Closure, wanted: Callable[[], set[int]]) -> Iterator[tuple[int, int]]:
+    """Repeat the closure's calls, and yield those that leave a wanted mark.
+
+    A receipt is given as (local state, packet), and a send as (local state after it, 0).
+    """
+    space = closure.space
+    if not wanted():
+        return
+    keys = space.receive_cache.keys
+    for key in keys[keys != 0].tolist():
+        state, copy = (key >> 32) - 1, key & 0xFFFFFFFF
+        with space.calls.marks_apart():
+            space.run_model_receive(state, copy)
+            marks = mark_indices(space.calls.marks)
+        if marks & wanted():
+            packets = _find_examples(space.packets.copy, space.packets.size, copy)
+            yield from product(_find_examples(space.locals.model, space.locals.size, state), packets)
+    for local in np.flatnonzero(space.locals.sends[: int(space.locals.size[0])] >= 0).tolist():
+        process = int(space.pasts.owner[space.locals.past[local]])
+        for choice, dests in enumerate(space.choices[process].tolist()):
+            step = int(space.send_steps.items[space.locals.sends[local] + choice]) if dests >= 0 else -1
+            if step < 0:
+                continue
+            number = int(space.locals.sent[local] - space.locals.earlier[local]) + 1
+            with space.calls.marks_apart():
+                space.run_model_send(int(space.locals.model[local]), process, number, choice)
+                marks = mark_indices(space.calls.marks)
+            if marks & wanted():
+                yield int(space.steps.next[step]), 0
+
+
+def _find_examples(column: Array, size: Array, value: int) -> list[int]:
+    places: list[int] = np.flatnonzero(column[: int(size[0])] == value)[:MAX_EXAMPLES].tolist()
+    return places

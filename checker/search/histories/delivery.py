@@ -34,9 +34,8 @@ def check_delivery(closure: Closure | TransmissionClosure) -> PropertyResult:
         return _check_by_transmissions(closure)
     if closure.has_unjustified_wait:
         return _undecided_result("a message waits needlessly or is relayed")
-    return PropertyResult(
-        "Delivery", "holds", note=CAUSAL_WAIT_NOTE if closure.space.calls.model.semantic else NO_DELAY_NOTE
-    )
+    note = CAUSAL_WAIT_NOTE if closure.space.calls.model.semantic else NO_DELAY_NOTE
+    return PropertyResult("Delivery", "holds", note=note)
 
 
 def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:

@@ -7,7 +7,8 @@ everything in it also occurs in a run. Cheaper abstraction levels of causal past
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -29,21 +30,54 @@ from ..explicit.abstraction_levels import FULL
 from ..explicit.decoding import Decoder
 from ..explicit.enabled_actions import FIFO
 from ..explicit.event_counts import count_events, may_have_refused_send
-from ..explicit.explore import MINIMALITY_NEEDS_FACTS
+from ..explicit.explore import NO_FACTS_RESULT
 from ..explicit.local_checks import NEEDLESS_DELAY
-from ..explicit.property_monitors import MINIMALITY_PARTS, PropertyMonitor, assign_bits
+from ..explicit.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
+from ..explicit.search import record_early_stop
 from ..explicit.state_space import StateSpace
-from .applicability import explain_no_symmetry, explain_unsupported, needs_transmissions, select_abstraction_levels
+from . import applicability, confirmation
+from .applicability import MergingSpace, explain_no_symmetry, explain_unsupported, needs_transmissions
 from .closure import Closure
 from .confirmation import MAX_SHORTENING_STATES, AnyClosure, Confirmation, confirm_violation, shorten_counterexamples
 from .delivery import check_delivery
-from .dependencies import MERGED_NOTE, MergingSpace, may_merge
-from .label_coverage import confirm_labels
 from .symmetry import EVERY_ORBIT
 from .transmission_closure import TransmissionClosure
 
+LIGHT_PASTS_NOTE = (
+    "light pasts were used: every run is covered, but some of the counted local states and packets may be in no run"
+)
+INEXACT_NOTE = (
+    "a past may have several states, or a message several copies to one process: every run is covered; some local "
+    "states and packets may be in no run, so that counts may be too large"
+)
+DUPLICATES_NOTE = (
+    "a duplicate was allowed to arrive at any time after its original: every run is covered, but counts, also those of "
+    "labelled steps, may include what no run has"
+)
+SAMPLED_SYMMETRY_NOTE = (
+    "symmetry is tested, not proved: among states that know all sends, one orbit in {:,} was compared under renaming"
+)
+CONFIRMATION_SECONDS = 10.0
+"""Seconds allowed for confirming violations after the closure was stopped early."""
+LABEL_COUNTS_NOTE = (
+    "each labelled step that was executed is taken in a real run, but its count may include calls that no run makes"
+)
+LABELS_UNCHECKED_NOTE = (
+    "the counts of labelled steps may include calls that no run makes; the search stopped before it could check that"
+)
+UNCONFIRMED_LABELS_NOTE = "not counted, because no real run was found that confirms them: {}"
+LEVEL_NAMES = ("full", "light")
 
-def is_exact_closure(closure: Closure | TransmissionClosure) -> bool:
+
+class UnconfirmedCallError(ModelError):
+    """A model or a property failed in a call that may not occur in any real run."""
+
+    def __init__(self, failure: ModelError | PropertyError) -> None:
+        super().__init__(f"{failure} - this call may not occur in any real run; use --engine states to find out")
+        self.exit_code = failure.exit_code
+
+
+def is_exact_closure(closure: AnyClosure) -> bool:
     """Return whether everything in the closure occurs in some run.
 
     A `Closure` needs full pasts, one state for each past, and one copy of a message for each destination. A
@@ -75,61 +109,21 @@ def _has_single_copies(space: StateSpace) -> bool:
     return int(np.count_nonzero(seen)) == size - 1
 
 
-LIGHT_PASTS_NOTE = (
-    "light pasts were used: every run is covered, but some of the counted local states and packets may be in no run"
-)
-INEXACT_NOTE = (
-    "a past may have several states, or a message several copies to one process: every run is covered; some local "
-    "states and packets may be in no run, so that counts may be too large"
-)
-DUPLICATES_NOTE = (
-    "a duplicate was allowed to arrive at any time after its original: every run is covered, but counts, also those of "
-    "labelled steps, may include what no run has"
-)
-SAMPLED_SYMMETRY_NOTE = (
-    "symmetry is tested, not proved: among states that know all sends, one orbit in {:,} was compared under renaming"
-)
-CONFIRMATION_SECONDS = 10.0
-"""Seconds allowed for confirming violations after the closure was stopped early."""
-LABEL_COUNTS_NOTE = (
-    "each labelled step that was executed is taken in a real run, but its count may include calls that no run makes"
-)
-LABELS_UNCHECKED_NOTE = (
-    "the counts of labelled steps may include calls that no run makes; the search stopped before it could check that"
-)
-UNCONFIRMED_LABELS_NOTE = "not counted, because no real run was found that confirms them: {}"
-
-
-class UnconfirmedCallError(ModelError):
-    """A model or a property failed in a call that may not occur in any real run."""
-
-    def __init__(self, failure: ModelError | PropertyError) -> None:
-        super().__init__(f"{failure} - this call may not occur in any real run; use --engine states to find out")
-        self.exit_code = failure.exit_code
-
-
+@dataclass
 class HistoriesCheck:
     """The state of one check: its latest closure, and the violations confirmed from it."""
 
-    def __init__(
-        self,
-        calls: ModelCalls,
-        bounds: Bounds,
-        properties: tuple[str | UserProperty, ...],
-        watch: LimitMonitor,
-        by_symmetry: bool,
-        scenario: Scenario | None,
-        assume_symmetry: bool = False,
-    ) -> None:
-        self.assume_symmetry = assume_symmetry
-        self.scenario = scenario
-        self.calls = calls
-        self.bounds = bounds
-        self.properties = properties
-        self.watch = watch
-        self.by_symmetry = by_symmetry
+    calls: ModelCalls
+    bounds: Bounds
+    properties: Properties
+    watch: LimitMonitor
+    by_symmetry: bool
+    scenario: Scenario | None
+    assume_symmetry: bool = False
+
+    def __post_init__(self) -> None:
         self.unreduced_states: int | None = None
-        self.bits = assign_bits(properties)
+        self.bits = assign_bits(self.properties)
         self.level = FULL
         self.is_exact = False
         self.closure: AnyClosure
@@ -150,12 +144,13 @@ class HistoriesCheck:
         if self.by_symmetry and self.closure.complete:
             self.unreduced_states = self.closure.count_unreduced()
             if self.unreduced_states is None:
-                raise UsageError(
-                    "--symmetry does not apply: the model behaves differently when its processes are renamed"
-                )
+                reason = "the model behaves differently when its processes are renamed"
+                raise UsageError(f"--symmetry does not apply: {reason}")
         self._confirm()
         real = all(found.witness is not None for found in self.confirmed.values())
-        return level == FULL or (real and not self._has_unconfirmed_delays()) or not self.closure.complete
+        # unconfirmed needless delays prevent a verdict on Delivery
+        delays = self._violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in self.confirmed
+        return level == FULL or (real and not (delays and "Delivery" in self.bits)) or not self.closure.complete
 
     def _confirm(self) -> None:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
@@ -164,23 +159,16 @@ class HistoriesCheck:
         try:
             with self.calls.marks_apart():
                 for bit, item in self._violated_properties().items():
-                    self.confirmed[bit] = confirm_violation(self.closure, bit, item, watch, self.scenario)
+                    self.confirmed[bit] = confirm_violation(self.closure, bit, item, watch)
         except (Aborted, MemoryError):  # what was found so far stays
             self.watch.reason = self.watch.reason or OUT_OF_MEMORY
-
-    def raise_failure(self) -> None:
-        """Re-raise an error of the model or a property; as `UnconfirmedCallError` if the call may be spurious."""
-        if self.failure is not None and not self.is_exact:
-            raise UnconfirmedCallError(self.failure)
-        if self.failure is not None:
-            raise self.failure
 
     def _compute_closure(self, by_transmissions: bool) -> None:
         self.failure = None
         judge_facts = "Minimality" in self.properties and self.level == FULL
         # where causal pasts suffice, a loss or a crash only removes steps
         bounds = self.bounds if by_transmissions else replace(self.bounds, losses=0, crashes=0, restarts=0)
-        merges = not by_transmissions and may_merge(self.calls, self.properties)
+        merges = not by_transmissions and applicability.may_merge(self.calls, self.properties)
         try:
             space = (MergingSpace if merges else StateSpace)(self.calls, bounds, self.scenario, judge_facts)
         except Aborted:
@@ -192,11 +180,8 @@ class HistoriesCheck:
             self.closure = TransmissionClosure(space, monitor, self.watch)
         self.calls.forget_marks()
         try:
-            self.closure.run()
-        except MemoryError:
-            self.watch.reason = OUT_OF_MEMORY
-        except Aborted as broken:
-            self.watch.record(broken)
+            with record_early_stop(self.watch):
+                self.closure.run()
         except (ModelError, PropertyError) as error:
             self.failure = error
 
@@ -211,13 +196,9 @@ class HistoriesCheck:
         exact = isinstance(self.closure, Closure) and self.closure.complete and self.is_exact
         if not found or (exact and not at_send and not np.any(self.closure.space.locals.internal > 0)):
             return True
-        try:
-            with self.calls.marks_apart():
-                is_shortest = shorten_counterexamples(
-                    self.calls, self._violated_properties(), found, self.watch, max_states, self.scenario
-                )
-        except (MemoryError, Aborted):
-            is_shortest = False
+        items, is_shortest = self._violated_properties(), False
+        with suppress(MemoryError, Aborted), self.calls.marks_apart():
+            is_shortest = shorten_counterexamples(self.closure, items, found, max_states)
         self.confirmed |= {bit: replace(self.confirmed[bit], witness=witness) for bit, witness in found.items()}
         return is_shortest
 
@@ -227,7 +208,7 @@ class HistoriesCheck:
         if not labels or not isinstance(self.closure, Closure) or not self.closure.complete or self.is_exact:
             return labels, ()
         try:
-            labels, unreal = confirm_labels(self.closure, self.watch)
+            labels, unreal = confirmation.confirm_labels(self.closure, self.watch)
         except (Aborted, MemoryError):
             return labels, (LABELS_UNCHECKED_NOTE,)
         in_no_run = (UNCONFIRMED_LABELS_NOTE.format(", ".join(unreal)),) if unreal else ()
@@ -240,14 +221,6 @@ class HistoriesCheck:
 
     def _violated_bits(self, bits: int) -> list[int]:
         return [1 << i for i, count in enumerate(self.closure.violations.met.tolist()) if count and bits >> i & 1]
-
-    def _has_unconfirmed_delays(self) -> bool:
-        """Return whether unconfirmed needless delays prevent a verdict on Delivery."""
-        return (
-            "Delivery" in self.bits
-            and bool(self._violated_bits(NEEDLESS_DELAY))
-            and NEEDLESS_DELAY not in self.confirmed
-        )
 
     def build_result(self, item: str | UserProperty) -> PropertyResult:
         """Return the verdict on one property."""
@@ -263,14 +236,11 @@ class HistoriesCheck:
             shortest = min(real.values(), key=lambda witness: len(witness.schedule))
             return PropertyResult(name, "violated", shortest, counts, "; ".join(notes))
         if found:
-            met = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
+            total = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
             searched = sum(c.searched for c in found.values())
-            note = (
-                f"{met:,} apparent violations, but no run was found that shows one ({searched} sets of sends were "
-                "explored)"
-            )
-            if not searched:
-                note = f"{met:,} apparent violations; the search stopped before it could look for a run that shows one"
+            tried = f", but no run was found that shows one ({searched} sets of sends were explored)"
+            untried = "; the search stopped before it could look for a run that shows one"
+            note = f"{total:,} apparent violations{tried if searched else untried}"
             return PropertyResult(name, "incomplete", counts=counts, note=note)
         return PropertyResult(name, "holds" if self.closure.complete else "incomplete", counts=counts)
 
@@ -291,7 +261,7 @@ class HistoriesCheck:
             return ()
         if isinstance(self.closure, TransmissionClosure):
             return (self.closure.note,) if self.is_exact else (self.closure.note, DUPLICATES_NOTE)
-        found: tuple[str, ...] = (MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
+        found: tuple[str, ...] = (applicability.MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
         if self.unreduced_states is not None:
             found += (f"by symmetry: the reduced search stands for {self.unreduced_states:,} process states",)
             one_in = self.closure.symmetry.one_in
@@ -301,13 +271,10 @@ class HistoriesCheck:
         return found if self.is_exact else (*found, INEXACT_NOTE)
 
 
-LEVEL_NAMES = ("full", "light", "settled")
-
-
 def explore_histories(
     calls: ModelCalls,
     bounds: Bounds,
-    properties: tuple[str | UserProperty, ...],
+    properties: Properties,
     *,
     limits: Limits | None = None,
     on_progress: Callable[[Progress], None] | None = None,
@@ -332,7 +299,8 @@ def explore_histories(
     if by_symmetry and (reason := explain_no_symmetry(calls, bounds)):
         raise UsageError(f"--symmetry does not apply: {reason}")
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
-    levels = (FULL,) if needs_transmissions(calls, bounds, scenario) else select_abstraction_levels(calls, checked)
+    is_full = needs_transmissions(calls, bounds, scenario)
+    levels = (FULL,) if is_full else applicability.select_abstraction_levels(calls, checked)
     if weight is not None and weight != FULL and levels == (FULL,):
         raise UsageError(f"{LEVEL_NAMES[weight]} pasts do not decide these properties; they need full pasts")
     with LimitMonitor(limits or Limits(), on_progress) as watch:
@@ -340,21 +308,16 @@ def explore_histories(
         for chosen in (weight,) if weight is not None else levels:
             if check.try_level(chosen):
                 break
-        check.raise_failure()
+        if check.failure is not None:
+            raise check.failure if check.is_exact else UnconfirmedCallError(check.failure)
         is_shortest = check.shorten(shorter_within)
         labels, label_notes = check.label_counts()
-        results = tuple(
-            PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
-            if item == "Minimality" and item not in checked
-            else check.build_result(item)
-            for item in properties
-        )
+        results = tuple(check.build_result(item) if item in checked else NO_FACTS_RESULT for item in properties)
         watch.finished = True
         space = check.closure.space
-        complete = check.closure.complete
         event_counts = count_events(space, check.closure.retained)
         results = downgrade_vacuous(results, properties, event_counts, calls.model)
-        complete = complete and all(result.verdict != "incomplete" or result.empty for result in results)
+        complete = check.closure.complete and all(result.verdict != "incomplete" or result.empty for result in results)
         return Result(
             engine="histories",
             search="closure",

@@ -164,9 +164,6 @@ def pair_packets(index, buffer, begin, end, before, pasts, sends, packets, symme
     return end
 
 
-# mypy: disable-error-code="no-untyped-def"
-
-
 @inlined
 def is_accepted(answered, model, copy):
     """Return whether a cached model call shows that this model state accepts this copy."""

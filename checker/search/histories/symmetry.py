@@ -250,9 +250,6 @@ def count_represented(symmetry, frontiers, entries, pasts, locals, end, counts):
     return total
 
 
-# mypy: disable-error-code="no-untyped-def"
-
-
 EVERY_ORBIT = 1
 """The value of `one_in` that checks symmetry on every orbit."""
 

@@ -9,7 +9,8 @@ Lists are linked: each item points to the next (`rest`). 0 ends a list, so lists
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple
 
 import numpy as np
 
@@ -94,6 +95,25 @@ class PairBuffer(NamedTuple):
 
     pairs: Array
     size: Array
+
+
+def new_pair_buffer(capacity: int) -> PairBuffer:
+    """Return an empty buffer for `capacity` pairs."""
+    return PairBuffer(np.zeros((capacity, 2), np.int32), np.zeros(1, np.int64))
+
+
+def iter_pair_batches(closure: Any, add_pairs: Callable[[int], int], begin: int, end: int) -> Iterator[Array]:
+    """Yield the pairs of the objects `begin` to `end - 1`, in batches that fit `closure.buffer`; some may be empty.
+
+    `add_pairs(i)` fills the buffer starting with object i, and returns the first object that it has not finished.
+    """
+    while begin < end:
+        first, begin = begin, add_pairs(begin)
+        if closure.buffer.size[0] or begin != first:
+            yield closure.buffer.pairs[: closure.buffer.size[0]].copy()
+        else:  # the pairs of a single object do not fit
+            closure.buffer = new_pair_buffer(2 * len(closure.buffer.pairs))
+        closure.buffer.size[0] = 0
 
 
 class Index(NamedTuple):

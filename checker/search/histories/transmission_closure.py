@@ -7,7 +7,6 @@ protocol"). A *node* (`parts`) is a local state with that knowledge; a *parcel* 
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from copy import copy
 from typing import Any
 
@@ -19,7 +18,7 @@ from ..explicit.enabled_actions import MissingSteps
 from ..explicit.property_monitors import PropertyMonitor
 from ..explicit.state_space import StateSpace
 from ..explicit.tables import Array, reserve, reserve_hashed
-from .tables import PairBuffer
+from .tables import iter_pair_batches, new_pair_buffer
 from .transmission_faults import drop_excess_faults, take_crashes, take_receipts
 from .transmission_pairing import index_nodes, index_parcels, index_transmissions, pair_nodes, pair_parcels
 from .transmission_steps import intern_knowledge, intern_node, take_internals, take_sends
@@ -48,7 +47,7 @@ class TransmissionClosure:
         self.watch = watch
         self.complete = False
         self._was_linked = False
-        self.buffer = PairBuffer(np.zeros((BATCH_SIZE, 2), np.int32), np.zeros(1, np.int64))
+        self.buffer = new_pair_buffer(BATCH_SIZE)
         self.starts: list[int] = space.initial_state()[: space.processes].tolist()
         if monitor.active:
             monitor.check_new_objects()
@@ -78,7 +77,9 @@ class TransmissionClosure:
             if parts[0] == parts[1]:
                 self.complete = True
                 return
-            self._add_to_index(events, parts, parcels)
+            self._index_range(index_transmissions, *events)
+            self._index_range(index_nodes, *parts)
+            index_parcels(self.net, *parcels)
             self.rounds += 1
             if not (self._take_own_steps(*parts) and self._process_pairs(parts, parcels)):
                 return
@@ -105,11 +106,6 @@ class TransmissionClosure:
         begin, end = self._indexed[name], int(getattr(self.net, name).size[0])
         self._indexed[name] = end
         return begin, end
-
-    def _add_to_index(self, events: tuple[int, int], parts: tuple[int, int], parcels: tuple[int, int]) -> None:
-        self._index_range(index_transmissions, *events)
-        self._index_range(index_nodes, *parts)
-        index_parcels(self.net, *parcels)
 
     def _index_range(self, index_kernel: Any, begin: int, end: int) -> None:
         while begin < end:
@@ -138,48 +134,29 @@ class TransmissionClosure:
                 self.net, chosen, width, self.violations, space.send_steps, space.steps, space.local_packets,
                 space.locals, space.packets, space.pasts, space.sends, space.rules, space.script,
             )  # fmt: skip
-        for chosen in _split_batches(others, BATCH_SIZE):
-            self._reserve(len(chosen))
-            take_internals(
-                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
-            )
-        for chosen in _split_batches(others, BATCH_SIZE) if space.system.crashes else ():
-            self._reserve(len(chosen))
-            take_crashes(
-                self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets
-            )
+        for take in (take_internals, take_crashes) if space.system.crashes else (take_internals,):
+            for chosen in _split_batches(others, BATCH_SIZE):
+                self._reserve(len(chosen))
+                take(self.net, chosen, self.violations, space.steps, space.local_packets, space.locals, space.packets)
         return True
 
     def _process_pairs(self, parts: tuple[int, int], parcels: tuple[int, int]) -> bool:
         """Compute the receipts of all compatible pairs with a new member; return False if stopped."""
-        most = self.space.bounds.sends
-        return self._receive_in_batches(
-            lambda begin: int(pair_nodes(self.net, self.buffer, begin, parts[1], most)), *parts
-        ) and self._receive_in_batches(
-            lambda begin: int(pair_parcels(self.net, self.buffer, begin, parcels[1], parts[0], most)), *parcels
+        sends, (first, end) = self.space.bounds.sends, parts
+        new_nodes = iter_pair_batches(self, lambda i: int(pair_nodes(self.net, self.buffer, i, end, sends)), *parts)
+        new_parcels = iter_pair_batches(
+            self, lambda i: int(pair_parcels(self.net, self.buffer, i, parcels[1], first, sends)), *parcels
         )
-
-    def _receive_in_batches(self, add_pairs: Callable[[int], int], begin: int, end: int) -> bool:
-        """Like `Closure._fill_batches`, but compute the receipts of each batch; return False if stopped."""
-        while begin < end:
-            stopped_at = add_pairs(begin)
-            if self.buffer.size[0] == 0 and stopped_at == begin:
-                self.buffer = PairBuffer(np.zeros((2 * len(self.buffer.pairs), 2), np.int32), self.buffer.size)
-                continue
-            begin = stopped_at
-            if not self._receive(self.buffer.pairs[: self.buffer.size[0]]):
-                return False
-            self.buffer.size[0] = 0
-        return True
+        return all(map(self._receive, new_nodes)) and all(map(self._receive, new_parcels))
 
     def _receive(self, pairs: Array) -> bool:
         """Compute the receipts of these (node, parcel) pairs; return False if stopped."""
         space, net = self.space, self.net
         if net.most_faults:
             pairs = pairs[: drop_excess_faults(net, pairs)]
-        met = np.stack([net.parts.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
+        local_pairs = np.stack([net.parts.state[pairs[:, 0]], net.parcels.packet[pairs[:, 1]]], axis=1)
         none = np.zeros(0, np.int32)
-        if not self._compute_local_steps(met, none, none) or self._must_stop():
+        if not self._compute_local_steps(local_pairs, none, none) or self._must_stop():
             return False
         self.pairs += len(pairs)
         self._reserve(len(pairs))
@@ -225,8 +202,8 @@ class TransmissionClosure:
     @property
     def retained(self) -> Array:
         """A mask of the local states that the closure reached."""
-        met: Array = self.space.locals.reached[: int(self.space.locals.size[0])] != 0
-        return met
+        reached: Array = self.space.locals.reached[: int(self.space.locals.size[0])] != 0
+        return reached
 
     @property
     def local_states(self) -> int:
@@ -246,7 +223,6 @@ class TransmissionClosure:
 
     def count_unreduced(self) -> None:
         """Return None: this closure has no symmetry reduction."""
-        return None
 
 
 def _split_batches(items: Array, size: int) -> list[Array]:

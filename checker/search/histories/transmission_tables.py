@@ -126,18 +126,13 @@ def new_transmission_tables(system: SystemConfig) -> TransmissionTables:
     n = system.processes
     return TransmissionTables(
         Knowledge(ints(), ints(n), ints(), np.zeros(capacity, np.int64), hashes(), table(), size(0)),
-        Transmissions(
-            ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(), ints(),
-            hashes(), table(), size(1),
-        ),
+        Transmissions._make([*(ints() for _ in Transmissions._fields[:-3]), hashes(), table(), size(1)]),
         Nodes(ints(), ints(), ints(), ints(), ints(), ints(), hashes(), table(), size(0)),
         Parcels(ints(), ints(), ints(), ints(), size(1)),
         HeldLists(ints(), ints(), hashes(), table(), size(1)),
         Frontiers(ints(), ints(n), ints(), ints(), ints(n), ints(), ints(), hashes(), table(), size(1)),
         Cells(ints(), ints(), size(1)),
-        np.zeros(1, np.int64),
-        np.zeros(1, np.int64),
-        np.zeros(1, np.int64),
+        size(0), size(0), size(0),
         system.channel,
         system.duplicates * DUPLICATE + system.losses * LOSS + system.crashes * CRASH + system.restarts * RESTART,
         system.duplicates + system.restarts,

@@ -44,13 +44,8 @@ class ViolationLog(NamedTuple):
 
 def new_violation_log() -> ViolationLog:
     """Return an empty record of violations."""
-
-    def ints() -> Array:
-        return np.zeros((PROPERTY_BITS, MAX_CANDIDATES), np.int32)
-
-    return ViolationLog(
-        np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64), ints(), ints(), ints(), ints()
-    )
+    candidates = (np.zeros((PROPERTY_BITS, MAX_CANDIDATES), np.int32) for _ in range(4))
+    return ViolationLog(np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64), *candidates)
 
 
 @kernel

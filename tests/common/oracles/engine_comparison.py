@@ -149,8 +149,8 @@ class Comparison:
         properties = self.properties if search.engine == "states" else self.local
         if search.symmetry:
             properties = tuple(item for item in self.local if isinstance(item, str))
-        question = Problem(self.calls(), self.bounds, properties, self.scenario, search)
-        result = check_problem(question).result if name in ("bfs", "auto", "histories") else model_check(question)
+        problem = Problem(self.calls(), self.bounds, properties, self.scenario, search)
+        result = check_problem(problem).result if name in ("bfs", "auto", "histories") else model_check(problem)
         undecided = LIVENESS if name == "fingerprints" else ()
         self.check_result(
             result, tuple(map(property_name, properties)) if name in ("random", "histories") else undecided
@@ -181,14 +181,14 @@ class Comparison:
 
     def check_explore(self) -> None:
         out = self.folder / "explored"
-        question = Problem(self.calls(), self.bounds, self.local, self.scenario)
-        result = explore_on_spark(question.calls, self.bounds, self.local, out, scenario=self.scenario)
-        self.check_result(downgrade_unfinished_scenario(question, result, None), ())
+        problem = Problem(self.calls(), self.bounds, self.local, self.scenario)
+        result = explore_on_spark(problem.calls, self.bounds, self.local, out, scenario=self.scenario)
+        self.check_result(downgrade_unfinished_scenario(problem, result, None), ())
 
     def check_directed(self) -> None:
-        for name, sighting in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
+        for name, discovery in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
             shortest = self.expect(name).length
-            assert shortest is not None and len(sighting.schedule) >= shortest, (name, sighting, shortest)
+            assert shortest is not None and len(discovery.schedule) >= shortest, (name, discovery, shortest)
 
     def check_result(self, result: Result, may_be_undecided: tuple[str, ...]) -> None:
         # with the order of deliveries the engine splits states further: each message remembers its sender's order

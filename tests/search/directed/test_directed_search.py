@@ -26,12 +26,10 @@ from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.violations import is_violated_in_state
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.search.directed import walks as walking
-from precede.checker.search.directed.biases import draw_biases
 from precede.checker.search.directed.call_cache import CachedCalls
 from precede.checker.search.directed.driver import SeekResult, find_violations, format_report
 from precede.checker.search.directed.minimization import shrink_trace
-from precede.checker.search.directed.walks import Walk
+from precede.checker.search.directed.walks import Walk, draw_biases
 from precede.checker.search.explicit import explore
 
 COMMON = Path(__file__).parents[2] / "common" / "fixtures"
@@ -161,7 +159,7 @@ def test_a_loss_leaves_a_message_undelivered() -> None:
     ],
 )
 def test_cached_and_uncached_model_calls_give_the_same_walks(model: str) -> None:
-    """The same walks with a model that is asked each time, and with all states and packets judged after each step."""
+    """The same walks as with a model that is called each time."""
     loaded, properties = load_model(model), ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay")
     bounds = make_bounds(model, 4, 5)
     remembered = CachedCalls(loaded, bounds)
@@ -211,7 +209,7 @@ COMMAND = "import sys; from precede.checker.cli import run; sys.exit(run(sys.arg
 
 @pytest.mark.sweep
 def test_a_seed_gives_the_same_runs_everywhere(tmp_path: Path) -> None:
-    """Sets of texts have another order in another process."""
+    """Sets of strings have another order in another process."""
     answers = []
     for hashing in ("1", "2"):
         done = subprocess.run(
@@ -247,14 +245,14 @@ def test_ctrl_c_and_the_time_limit_end_a_search_in_order(
     assert run(["seek", "ks", "--time-limit", "0.3"]) == 3
     assert "the time limit of 0.3 s was reached" in capsys.readouterr().out
     calls = iter(range(10**9))
-    take = walking.Walk.execute
+    take = Walk.execute
 
     def interrupted(walk: Walk, script: Any = ()) -> None:
         if next(calls) == 20:
             os.kill(os.getpid(), signal.SIGINT)
         take(walk, script)
 
-    monkeypatch.setattr(walking.Walk, "execute", interrupted)
+    monkeypatch.setattr(Walk, "execute", interrupted)
     assert run(["seek", "ks"]) == 3
     assert "the search ended: interrupted" in capsys.readouterr().out
 

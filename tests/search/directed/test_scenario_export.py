@@ -114,17 +114,17 @@ FIFO, LOSS = ("--channel", "fifo"), ("--lose", "1")
 RESTART = ("--crash", "1", "--restart", "1")
 
 
-def check_and_reproduce(folder: Path, *question: str) -> tuple[int, int]:
+def check_and_reproduce(folder: Path, *arguments: str) -> tuple[int, int]:
     """The exit codes of a check, and of the command that the scenario of its counterexample names."""
     trace, script = str(folder / "x.json"), folder / "x.txt"
-    code = run(["check", *question, "--trace", trace])
+    code = run(["check", *arguments, "--trace", trace])
     assert run(["trace", "scenario", trace, "-o", str(script)]) == 0
     command = script.read_text().splitlines()[1].removeprefix("# precede ")
     return code, run(shlex.split(command))
 
 
 @pytest.mark.parametrize(
-    ("code", "question"),
+    ("code", "arguments"),
     [
         (11, ("null", "--sends", "2", "--property", "Delivery", *FIFO, *LOSS)),
         (12, ("null", "--sends", "3", "--property", "CausalOrder", *FIFO, *LOSS)),
@@ -138,9 +138,9 @@ def check_and_reproduce(folder: Path, *question: str) -> tuple[int, int]:
     ],
 )
 def test_the_command_of_a_scenario_shows_the_violation_again(
-    code: int, question: tuple[str, ...], tmp_path: Path
+    code: int, arguments: tuple[str, ...], tmp_path: Path
 ) -> None:
-    assert check_and_reproduce(tmp_path, *question) == (code, code)
+    assert check_and_reproduce(tmp_path, *arguments) == (code, code)
 
 
 @pytest.mark.sweep
@@ -151,12 +151,12 @@ def test_the_command_shows_the_violation_of_every_model_channel_and_fault(
 ) -> None:
     for faults in ((), LOSS, ("--duplicate", "1"), RESTART):
         for property in ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay"):
-            question = (model, "--sends", "2", "--channel", channel, *faults, "--property", property)
-            if run(["check", *question, "--max-states", "30000"]) in (11, 12, 13):
+            arguments = (model, "--sends", "2", "--channel", channel, *faults, "--property", property)
+            if run(["check", *arguments, "--max-states", "30000"]) in (11, 12, 13):
                 if model == "bss-changed" and faults == RESTART and property == "CausalOrder":
                     continue  # refused: the model breaks its contract in another run of the script
-                code, again = check_and_reproduce(tmp_path, *question, "--max-states", "30000")
-                assert again == code, question
+                code, again = check_and_reproduce(tmp_path, *arguments, "--max-states", "30000")
+                assert again == code, arguments
 
 
 def test_a_message_that_was_lost_orders_no_arrivals() -> None:

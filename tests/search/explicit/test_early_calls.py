@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from precede import check
-from precede.checker.search.explicit import breadth_first, parallel_calls, search, thread_pair
+from precede.checker.search.explicit import breadth_first, parallel_calls, search
 from two_processors import allow_second_process
 
 PROBLEMS = {
@@ -24,7 +24,7 @@ def run_check(model: str) -> tuple[dict[str, object], str]:
 @pytest.mark.parametrize("model", PROBLEMS)
 def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "BLOCK_SIZE", 100)
-    monkeypatch.setattr(thread_pair, "MIN_PARALLEL_STATES", 10)
+    monkeypatch.setattr(search, "MIN_PARALLEL_STATES", 10)
     with monkeypatch.context() as patch:
         patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
         alone = run_check(model)
@@ -32,9 +32,9 @@ def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypat
     batches = []
     begin = parallel_calls.WorkerProcess.begin
 
-    def noting(self: parallel_calls.WorkerProcess, turn: parallel_calls.CallBatch) -> None:
-        batches.append(turn)
-        begin(self, turn)
+    def noting(self: parallel_calls.WorkerProcess, batch: parallel_calls.CallBatch) -> None:
+        batches.append(batch)
+        begin(self, batch)
 
     allow_second_process(monkeypatch)
     monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", noting)

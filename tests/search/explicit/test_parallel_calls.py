@@ -32,12 +32,12 @@ def run_check(
     """Return the result, the model states in order of discovery, and the size of each batch for the worker."""
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model), bounds)
-    turns: list[int] = []
+    batches: list[int] = []
     begin = parallel_calls.WorkerProcess.begin
 
-    def counting(self, turn):
-        turns.append(len(turn.requests))
-        begin(self, turn)
+    def counting(self, batch):
+        batches.append(len(batch.requests))
+        begin(self, batch)
 
     states = []
     number_of_state = ResultStore.intern_state
@@ -55,12 +55,12 @@ def run_check(
         result = explore_histories(calls, bounds, PROPERTIES).as_json()
     for name in ("seconds", "peak_memory_bytes", "notes"):
         result.pop(name)
-    return result, list(dict.fromkeys(states)), turns
+    return result, list(dict.fromkeys(states)), batches
 
 
-def all_but_two(sharing: BlockQueue, block: int) -> bool:
+def all_but_two(queue: BlockQueue, block: int) -> bool:
     """Take all blocks but the last two, whatever the other process has taken."""
-    return block < sharing.all_blocks - 2  # type: ignore[attr-defined]
+    return block < queue.all_blocks - 2  # type: ignore[attr-defined]
 
 
 WORK_SPLITS = {
@@ -70,7 +70,7 @@ WORK_SPLITS = {
     "all is done twice": (lambda *_: True, lambda *_: True),
     "nobody begins": (lambda *_: False, lambda *_: False),
     "some is done twice": (all_but_two, lambda _, block: block >= 1),
-    "some is left": (lambda _, block: block < 1, lambda sharing, block: not all_but_two(sharing, block)),
+    "some is left": (lambda _, block: block < 1, lambda queue, block: not all_but_two(queue, block)),
 }
 
 
@@ -109,18 +109,18 @@ def test_counts_labels_and_the_numbers_of_states_are_the_same(
     monkeypatch.setattr(BlockQueue, "begin", noting)
     monkeypatch.setattr(BlockQueue, "take_first", take_first)
     monkeypatch.setattr(BlockQueue, "take_last", take_last)
-    helped, helped_states, turns = run_check(model, 8, monkeypatch)
-    assert not none and len(turns) > 3 and sum(turns) > 100
+    helped, helped_states, batches = run_check(model, 8, monkeypatch)
+    assert not none and len(batches) > 3 and sum(batches) > 100
     assert helped == alone
     assert helped_states == alone_states
 
 
 def test_the_two_ends_of_the_block_queue_meet_in_the_middle() -> None:
-    sharing = BlockQueue()
+    queue = BlockQueue()
     for blocks in (5, 2):
-        sharing.begin(blocks)
-        assert sharing.take_first(0) and sharing.take_last(blocks - 1)
-        assert [sharing.take_first(1), sharing.take_last(1)] == [blocks > 2, False]
+        queue.begin(blocks)
+        assert queue.take_first(0) and queue.take_last(blocks - 1)
+        assert [queue.take_first(1), queue.take_last(1)] == [blocks > 2, False]
 
 
 def test_the_overlapped_task_runs_once_before_the_main_process_calls(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -135,7 +135,7 @@ def test_the_overlapped_task_runs_once_before_the_main_process_calls(monkeypatch
 
     for many in (1, 1 << 60):
         monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", many)
-        monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", lambda self, turn: self.block_queue.begin(1))
+        monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", lambda self, batch: self.block_queue.begin(1))
         monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: None)
         asked = parallel_calls.ParallelCaller(model, (ask,)).call_all(
             0, np.array([[7]]), lambda: False, lambda: done.append("meanwhile")
@@ -157,26 +157,26 @@ def test_one_worker_serves_all_batches_and_ends_with_the_search(monkeypatch: pyt
         return process
 
     monkeypatch.setattr(os, "fork", noting)
-    _, _, turns = run_check("rst", 8, monkeypatch)
+    _, _, batches = run_check("rst", 8, monkeypatch)
     gc.collect()
-    assert len(started) == 1 < len(turns)
+    assert len(started) == 1 < len(batches)
     with pytest.raises(ChildProcessError):
         os.waitpid(started[0], os.WNOHANG)
 
 
-@pytest.mark.parametrize("turn", [0, pytest.param(2, marks=pytest.mark.sweep)])
-def test_a_killed_worker_does_not_change_the_result(turn: int, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("batch", [0, pytest.param(2, marks=pytest.mark.sweep)])
+def test_a_killed_worker_does_not_change_the_result(batch: int, monkeypatch: pytest.MonkeyPatch) -> None:
     begin, end = parallel_calls.WorkerProcess.begin, parallel_calls.WorkerProcess.end
-    turns = 0
+    batches = 0
 
-    def killing(self, told):
-        nonlocal turns
-        if turns == turn:
+    def killing(self, sent):
+        nonlocal batches
+        if batches == batch:
             process = self.stop.peek()[2][1]
             os.kill(process, 9)
             os.waitid(os.P_PID, process, os.WEXITED | os.WNOWAIT)
-        turns += 1
-        begin(self, told)
+        batches += 1
+        begin(self, sent)
 
     alone, alone_states, _ = run_check("ks", 1 << 60, monkeypatch)
     monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", killing)
@@ -184,8 +184,8 @@ def test_a_killed_worker_does_not_change_the_result(turn: int, monkeypatch: pyte
     monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: parts.append(end(self)) or parts[-1])
     helped, helped_states, _ = run_check("ks", 8, monkeypatch)
     assert helped == alone and helped_states == alone_states
-    assert len(parts) > turn + 1
-    assert [part is None for part in parts] == [number == turn for number in range(len(parts))]
+    assert len(parts) > batch + 1
+    assert [part is None for part in parts] == [number == batch for number in range(len(parts))]
 
 
 class RaisesLate(RST):

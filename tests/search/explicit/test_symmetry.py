@@ -7,9 +7,11 @@ report the same counts and verdicts, and must refuse asymmetric models.
 from __future__ import annotations
 
 import json
+import signal
 from dataclasses import dataclass
 from itertools import permutations
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -20,7 +22,7 @@ from precede.checker.core.causal_past import Past, Sent
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.result import Result
-from precede.checker.search.explicit import GlobalState, explore, iter_states, process_symmetry
+from precede.checker.search.explicit import GlobalState, Limits, explore, iter_states, process_symmetry
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Packet, Step
 from precede.models.null import Null
@@ -201,6 +203,27 @@ def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypa
         explore_orbits(Deaf(), bounds)
     monkeypatch.setattr(process_symmetry.UnreducedWalks, "walks", 0)
     assert explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13  # wrong: process 1 stands for no other
+
+
+@pytest.mark.parametrize("stopped", ["interrupted", "the time limit of 600 s was reached"])
+@pytest.mark.parametrize(("test", "method"), [("UnreducedSearch", "levels"), ("UnreducedWalks", "run")])
+def test_nothing_holds_if_a_symmetry_test_is_cut_short(
+    test: str, method: str, stopped: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now, start = [0.0], getattr(getattr(process_symmetry, test), method)
+
+    def stop_and_start(search: Any) -> Any:
+        if stopped == "interrupted":
+            signal.raise_signal(signal.SIGINT)
+        else:
+            now[0] += 1000
+        return start(search)
+
+    monkeypatch.setattr("precede.checker.support.clock.time", SimpleNamespace(monotonic=lambda: now[0]))
+    monkeypatch.setattr(getattr(process_symmetry, test), method, stop_and_start)
+    calls = ModelCalls(load_model("rst"), Bounds(processes=3, sends=2))
+    result = explore(calls, calls.bounds, ("CausalOrder",), keep="orbits", limits=Limits(seconds=600))
+    assert (result.verdict, result.complete, result.stopped) == ("incomplete", False, stopped)
 
 
 def test_orbits_match_the_full_search_with_fifo_delivery() -> None:

@@ -12,7 +12,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import build_problem
 from precede.checker.search.explicit import explore
 from precede.checker.search.explicit.abstraction_levels import FULL
-from precede.checker.search.histories import dependencies, explore_histories
+from precede.checker.search.histories import applicability, explore_histories
 from precede.checker.search.histories.delivery import CAUSAL_WAIT_NOTE, NO_DEADLOCK_NOTE
 from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
 from precede.checker.search.histories.transmission_closure import ENDLESS_REASON
@@ -83,8 +83,8 @@ def test_the_engines_agree_for_every_model_channel_and_fault(name):
     [("gk", (), CAUSAL_WAIT_NOTE), ("centralised", (), NO_DEADLOCK_NOTE), ("sa", ("K=1",), NO_DEADLOCK_NOTE)],
 )
 def test_delivery_is_decided_although_messages_wait_needlessly_or_are_relayed(name, settings, reason):
-    question = build_problem(name, 3, 4 if name == "sa" else 3, dests="unicast", settings=settings)
-    (delivery,) = explore_histories(question.calls, question.bounds, ("Delivery",)).properties
+    problem = build_problem(name, 3, 4 if name == "sa" else 3, dests="unicast", settings=settings)
+    (delivery,) = explore_histories(problem.calls, problem.bounds, ("Delivery",)).properties
     assert (delivery.verdict, delivery.note) == ("holds", reason)
 
 
@@ -102,11 +102,11 @@ GK_READINGS = [name + letter for name, (_, reading) in CATALOG["gk"].readings().
     ],
 )
 def test_merged_dependencies_keep_verdicts_and_lengths(reading, channel, sends, monkeypatch):
-    question = build_problem("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
-    monkeypatch.setattr(dependencies, "MIN_SENDS_TO_MERGE", sends + 1)
-    apart = explore_histories(question.calls, question.bounds, question.properties)
-    monkeypatch.setattr(dependencies, "MIN_SENDS_TO_MERGE", 1)
-    merged = explore_histories(question.calls, question.bounds, question.properties)
+    problem = build_problem("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
+    monkeypatch.setattr(applicability, "MIN_SENDS_TO_MERGE", sends + 1)
+    apart = explore_histories(problem.calls, problem.bounds, problem.properties)
+    monkeypatch.setattr(applicability, "MIN_SENDS_TO_MERGE", 1)
+    merged = explore_histories(problem.calls, problem.bounds, problem.properties)
     assert merged.local_states < apart.local_states
     for one, other in zip(merged.properties, apart.properties, strict=True):
         assert (one.verdict, one.trace_length) == (other.verdict, other.trace_length)

@@ -21,7 +21,7 @@ from precede.checker.search import dispatch
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, explore
 from precede.checker.search.explicit.abstraction_levels import FULL, LIGHT
-from precede.checker.search.histories import explore_histories, label_coverage
+from precede.checker.search.histories import confirmation, explore_histories
 from precede.checker.support.errors import ModelError, UsageError
 
 TWO_WAYS = '''
@@ -162,7 +162,7 @@ def test_a_labelled_step_that_no_run_takes_counts_as_never_taken(two_ways: Path)
 
 @pytest.mark.parametrize("drawn", [0, 40])
 def test_labelled_steps_are_confirmed_with_and_without_random_runs(drawn: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(label_coverage, "MAX_RANDOM_RUNS", drawn)
+    monkeypatch.setattr(confirmation, "MAX_RANDOM_RUNS", drawn)
     bounds = Bounds(3, 3)
     result = explore_histories(ModelCalls(load_model("rst"), bounds), bounds, ("CausalOrder",))
     assert result.pasts == "light" and result.labels is not None

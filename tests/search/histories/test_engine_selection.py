@@ -43,8 +43,8 @@ def test_a_small_problem_goes_to_the_state_engine():
     ],
 )
 def test_a_large_problem_goes_to_the_engine_with_less_work(early, model, options, engine):
-    question = build_problem(model, 3, 3, **options)
-    result, states = model_check(question), model_check(replace(question, search=STATE_SEARCH))
+    problem = build_problem(model, 3, 3, **options)
+    result, states = model_check(problem), model_check(replace(problem, search=STATE_SEARCH))
     assert (result.engine, result.complete, result.exit_code) == (engine, True, states.exit_code)
     assert verdicts(result) == verdicts(states)
 
@@ -68,9 +68,9 @@ def test_time_spent_by_earlier_searches_counts_against_the_limit():
 @pytest.mark.parametrize(("model", "verdict"), [("rst", "holds"), ("null", "violated")])
 def test_a_scenario_has_the_same_local_states_and_verdicts_by_histories(model, verdict, tmp_path):
     (tmp_path / "script").write_text(SCRIPT)
-    question = build_problem(model, scenario=tmp_path / "script", properties=["CausalOrder", "Delivery"])
+    problem = build_problem(model, scenario=tmp_path / "script", properties=["CausalOrder", "Delivery"])
     histories, states = (
-        model_check(replace(question, search=SearchOptions(engine))) for engine in ("histories", "states")
+        model_check(replace(problem, search=SearchOptions(engine))) for engine in ("histories", "states")
     )
     assert verdicts(histories) == verdicts(states)
     assert (histories.verdict, histories.local_states) == (verdict, states.local_states)

@@ -1,4 +1,4 @@
-"""Estimates the time and memory of a running search once it turns out to be long.
+"""Estimates the time and memory of a running search once it turns out to be long (README.md).
 
 The search pauses while *small searches* solve the same problem with 1, 2, ... sends. Their sizes are extrapolated to
 the full bound, scaled by the measured speed, and rounded so that the report claims no false precision.
@@ -19,17 +19,43 @@ from precede.checker.core.problem import Problem
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.portable import free_memory
 from precede.checker.support.progress import Progress, counted, format_bytes
-from ..explicit import parallel_calls
-from ..explicit.explore import explore
-from ..histories.explore import explore_histories
+from .explicit import parallel_calls
+from .explicit.explore import explore
+from .histories.explore import explore_histories
 
+__all__ = ["Forecast"]
+
+FIRST_DELAY = 5.0
+"""Seconds of searching before the first estimate. A shorter search pays nothing."""
+HUGE_BOUND_DELAY = 2.0
+"""The same for a bound that `is_huge`."""
+REPEAT_FACTOR = 3
+"""The estimate is renewed whenever the running time has grown by this factor."""
+MIN_REPORTED_SECONDS = 15.0
+"""Estimates of fewer seconds are not reported."""
+MAX_PAUSE = 1.5
+"""The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
+TIME_SHARE = 0.03
+"""A small search is made only if it should take at most this share of the estimated time."""
+
+USER_CALL_FACTOR = 4
+"""The slowdown of a call of a user's model, which is made twice and checked."""
+BUFFER_BYTES = 30 * 2**20
+"""The bytes of working arrays, which do not grow with the search."""
+CYCLES_TIME, CYCLES_BYTES = 1.7, 30
+"""The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
 MAX_COUNT = 1e40
 """Counts stop growing here, so that 2,000 sends do not overflow."""
-
 BASE_ERROR = 2.0
 """The factor by which an estimate may be off even if the counts are right."""
 ERROR_PER_SEND = (1.8, 1.4, 1.2, 1.1)
 """The further factor for each extrapolated send, after one, two, three and more small searches."""
+
+
+NO_ESTIMATE = "no estimate of this search's time and memory, since no search with fewer sends was completed quickly"
+YEAR = 365 * 86_400
+TIME_UNITS = (("year", YEAR), ("day", 86_400), ("hour", 3600), ("minute", 60))
+SIZE_UNITS = (("PiB", 2**50), ("TiB", 2**40), ("GiB", 2**30))
 
 
 class SearchSize(NamedTuple):
@@ -53,6 +79,10 @@ class CostModel(NamedTuple):
     def memory_cost(self, size: SearchSize) -> float:
         """Return the memory of a search, in states."""
         return max(1.0, size.states + self.states_per_call * size.calls)
+
+
+COSTS = {"states": CostModel(35, 4), "histories": CostModel(10, 1)}
+"""The cost model of each engine, fitted to searches of the models rst, ks and gk."""
 
 
 class Estimate(NamedTuple):
@@ -103,44 +133,33 @@ def measure_progress(progress: Progress, calls: ModelCalls) -> SearchSize:
 
 def run_small_search(problem: Problem, engine: str, sends: int, seconds: float) -> SearchSize | None:
     """Return the size of the search with `sends` sends; None if it fails, ends early or exceeds `seconds`."""
+    limits = Limits(seconds=seconds, is_nested=True)
+    bounds, loaded, options = replace(problem.bounds, sends=sends), problem.calls.loaded, problem.search
+    if problem.calls.program:  # a copy has its own processes and answers
+        loaded = replace(loaded, model=replace(problem.calls.program))
+    sizes: list[SearchSize] = []
+
+    def record(progress: Progress) -> None:
+        if progress.engine == engine:
+            sizes.append(measure_progress(progress, calls))
+
     was_disabled, parallel_calls.forking_disabled = parallel_calls.forking_disabled, True
     try:
-        return _explore_and_measure(problem, engine, sends, Limits(seconds=seconds, is_nested=True))
+        calls = ModelCalls(loaded, bounds)
+        with calls.program or nullcontext():
+            if engine == "histories":
+                result = explore_histories(
+                    calls, bounds, problem.properties, limits=limits, on_progress=record, by_symmetry=options.symmetry,
+                    assume_symmetry=options.assume_symmetry, shorter_within=0,
+                )  # fmt: skip
+            else:
+                keep = "orbits" if options.symmetry else "rows"
+                result = explore(calls, bounds, problem.properties, keep=keep, limits=limits, on_progress=record)
     except PrecedeError:  # the waiting search makes the same calls, and reports the failure itself
         return None
     finally:
         parallel_calls.forking_disabled = was_disabled
-
-
-def _explore_and_measure(problem: Problem, engine: str, sends: int, limits: Limits) -> SearchSize | None:
-    bounds, loaded, options = replace(problem.bounds, sends=sends), problem.calls.loaded, problem.search
-    if problem.calls.program:  # a copy has its own processes and answers
-        loaded = replace(loaded, model=replace(problem.calls.program))
-    calls = ModelCalls(loaded, bounds)
-    sizes: list[SearchSize] = []
-
-    def note(progress: Progress) -> None:
-        if progress.engine == engine:
-            sizes.append(measure_progress(progress, calls))
-
-    with calls.program or nullcontext():
-        if engine == "histories":
-            result = explore_histories(
-                calls, bounds, problem.properties, limits=limits, on_progress=note, by_symmetry=options.symmetry,
-                assume_symmetry=options.assume_symmetry,
-                shorter_within=0,
-            )  # fmt: skip
-        else:
-            keep = "orbits" if options.symmetry else "rows"
-            result = explore(calls, bounds, problem.properties, keep=keep, limits=limits, on_progress=note)
     return max(sizes, key=lambda size: size.steps, default=None) if result.stopped is None else None
-
-
-NO_ESTIMATE = "no estimate of this search's time and memory, since no search with fewer sends was completed quickly"
-
-YEAR = 365 * 86_400
-TIME_UNITS = (("year", YEAR), ("day", 86_400), ("hour", 3600), ("minute", 60))
-SIZE_UNITS = (("PiB", 2**50), ("TiB", 2**40), ("GiB", 2**30))
 
 
 def format_estimate(estimate: Estimate, problem: Problem, engine: str, available: int) -> list[str]:
@@ -148,9 +167,8 @@ def format_estimate(estimate: Estimate, problem: Problem, engine: str, available
     seconds, memory, error, known = estimate
     source = f"extrapolated from {counted(known, 'send')}"
     if seconds > 100 * YEAR:
-        return [
-            f"estimate: more than 100 years for the whole search ({source}); {_suggest_smaller_search(problem, '')}"
-        ]
+        advice = _suggest_smaller_search(problem, "")
+        return [f"estimate: more than 100 years for the whole search ({source}); {advice}"]
     lines = [
         f"estimate: about {format_rough_time(seconds)} and {format_rough_size(memory)} for the whole search "
         f"({source}; may be off by a factor of {_round_roughly(error + 0.49):,})"
@@ -195,29 +213,6 @@ def _round_roughly(number: float) -> int:
     return max(1, int(round(number, (2 if digits[0] == "1" and number >= 10 else 1) - len(digits))))
 
 
-FIRST_DELAY = 5.0
-"""Seconds of searching before the first estimate. A shorter search pays nothing."""
-HUGE_BOUND_DELAY = 2.0
-"""The same for a bound that `is_huge`."""
-REPEAT_FACTOR = 3
-"""The estimate is renewed whenever the running time has grown by this factor."""
-MIN_REPORTED_SECONDS = 15.0
-"""Estimates of fewer seconds are not reported."""
-MAX_PAUSE = 1.5
-"""The most seconds for the small searches of one estimate, unless `TIME_SHARE` of the time so far is more."""
-TIME_SHARE = 0.03
-"""A small search is made only if it should take at most this share of the estimated time."""
-
-COSTS = {"states": CostModel(35, 4), "histories": CostModel(10, 1)}
-"""The cost model of each engine, fitted to searches of the models rst, ks and gk."""
-USER_CALL_FACTOR = 4
-"""The slowdown of a call of a user's model, which is made twice and checked."""
-BUFFER_BYTES = 30 * 2**20
-"""The bytes of working arrays, which do not grow with the search."""
-CYCLES_TIME, CYCLES_BYTES = 1.7, 30
-"""The time factor, and the bytes per transition, of a search for fair cycles. Fitted to the model cykas."""
-
-
 def searches_cycles(problem: Problem) -> bool:
     """Return whether the explicit-state engine looks for fair cycles after it has found all states."""
     may_return = not problem.calls.model.direct or any(problem.bounds.faults)
@@ -237,7 +232,7 @@ class Forecast:
     """
 
     def __init__(self, question: Problem, say: Callable[[str], None]) -> None:
-        self.said: Estimate | None = None
+        self.reported: Estimate | None = None
         """The estimate that was last reported for the running search."""
         self._problem = question
         self._say = say
@@ -254,7 +249,7 @@ class Forecast:
             return
         if self._last is None or self._last.engine != progress.engine:
             self._base_memory = progress.memory_bytes
-            self._sizes, self._lines, self.said = [], [], None
+            self._sizes, self._lines, self.reported = [], [], None
             self._restart_clock(progress)
         elif progress.transitions < self._last.transitions:  # the engine starts again, with more detailed pasts
             self._restart_clock(progress)
@@ -303,10 +298,10 @@ class Forecast:
         """Report the first estimate of a long search, and a later one if it differs much."""
         if estimate is None:
             lines = [NO_ESTIMATE]
-        elif _differs_much(estimate, self.said) if self.said else estimate.seconds >= MIN_REPORTED_SECONDS:
+        elif _differs_much(estimate, self.reported) if self.reported else estimate.seconds >= MIN_REPORTED_SECONDS:
             self._available_memory = self._available_memory or progress.memory_bytes + free_memory()
             lines = format_estimate(estimate, self._problem, progress.engine, self._available_memory)
-            self.said = estimate
+            self.reported = estimate
         else:
             return
         for line in lines:

@@ -1,0 +1,61 @@
+"""The outcome of a check as users get it: the result, its text, and the trace of its shortest counterexample."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import TYPE_CHECKING, Any
+
+from rich.text import Text
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.properties import add_claim_statement
+from precede.checker.core.report import counterexample_heading, result_lines, shortest_violation
+from precede.checker.core.result import Result
+from precede.checker.core.semantics.event_text import clarify_quiescence
+
+if TYPE_CHECKING:
+    from precede.checker.core.trace.data import Trace
+
+
+@dataclass(frozen=True)
+class CheckOutcome:
+    """A problem with its result and counterexample, as `precede check` prints it and `precede.check` returns it."""
+
+    problem: Problem
+    result: Result
+    verbose: bool = True
+    """Whether the text includes the tables of counts and labels."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the result."""
+        return self.result.exit_code
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return self.result.as_json()
+
+    @cached_property
+    def trace(self) -> Trace | None:
+        """The shortest counterexample as a recorded trace; None if there is none."""
+        violation = shortest_violation(self.result)
+        if violation is None or violation.witness is None:
+            return None
+        from precede.checker.core.trace.recorder import record_trace
+
+        calls, bounds, scenario, run = self.problem.calls, self.problem.bounds, self.problem.scenario, violation.witness
+        return record_trace(calls, bounds, run.schedule, property=violation.name, witness=run, scenario=scenario)
+
+    def lines(self) -> Iterator[str | Text]:
+        """Yield the verdict with what was covered, then the shortest counterexample step by step."""
+        yield from result_lines(self.result, self.problem.calls.model.title, self.verbose)
+        worst, trace = shortest_violation(self.result), self.trace
+        if worst is not None and worst.witness is not None and trace is not None:
+            from precede.checker.core.trace.text import format_run
+
+            explanation = clarify_quiescence(trace.names.reworded(worst.witness.explanation))
+            explanation = add_claim_statement(worst.name, explanation)
+            yield f"\nthe {counterexample_heading(self.result)}, to {worst.name}: {explanation}\n"
+            yield format_run(trace, differences=True)

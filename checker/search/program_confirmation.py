@@ -1,0 +1,89 @@
+"""Confirms the result of checking an external program: replays its counterexamples, and notes the assumptions."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from precede.checker.core.problem import Problem
+from precede.checker.core.programs.failures import ProgramError
+from precede.checker.core.programs.model import Program
+from precede.checker.core.programs.nodes import Node
+from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
+from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import replay_and_explain
+from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.semantics.system import ImpossibleStep
+from precede.checker.core.semantics.violations import LoopMonitor
+
+MERGED_STATES_NOTE = (
+    'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
+)
+OWN_MESSAGES_NOTE = "the deliveries of a process's own messages were left out; --self network judges them too"
+INCOMPLETE_STATE_ERROR = (
+    'the program\'s "state" is incomplete: with --merge-states a run violates {}, but the program does not make that '
+    "run. Put all that it remembers into the state, or omit --merge-states"
+)
+
+
+def confirm_program_result(result: Result, problem: Problem, program: Program) -> Result:
+    """Replay a program's counterexamples and add notes. Raises ProgramError if it now replies differently.
+
+    A run that is stuck only because `--timers` keeps a timer from firing is no violation: its verdict is incomplete.
+    """
+    ends: list[Node] = []
+    properties = tuple(_confirm_property(found, problem, program, ends) for found in result.properties)
+    answers = program.answers
+    if ends or result.verdict == "holds":
+        answers.recheck_determinism(ends)
+    notes = [
+        f"the program answered {len(answers.steps):,} distinct sequences of inputs; "
+        f"{answers.pool.repeated:,} answers were asked for again, and were the same"
+    ]
+    if program.merge_states:
+        notes.append(MERGED_STATES_NOTE)
+    if problem.bounds.self_addressed == "forbidden" and any(map(depends_on_delivery_order, problem.properties)):
+        notes.append(OWN_MESSAGES_NOTE)
+    if answers.sets_timers:
+        times = "once" if program.timers == 1 else f"{program.timers} times"
+        notes.append(f"a timer fired at most {times} until its process sent or delivered a new message (--timers)")
+    if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
+        result = replace(result, complete=False, stopped=None)
+    return replace(result, properties=properties, notes=(*result.notes, *notes))
+
+
+def _confirm_property(found: PropertyResult, problem: Problem, program: Program, ends: list[Node]) -> PropertyResult:
+    """Replay the counterexample of one property without merging states, and add its final states to `ends`."""
+    counterexample = found.witness
+    if counterexample is None:
+        return found
+    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(found.name)
+    item = next(item for item in problem.properties if property_name(item) == found.name)
+    monitor = Monitor((item,))
+    violated = monitor.wrong_at_start(run)
+    for number, event in enumerate(counterexample.schedule):
+        if number == counterexample.loop:
+            loop.observe(run, None)
+        before = dict(run.locals)
+        try:
+            taken = run.take(event)
+        except ImpossibleStep:
+            raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name)) from None
+        violated = monitor.wrong_after(run, before, taken)
+        if counterexample.loop is not None and number >= counterexample.loop:
+            loop.observe(run, taken)
+    ends += [state for state in run.states.values() if isinstance(state, Node)]
+    if violated:
+        fresh = Run(problem.calls, problem.bounds, problem.scenario)
+        return replace(found, witness=replay_and_explain(fresh, item, counterexample.schedule))
+    if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
+        return found
+    if found.name in LIVENESS and (stopped := run.stopped_timers()):
+        note = (
+            f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process "
+            f"{stopped[0]} could help, which --timers {program.timers} does not let fire again; allow more"
+        )
+        return PropertyResult(found.name, "incomplete", note=note)
+    if program.merge_states:
+        raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name))
+    return found
