@@ -16,7 +16,6 @@ from precede.checker.search.histories import applicability, explore_histories
 from precede.checker.search.histories.delivery import CAUSAL_WAIT_NOTE, NO_DEADLOCK_NOTE
 from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
 from precede.checker.search.histories.transmission_closure import ENDLESS_REASON
-from precede.checker.support.errors import ModelError
 from precede.models import Model
 from precede.models.catalog import CATALOG
 
@@ -70,12 +69,9 @@ def test_the_engines_agree_for_every_model_channel_and_fault(name):
     for channel in CHANNELS:
         for faults in FAULTS.values():
             bounds = replace(usual.bounds, channel=channel, processes=2 if faults else 3, **faults)
+            result = assert_engines_agree(usual.calls.loaded, bounds)
             if name == "psync-requests" and bounds.restarts:  # it asks for its own message, and delivers it
-                for engine in (explore, explore_histories):
-                    with pytest.raises(ModelError, match="not a message addressed to"):
-                        engine(ModelCalls(usual.calls.loaded, bounds), bounds, ())
-            else:
-                assert_engines_agree(usual.calls.loaded, bounds)
+                assert {item.name: item.verdict for item in result.properties}["Integrity"] == "violated"
 
 
 @pytest.mark.parametrize(
