@@ -41,11 +41,11 @@ print(kernel(last)(numpy.arange(6).reshape(2, 3)))
 DIGESTS = """
 from pathlib import Path
 from precede import checker
-from precede.checker.search.explicit import ahead, native, origins, packaged
-for file in sorted(Path(checker.__file__).parent.rglob(packaged.FILE)):
-    for listed in packaged.packaged(file.parent).values():
-        if found := ahead._current(listed.kernel, listed.kinds):
-            print(origins.name_of(found[0], native.taken_apart(found[1])[0]))
+from precede.checker.support.native import parallel_compiler, prebuilt, runtime, source_digest
+for file in sorted(Path(checker.__file__).parent.rglob(prebuilt.KERNELS_FILE)):
+    for listed in prebuilt.read_prebuilt(file.parent).values():
+        if found := parallel_compiler._resolve_kernel(listed.kernel, listed.argument_types):
+            print(source_digest.build_symbol_name(found[0], runtime.marshal_arguments(found[1])[0]))
 """
 
 

@@ -14,7 +14,7 @@ import io
 import tempfile
 import uuid
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -25,7 +25,6 @@ import pyarrow.compute as pc
 from pyarrow import parquet
 
 from precede.checker.spark.cluster_diagnostics import check_version, summarise_spark_error, warn_if_no_workers
-from precede.checker.spark.session import spark_session
 from precede.checker.spark.storage import SHARED_FOLDER_HINT, StoragePath, arrow_source, list_entries, remove
 from precede.checker.support.errors import EnvironmentProblem
 from precede.checker.support.files import CP1252_FALLBACK
@@ -41,8 +40,6 @@ from .tables import EVENTS, IGNORED, PARTS
 if TYPE_CHECKING:
     from pyspark.sql import DataFrame, SparkSession
 
-    from .runner import AuditRequest
-
 MAX_WORKER_EVENTS = 2_000_000
 MAX_BATCH_EVENTS = 8_000_000
 MAX_BATCH_EXECUTIONS = 5000
@@ -55,20 +52,26 @@ SPARK_SETTINGS = {
 
 
 def audit_on_spark(
-    survey: LogSurvey, options: AuditOptions, done: set[str], request: AuditRequest, progress: Callable[[str], None]
+    survey: LogSurvey,
+    options: AuditOptions,
+    done: set[str],
+    out: StoragePath | None,
+    open_session: Callable[[dict[str, str]], AbstractContextManager[SparkSession]],
+    progress: Callable[[str], None],
 ) -> Iterator[list[dict[str, Any]]]:
     """Audit the executions not in `done`, and yield batches of `PARTS` rows. Raises EnvironmentProblem or UsageError.
 
-    Spark stores the parsed events under `request.out` (None: a temporary folder), which all workers must share.
+    Spark stores the parsed events under `out` (None: a temporary folder), which all workers must share.
+    `open_session` gives a session with these Spark settings.
     """
     from py4j.protocol import Py4JError  # type: ignore[import-untyped]
     from pyspark.errors import PySparkException
 
     progress("starting Spark")
     with tempfile.TemporaryDirectory(prefix="precede-") as temporary:
-        folder = (request.out or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
+        folder = (out or Path(temporary)).absolute() / f"{SCRATCH_PREFIX}{uuid.uuid4().hex}"
         try:
-            session = spark_session("audit", request.master, request.memory, SPARK_SETTINGS, request.spark)
+            session = open_session(SPARK_SETTINGS)
             with session as spark, warn_if_no_workers(spark.sparkContext):
                 try:
                     yield from _audit_in_session(spark, survey, options, done, folder, progress)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -13,7 +14,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.core.loading.digest import model_digest
-from precede.checker.spark.session import check_options, resolve_master
+from precede.checker.spark.session import check_options, resolve_master, spark_session
 from precede.checker.spark.storage import StoragePath
 from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
 from .execution_analysis import PROBLEM_CODES
@@ -85,7 +86,10 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     if uses_spark:
         from .on_spark import audit_on_spark
 
-        batches = audit_on_spark(survey, options, done, request, progress)
+        def open_session(settings: dict[str, str]) -> AbstractContextManager[SparkSession]:
+            return spark_session("audit", request.master, request.memory, settings, request.spark)
+
+        batches = audit_on_spark(survey, options, done, request.out, open_session, progress)
     else:
         batches = _audit_locally(survey, options, done, progress)
     engine = f"Spark on {resolve_master(request.master)}" if uses_spark else "one process"
