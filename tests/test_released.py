@@ -1,9 +1,11 @@
 """Tests of backward compatibility: released imports and programs still work, and released files still open."""
 
+import inspect
 import json
 import subprocess
 import sys
 from importlib import import_module
+from operator import attrgetter
 from pathlib import Path
 
 import pytest
@@ -53,6 +55,21 @@ def test_a_moved_module_gives_the_same_objects_and_says_where_it_is(monkeypatch)
         patch.setattr(alias, "Question", "patched")
         assert module.Problem == "patched"
     assert module.Problem.__name__ == "Problem"
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_a_function_with_the_name_of_its_module_stays_a_function():
+    import_module("precede.checker.engine.explore")
+    assert import_module("precede.checker.engine").explore is import_module("precede.checker.search.explicit").explore
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_offered_functions_and_classes_keep_their_parameters_and_members():
+    for line in (RELEASED / "signatures.txt").read_text().splitlines():
+        target, _, parameters = line.partition(" ")
+        module, _, name = target.partition(":")
+        value = attrgetter(name)(import_module(module))
+        assert not parameters or set(parameters.split()) <= set(inspect.signature(value).parameters), target
 
 
 def test_a_renamed_function_of_a_module_that_stayed_warns():

@@ -310,11 +310,11 @@ def _compare_state_sets(
         written = sets.kept if tlc.symmetry else sets.common + sets.only_tlc
         if written != tlc.distinct_states:
             raise EnvironmentProblem(f"TLC found {tlc.distinct_states:,} states and wrote {written:,} of them")
-        if not sets.equal and sets.exclusive_ours:
-            sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.exclusive_ours))
+        if not sets.equal and sets.strays_ours:
+            sets = replace(sets, run_ours=describe_precede_path(calls, bounds, sets.strays_ours))
         graph = dump.with_name("graph.dot")
-        if not sets.equal and sets.exclusive_tlc and run.explore_all(graph=graph).complete:
-            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.exclusive_tlc, graph))
+        if not sets.equal and sets.strays_tlc and run.explore_all(graph=graph).complete:
+            sets = replace(sets, run_tlc=describe_tlc_path(calls, bounds, sets.strays_tlc, graph))
         return sets, None
     except KeyboardInterrupt:
         return None, INTERRUPTED

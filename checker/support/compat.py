@@ -47,7 +47,9 @@ def resolve_name(module: str, fallback: Any, name: str) -> Any:
                 warnings.warn(f"{module}.{name} is now {home}.{new_name}", DeprecationWarning, stacklevel=2)
             return attrgetter(new_name)(import_module(home))
         child = f"{module}.{name}"
-        if child in read_aliases() and (read_aliases()[child][0] != child):
+        is_moved = read_aliases().get(child, (child,))[0] != child
+        # A package may offer a function under the name of the submodule that defines it.
+        if is_moved and not callable(vars(import_module(new_module)).get(name)):
             return import_module(child)
     if fallback is None:
         raise AttributeError(f"module {module!r} has no attribute {name!r}")

@@ -50,9 +50,9 @@ class StateSetComparison:
     examples_tlc: tuple[TlaState, ...]
     orbits: int | None = None
     kept: int | None = None
-    exclusive_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    strays_ours: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
     """All states that only precede reaches."""
-    exclusive_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
+    strays_tlc: frozenset[FrozenTlaState] = field(default=frozenset(), repr=False, compare=False)
     run_ours: tuple[str, ...] | None = None
     """A shortest run to a state that only precede reaches, one string for each step; None if not searched."""
     run_tlc: tuple[str, ...] | None = None
@@ -90,7 +90,7 @@ def align_vacuity(result: Result, tlc: TlcResult) -> TlcResult:
     empty = result.complete and result.verdict == "incomplete" and any(p.empty for p in result.properties)
     if tlc.verdict != "holds" or not empty:
         return tlc
-    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), is_vacuous=True)
+    return replace(tlc, verdict="incomplete", stopped=explain_incomplete(result), judges_nothing=True)
 
 
 def _build_row(quantity: str, ours: str | int | None, tlc: str | int | None, comparable: bool) -> ComparisonRow:

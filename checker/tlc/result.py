@@ -54,13 +54,13 @@ class TlcResult:
     symmetry: bool = False
     simulation: Simulation | None = None
     coverage: tuple[ActionCount, ...] | None = None
-    is_vacuous: bool = False
+    judges_nothing: bool = False
     """Whether the verdict is incomplete because the runs, although fully explored, exercised no property."""
 
     @property
     def complete(self) -> bool:
         """Whether the whole bound was explored."""
-        return self.verdict == "holds" or self.is_vacuous
+        return self.verdict == "holds" or self.judges_nothing
 
     @property
     def violated_property(self) -> str | None:

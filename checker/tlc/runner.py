@@ -96,8 +96,8 @@ def run_tlc(
     violated = identify_violated_formula(output, temporal)
     if simulate is not None and violated is None and stopped is None:
         stopped = f"all {simulate.walks:,} random walks are taken: evidence, not proof"
-    is_vacuous = stopped is None and violated is None and (output.generated or 0) <= 1
-    if is_vacuous:
+    judges_nothing = stopped is None and violated is None and (output.generated or 0) <= 1
+    if judges_nothing:
         stopped = "nothing was judged: the specification allows no step"
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
@@ -122,7 +122,7 @@ def run_tlc(
         symmetry=symmetry,
         simulation=simulate,
         coverage=actions if coverage else None,
-        is_vacuous=is_vacuous,
+        judges_nothing=judges_nothing,
     )
 
 

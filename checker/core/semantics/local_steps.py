@@ -39,6 +39,11 @@ class Transit(NamedTuple):
         return self.message, self.packet.to
 
     @property
+    def content(self) -> tuple[Packet | Signal, Sent | None]:
+        """The packet and its message, without the number. To compare two packets, use `key`."""
+        return self.packet, self.sent
+
+    @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for packets with identical contents only."""
         return freeze(self.packet), self.sent
@@ -54,6 +59,11 @@ class LocalState(NamedTuple):
     sent: int = 0
     earlier: int = 0
     down: bool = False
+
+    @property
+    def content(self) -> tuple[Packet | Signal, Sent | None]:
+        """The packet and its message, without the number. To compare two packets, use `key`."""
+        return self.packet, self.sent
 
     @property
     def key(self) -> tuple[object, ...]:

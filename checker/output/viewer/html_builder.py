@@ -24,11 +24,11 @@ _EXPORT = re.compile(r"^export (?=(?:async function|function|class|const) (\w+))
 
 
 def render_page(
-    documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, connect: str = "'none'"
+    documents: Sequence[Mapping[str, Any]], title: str = "precede", main: str = MAIN, asks: str = "'none'"
 ) -> str:
-    """Return the HTML of the viewer for these documents. `connect` is the policy's connect-src value."""
+    """Return the HTML of the viewer for these documents. `asks` is the policy's connect-src value."""
     script, style = bundle_script(main), "".join(map(read_asset, STYLES))
-    policy = build_policy(script, style, f"img-src data: blob:; connect-src {connect}")
+    policy = build_policy(script, style, f"img-src data: blob:; connect-src {asks}")
     return render_html(title, policy, style, [
         "<noscript>This page steps through a recorded run and needs JavaScript; nothing is loaded from elsewhere. "
         "<code>precede trace show</code> prints the run as text, <code>precede trace draw</code> draws it.</noscript>",

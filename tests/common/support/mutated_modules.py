@@ -212,7 +212,8 @@ def install_mutant(mutant: Mutant) -> Iterator[None]:
         sys.modules.update(kept)
         for name, module in kept.items():
             package, _, stem = name.rpartition(".")
-            setattr(sys.modules[package], stem, module)
+            if isinstance(vars(sys.modules[package]).get(stem, module), ModuleType):  # not a function of that name
+                setattr(sys.modules[package], stem, module)
 
 
 def full_name(module: str) -> str:
