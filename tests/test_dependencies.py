@@ -47,6 +47,8 @@ for file in sorted(Path(checker.__file__).parent.rglob(prebuilt.KERNELS_FILE)):
         if found := parallel_compiler._resolve_kernel(listed.kernel, listed.argument_types):
             print(source_digest.build_symbol_name(found[0], runtime.marshal_arguments(found[1])[0]))
 """
+"""A program that prints the symbol name of each packaged kernel (a precompiled Numba function). The names contain a
+digest of the source, and must be the same in every environment."""
 
 
 def requirements(lines):
@@ -55,6 +57,7 @@ def requirements(lines):
 
 
 def output(*command, cwd, code=0):
+    """Run a command, assert that it exits with `code`, and return its standard output."""
     environment = os.environ | {"NUMBA_CACHE_DIR": str(cwd / "kernels"), "PYTHONDONTWRITEBYTECODE": ""}
     ended = subprocess.run(command, cwd=cwd, env=environment, capture_output=True, text=True)
     assert ended.returncode == code, f"{command}: {ended.stdout}{ended.stderr}"

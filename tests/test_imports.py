@@ -47,7 +47,8 @@ def test_the_architecture_page_lists_the_packages_in_the_order_of_the_contract()
 
 
 def test_no_dynamic_import_goes_around_the_layers():
-    """These import only from their own package, from lower layers, or what a user or a stored kernel names."""
+    """Only the listed modules import dynamically. Each imports from its own package, from a lower layer, or a module
+    named by a user or by a stored kernel."""
     dynamic = re.compile(r"\b(import_module|__import__)\(")
     assert {name.removeprefix(CHECKER) for name, path in MODULES.items() if dynamic.search(path.read_text())} == {
         "precede.models.catalog", "api", "entrance", "support.compat", "support.native.parallel_compiler",
@@ -84,6 +85,7 @@ def test_the_checker_reaches_the_proofs_in_few_places():
 
 
 LOADER = {name for name in MODULES if name.startswith(f"{CHECKER}support.native.")}
+"""The modules of the native loader, which compiles and loads kernels (functions compiled by Numba)."""
 
 
 def test_only_the_kernel_builder_goes_past_the_interface_of_the_native_loader():

@@ -28,6 +28,7 @@ COMMANDS = {
     "readings MR-1a --quick --check": 0,
     "tlc rst --sends 1": 0,
 }
+"""Commands with their expected exit codes; 12 means that a property is violated."""
 
 
 def run_command(*command, cwd=ROOT, code=0):
@@ -38,6 +39,7 @@ def run_command(*command, cwd=ROOT, code=0):
 
 @pytest.fixture(scope="module")
 def tracked():
+    """The paths of the files that git tracks."""
     return {name for name in run_command("git", "ls-files", "-z").split("\0") if (ROOT / name).is_file()}
 
 

@@ -93,7 +93,8 @@ def test_commands_do_what_the_manuals_say(
 
 
 def test_every_block_is_run_or_is_no_code() -> None:
-    """Python is in files that commands use; text is such a file, or pseudo-code; two lines of the README are shell."""
+    """Every file that a page shows must be used by one of its commands. Each block is a console session, plain text, or
+    a Python file with a header; only the top README may have other blocks."""
     for page, text in PAGES.items():
         used = {
             word.partition(":")[0]
@@ -169,6 +170,8 @@ def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_every_label_of_a_model_is_in_its_pseudo_code(name: str) -> None:
+    """A label is a comment such as `# R1` that names a step of the paper. Each must occur in the model's section of
+    models/README.md."""
     source = (ROOT / "models" / f"{CLASSES[name].partition('.')[0]}.py").read_text("utf-8")
     labels = {
         comment.partition(" ")[0]

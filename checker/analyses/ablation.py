@@ -1,7 +1,8 @@
 """Ablation: removes each labelled step of a model in turn, and model-checks the rest to see what the step is for.
 
-Steps can be redundant with each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds
-these. `AblationReport` runs a whole ablation, and reports it as a table, as JSON and as trace files.
+A *labelled step* consists of the statements that the model's source marks with one label. Steps can be redundant with
+each other: removing one is harmless, but removing all is not. `add_joint_purposes` finds these. `AblationReport` runs a
+whole ablation, and reports it as a table, as JSON and as trace files.
 """
 
 from __future__ import annotations

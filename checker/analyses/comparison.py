@@ -1,7 +1,8 @@
 """Compares two algorithms over all runs that both allow: their deliveries, stored information and packet sizes.
 
 The engine explores their product (`product_model`); the two algorithms are the *sides* "a" and "b". A *fact* is a
-model's assertion that a message must still reach a destination. A *copy* is a packet to one destination.
+model's assertion that a message must still reach a destination. A *copy* is a packet to one destination. Sizes are
+measured in bytes, and in the abstract *units* of the algorithm's paper.
 """
 
 from __future__ import annotations

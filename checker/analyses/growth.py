@@ -1,6 +1,7 @@
 """`precede growth`: measures how state counts and running times grow with the bound on sends, for each engine.
 
-The engines are histories, explicit states and TLC. Each measurement runs in a process of its own.
+The engines are *histories* (which explores the local states of single processes), explicit global states, and TLC. Each
+measurement runs in a process of its own. `readings` choose interpretations of ambiguous steps of a model's paper.
 """
 
 from __future__ import annotations

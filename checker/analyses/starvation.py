@@ -276,6 +276,7 @@ def measure_starvation(
 
 
 class _StarvationSearch:
+    """Searches round by round for the longest silences in which the others send at most `later` messages."""
     def __init__(self, system: TransitionSystem, later: int, monitor: LimitMonitor) -> None:
         self.system, self.later, self.monitor = system, later, monitor
         self.bounds = system.calls.bounds
@@ -283,6 +284,7 @@ class _StarvationSearch:
         self.longest: tuple[Message, EventList] | None = None
 
     def run(self) -> None:
+        """Explore rounds until every silence has ended, or until the start states of a round repeat."""
         starts, earlier = dict(self.iter_silence_starts()), set()
         for number in count(1):
             if not starts:

@@ -1,5 +1,6 @@
-"""Removes one labelled step from the syntax tree of a model's module, for ablation. The rules are:
+"""Removes one labelled step (the statements marked with one label) from a model's syntax tree, for ablation.
 
+A model's method *waits* by returning no step: it cannot accept the packet yet. The rules are:
 - An assignment leaves its targets unchanged. In a tuple of targets, those without a value yet are still assigned.
 - `x += y`, an expression, a `yield`, a `for` and a `return` of no step are skipped.
 - A wait condition is disabled: if one branch of an `if` returns no step or delivers nothing, the other branch is always

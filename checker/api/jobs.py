@@ -1,4 +1,7 @@
-"""Options that several jobs share, and the context in which a job runs when Python calls it."""
+"""Options that several jobs share, and the context in which a job runs when Python calls it.
+
+A *job* is one task of precede, such as `check` or `audit`, offered both as a command and as a Python function.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +27,10 @@ AnyModel = str | Path | type[Model] | Model
 
 @dataclass(frozen=True, kw_only=True)
 class ProblemOptions:
-    """The options of `precede check` that describe a verification problem. None selects the model's default."""
+    """The options of `precede check` that describe a verification problem. None selects the model's default.
+
+    `settings` set the model's parameters, and `readings` choose interpretations of ambiguous steps of its paper.
+    """
 
     model: AnyModel
     processes: int | None = None

@@ -36,7 +36,11 @@ MAX_FOLLOWED_LINES = 1000
 
 @dataclass(frozen=True, kw_only=True)
 class AuditOptions(SparkOptions):
-    """The options of `precede audit`. Raises UsageError for a value out of range, or for options that conflict."""
+    """The options of `precede audit`. Raises UsageError for a value out of range, or for options that conflict.
+
+    `send`, `receive`, `deliver` and `other` list the log's words for these kinds of event. `readings` (interpretations
+    of a paper's ambiguous steps) and `settings` (parameters) configure `model`.
+    """
 
     logs: tuple[str, ...] = ()
     follow: bool = False

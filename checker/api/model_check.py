@@ -90,7 +90,9 @@ Z3_RULES: dict[str, Rule] = {
 class CheckOptions:
     """The options of `precede check`. Raises UsageError for a value out of range, or one that the mode would ignore.
 
-    None selects a default that depends on the model or on the mode.
+    None selects a default that depends on the model or on the mode. `readings` choose interpretations of ambiguous
+    steps of the model's paper. `silence` asks how long a sender can be kept waiting while the others send that many
+    messages.
     """
 
     model: str | type[Model] | Model | None = None

@@ -32,7 +32,10 @@ RULES: dict[str, Rule] = {
 
 @dataclass(frozen=True, kw_only=True)
 class SimulateOptions:
-    """The options of `precede study simulate`. Raises UsageError for a wrong type or a value out of range."""
+    """The options of `precede study simulate`. Raises UsageError for a wrong type or a value out of range.
+
+    `readings` choose interpretations of ambiguous steps of the model's paper; `simulate` explains the units.
+    """
 
     model: AnyModel | None = None
     program: str | Path | Sequence[str | Path] | None = None

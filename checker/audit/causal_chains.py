@@ -1,7 +1,8 @@
 """Find shortest causal chains between events, and the smallest pair of messages that violates causal or FIFO order.
 
 A *chain* is a sequence of messages, each sent after its sender delivered the previous one. The compiled searches scan
-only the part of the event order between the two ends, because every event of a chain lies there.
+only the part of the event order between the two ends, because every event of a chain lies there. A *copy* is a message
+on its way to one destination; an event's *rank* is its index in `EventOrder.events`.
 """
 
 from __future__ import annotations
@@ -191,6 +192,7 @@ def find_smallest_fifo_pair(execution: Execution, paired: Pairing, early: Array)
 def _search_fifo_pair(  # type: ignore[no-untyped-def]
     process, message, role, position, send, copy_start, copy_end, to, message_of, delivered, early
 ):
+    """Scan each early copy's sender backwards; return (copy, overtaken message) for the two closest sends."""
     best, best_copy, best_late = UNREACHED, early[0], -1
     for i in range(len(early)):
         c = early[i]

@@ -183,6 +183,7 @@ def _collect_events(table: pa.Table, inference: Inference) -> None:
 
 
 def _infer_host_receipts(events: list[ClockEvent], inference: Inference) -> None:
+    """Find the sources of each event of one host, from the clock entries that grew since its previous event."""
     before: ClockEvent | None = None
     for event in events:
         known = before.clock if before else {}
@@ -246,6 +247,7 @@ def _find_sources(event: ClockEvent, news: dict[str, int], inference: Inference)
 
 
 def _check_dominates_source(event: ClockEvent, source: ClockEvent, inference: Inference) -> None:
+    """Report a receipt whose clock is smaller, in some entry, than the clock of its source."""
     unknown = next((x for x, k in source.clock.items() if event.clock.get(x, 0) < k), None)
     if unknown is None:
         return

@@ -2,7 +2,7 @@
 
 The model sends when the log sends. A delivery is *too early* if the model would still wait. A message is *held without
 need* if it has arrived and the model would deliver it, but its process first sends, first delivers a later arrival, or
-never delivers it. The replay ignores copies that a process sends to itself.
+never delivers it. The replay ignores messages to their own sender. `p` is a process and `m` a message of the log.
 """
 
 from __future__ import annotations

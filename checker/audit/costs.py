@@ -4,7 +4,8 @@ The log drives the algorithms: they send when it sends, a copy arrives when the 
 until their delivery condition allows it. Messages to their own sender are ignored, as not all algorithms support them.
 Short logs use the Python models. Long logs become a `Schedule` for the compiled algorithms of the simulation studies,
 which are cross-checked against the models; there, copies that the log never delivers arrive last and do not count as
-held.
+held. A *copy* is a message on its way to one destination. *Units* measure control information as the model's
+`control_units` does.
 """
 
 from __future__ import annotations
@@ -167,6 +168,7 @@ def _extract_traffic(execution: Execution, paired: Pairing, order: EventOrder) -
 
 
 def _model_cost(model: Model, n: int, traffic: Traffic) -> dict[str, Any]:
+    """Run the traffic through a Python model with `n` processes, and return its costs."""
     states = {p: model.start(p, n) for p in range(1, n + 1)}
     arrived: dict[int, deque[Packet]] = {p: deque() for p in states}
     in_transit: dict[tuple[int, int, int], Packet] = {}

@@ -42,6 +42,7 @@ def _remove_ready_messages(  # type: ignore[no-untyped-def]
     process, message, role, rank, send, delivered, copy_start, copy_end, start, lines, head, needed, present, ready,
     removed, stuck_at,
 ):  # fmt: skip
+    """Remove each message m once `present[m]`, its events that are next at their processes, reaches `needed[m]`."""
     n = len(stuck_at)
     for m in range(len(send)):
         if send[m] >= 0 and rank[send[m]] >= 0:
@@ -190,6 +191,7 @@ def _compute_precedence(execution: Execution, paired: Pairing, events: Array) ->
 
 @kernel
 def _propagate_clocks(events, process, message, role, local, reach, carried, clock):  # type: ignore[no-untyped-def]
+    """Fill `reach` by running vector clocks that count sends. `carried[i]` is the clock that message i carries."""
     for k in range(len(events)):
         e = events[k]
         i = local[message[e]] if message[e] >= 0 else -1
@@ -209,6 +211,8 @@ def _propagate_clocks(events, process, message, role, local, reach, carried, clo
 
 @kernel
 def _search_crown_of_two(reach, start, sent, best, which):  # type: ignore[no-untyped-def]
+    """Return two messages whose sends each precede a delivery of the other, or (-1, -1). `best[i, q]` is the maximum of
+    `known[:, q]` over the messages of i's sender up to i, and `which[i, q]` the message that attains it."""
     ids, sender, number, known = reach
     count, n = known.shape
     for p in range(n):

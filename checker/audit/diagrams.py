@@ -1,6 +1,7 @@
 """Draw space-time diagrams of violations: the messages of a violating pair or crown, their chain, and nearby events.
 
-An excerpt of the log becomes a trace that keeps the log's names, and `core.diagram` draws it.
+An excerpt of the log becomes a trace that keeps the log's names, and `core.diagram` draws it. A *crown* is a cycle of
+messages in which each send causally precedes a delivery of the next; it rules out synchronous communication.
 """
 
 from __future__ import annotations

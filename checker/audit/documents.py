@@ -1,6 +1,8 @@
 """Convert the analysis of an execution into its JSON document and table rows, using the log's names and line numbers.
 
-The document includes the delay that holding back each early delivery would have caused.
+The document includes the delay that holding back each early delivery would have caused. A *copy* is a message on its
+way to one destination; it is *early* if it was delivered before a causal predecessor (the *late* message). A *crown* is
+a cycle of messages that rules out synchronous communication.
 """
 
 from __future__ import annotations

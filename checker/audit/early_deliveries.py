@@ -2,7 +2,8 @@
 
 A copy of M' to d is too early if d later delivers a message that was sent in the causal past of M'. Each process keeps
 a vector: for each d, the latest delivery position at d of any message to d in its past. Messages carry this vector. So
-a copy costs one comparison, a send or delivery one vector operation, and no causal past is ever stored.
+a copy costs one comparison, a send or delivery one vector operation, and no causal past is ever stored. A *copy* is a
+message on its way to one destination. Its *position* is the index of its delivery among the events there.
 """
 
 from __future__ import annotations
@@ -62,7 +63,11 @@ def _scan_events(  # type: ignore[no-untyped-def]
     begin, order, rank, process, message, role, position, copy_start, copy_end, to, delivered, undelivered, latest,
     channel, held, slot, left, carried, free, top,
 ):  # fmt: skip
-    """Process events from index `begin` until the end, or until no vector slot is free; return the index reached."""
+    """Process events from index `begin` until the end, or until no row of `carried` is free; return the index reached.
+
+    `latest[p]` is p's vector, and `channel[p]` the same for p's own messages. Message m carries `carried[slot[m]]`
+    until its `left[m]` remaining deliveries are done. `free[:top[0]]` is the stack of unused rows.
+    """
     n = len(latest)
     for i in range(begin, len(order)):
         e = order[i]

@@ -3,7 +3,8 @@
 The verdict covers the messages whose send is in the log. From strongest to weakest: `synchronous` (realisable with
 synchronous communication, see `crowns`), `causal` (d delivers a message only after every message to d that was sent in
 its causal past), `fifo` (the same for messages from one sender to d), `none`. A multicast is one send with a delivery
-at each destination.
+at each destination. A *copy* is a message on its way to one destination. `EVENTS` is the schema of parsed log lines
+(see `tables`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Audit one execution: a pure function from its events to all its results, run locally or in a Spark worker."""
+"""Audit one execution: a pure function from its events to all its results, run locally or in a Spark worker.
+
+An *execution* is one recorded run of a system. `EVENTS` and `PARTS` (see `tables`) are the schemas of input and result.
+"""
 
 from __future__ import annotations
 
@@ -32,6 +35,7 @@ class AuditOutcome:
     events: int
     problems: int
     resumed: int
+    """The number of executions whose results an earlier audit had already stored."""
     engine: str
     notes: list[str]
     doubts: list[str] = field(default_factory=list)

@@ -122,6 +122,7 @@ def _match_deliveries(  # type: ignore[no-untyped-def]
     kind, process, message, known, dest_start, dest, role, copy, fault, send, start, end, deliveries, to, delivered,
     arrived, message_of,
 ):  # fmt: skip
+    """Create each message's copies, and match deliver events and then receive events with them. Record the faults."""
     for m in range(len(send)):
         if send[m] >= 0 and known[send[m]]:
             last = -1

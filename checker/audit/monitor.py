@@ -49,6 +49,7 @@ class Finding(NamedTuple):
 
 @dataclass(eq=False, slots=True)
 class _SentMessage:
+    """A remembered send: its `number` at the sender, the sender's clock before it (`past`), and who delivered it."""
     event: Event
     number: int
     past: array[int]
@@ -132,6 +133,7 @@ class Monitor:
         return next((name for name in sent.dests if resolve_process_name(name, self.processes) == [process]), None)
 
     def _send(self, process: _Process, event: Event) -> Iterator[Finding]:
+        """Record a send, or add destinations to an earlier send of the same id. Forget a message beyond the window."""
         dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
         origin = event.process, event.channel
         same = [s for s in self.by_id.get(event.message, ()) if (s.event.process, s.event.channel) == origin]
@@ -177,6 +179,7 @@ class Monitor:
         return True
 
     def _deliver(self, process: _Process, event: Event) -> Iterator[Finding]:
+        """Record a delivery and merge the clocks. Report it if it overtakes a message, or was itself overtaken."""
         found = [sent for sent in self._matching_sends(event) if event.process not in sent.delivered]
         if len(found) != 1:
             why = "was sent by several processes; name the sender's field" if found else f"is {self.verb} again"

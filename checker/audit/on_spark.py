@@ -112,6 +112,7 @@ def _audit_in_session(
     folder: StoragePath,
     progress: Callable[[str], None],
 ) -> Iterator[list[dict[str, Any]]]:
+    """Store the parsed events in `folder`, then audit the small executions in workers and the large ones locally."""
     progress("Spark reads the logs")
     stored = _write_events(_read_all_events(spark, survey.logs, survey.options), folder)
     options = options._replace(partly_read=survey.count(_read_batches(stored, STATS_COLUMNS)))

@@ -189,6 +189,7 @@ class LogSurvey:
     options: ReadOptions
     stats: list[ReadStats] = field(default_factory=list)
     joined: dict[str, str] = field(default_factory=dict)
+    """Maps the execution name of each one-process file to the name that it shares with the other files."""
 
     def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
         """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood."""

@@ -1,4 +1,8 @@
-"""The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object."""
+"""The result of an audit (`AuditResult`), as JSON and as text. A *document* is one execution's JSON object.
+
+An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete. A *crown* is a cycle
+of messages that rules out synchronous communication.
+"""
 
 from __future__ import annotations
 

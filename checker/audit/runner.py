@@ -1,4 +1,8 @@
-"""Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one."""
+"""Audit all executions in a set of logs, locally or on Spark. Both ways call `execution_audit.audit` for each one.
+
+An *execution* is one recorded run of a system, and its *document* is its result as JSON. A *doubt* is a reason why the
+audit is incomplete.
+"""
 
 from __future__ import annotations
 

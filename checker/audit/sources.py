@@ -1,4 +1,7 @@
-"""Find the log files that the user named, detect the format of each, and read all their events into one table."""
+"""Find the log files that the user named, detect the format of each, and read all their events into one table.
+
+An *execution* is one recorded run of a system. A *doubt* is a reason why the audit is incomplete.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives."""
+"""`precede audit --follow`: monitor a growing log file, or standard input, and check each line as it arrives.
+
+A *doubt* is a reason why the verdict cannot be "holds". A monitor remembers the last `window` messages.
+"""
 
 from __future__ import annotations
 
@@ -130,6 +133,7 @@ class _Follower:
         self.read_at: deque[tuple[float, int]] = deque()
 
     def feed(self, lines: list[Line]) -> None:
+        """Check new lines. With none, the input is idle: give up on deliveries that have waited `SEND_TIMEOUT`."""
         self.pending += lines
         if lines:
             self.line = lines[-1][0]
@@ -195,6 +199,7 @@ class _Follower:
         return found
 
     def _check_event(self, execution: str, event: Event) -> None:
+        """Pass an event to the monitors for receipts and for deliveries; report only those of `checked_kind`."""
         if event.kind != SEND and len(self.processes_by_kind[event.kind]) < self.window:
             self.processes_by_kind[event.kind].add(event.process)
         for kind, monitor in self._get_monitors(execution).items():
@@ -221,6 +226,7 @@ class _Follower:
         self._stop_waiting(self.line)
 
     def report_verdict(self, doubts: list[str]) -> int:
+        """Emit the final line, with all doubts, and return the exit code."""
         doubts += self.stats.doubts()
         if self.problems:
             doubts.append(f"{counted(self.problems, 'line')} could not be checked")

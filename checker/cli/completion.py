@@ -1,4 +1,4 @@
-"""Shell completion of models, readings and properties. It never runs a user's file."""
+"""Shell completion of models, readings (interpretations of ambiguous steps) and properties. It runs no user's file."""
 
 from __future__ import annotations
 

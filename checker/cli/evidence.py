@@ -1,6 +1,7 @@
 """Parses the evidence of the claims registry into tasks.
 
-A piece of evidence is a command line of precede, so the parser of that command reads it.
+A piece of evidence is a command line of precede, so the parser of that command reads it. The registry has a row for
+each claim or reading (interpretation) of a paper, and a task is the object that executes such a command.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""`precede list`: the models with their assumptions, parameters and readings."""
+"""`precede list`: the models with their assumptions, parameters and readings (interpretations of ambiguous steps)."""
 
 from __future__ import annotations
 

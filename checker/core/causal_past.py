@@ -114,7 +114,7 @@ class Past(NamedTuple):
 
 
 def required_on_copy(sent: Sent, destination: int) -> frozenset[tuple[MessageId, int]]:
-    """Return the facts that the copy of `sent` to `destination` must carry: those required just before the send, except
-    about its other destinations. The message's own entry follows from the envelope and is omitted."""
+    """Return the facts that the copy of `sent` (its packet) to `destination` must carry: those required just before the
+    send, except about its other destinations. The message's own fact follows from the packet's header."""
     others = sent.message.dests - {destination}
     return frozenset(fact for fact in sent.past.required() if fact[1] not in others)

@@ -199,6 +199,7 @@ class _Opaque:
 
 
 def _derive_shape(value_type: type) -> Shape:
+    """Build the `Shape` of a class: its parts are its attributes, then the contents of its built-in base class."""
     if value_type is object or issubclass(value_type, Enum | type | FunctionType | ModuleType):
         return _REFERENCE
     base: Any = next(base for base in value_type.__mro__ if base in _BUILTIN_CONVERTERS or _is_extension_type(base))

@@ -1,7 +1,7 @@
 """Tells apart messages that have equal fields because their sender restarted (models/README.md, "Assumptions").
 
-An *incarnation* is the life of a process between two restarts. It is identified by the number of messages that the
-process sent before it. The tag is the class of the message: a model's `==` ignores it, and state identity does not.
+An *incarnation* is the life of a process between two restarts, identified by the number of messages sent before it. A
+message is *tagged* with it by a subclass of `Message`: a model's `==` ignores the class, and state identity does not.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from .causal_past import Sent
 UNTAGGED = -1
 """The tag of a plain `Message`, which matches any message with the same fields."""
 NAME_ONLY = -2
-"""The tag of a program's delivery, which matches any message with the same sender and number."""
+"""The tag of a delivery by an external program; it matches any message with the same sender and number."""
 
 _CLASS_PREFIX = "Message_"
 

@@ -123,6 +123,7 @@ class LimitMonitor:
             notify("\nstopping after the call that is running; Ctrl-C again aborts it")
 
     def _on_alarm(self, number: int, frame: FrameType | None) -> None:
+        """Abort a model call that is stuck after a stop was requested; otherwise set the alarm again."""
         if self.finished:
             return
         before, self._running_call = self._running_call, find_user_call_frame(frame)

@@ -36,8 +36,9 @@ ORDERS = ("bfs", "dfs", "random")
 class SearchOptions:
     """The engine and the search order. Raises UsageError if either is unknown.
 
-    The engine "auto" picks the faster of histories and global states. `keep` says whether the state engine stores whole
-    state vectors ("rows") or "fingerprints". `seed` and `walks` apply to the order "random".
+    The engine "states" enumerates global states; "histories" enumerates only the states of single processes with their
+    causal pasts; "auto" picks the faster. `keep` says whether "states" stores whole state vectors ("rows") or their
+    hashes ("fingerprints"). `seed` and `walks` apply to the order "random".
     """
 
     engine: str = "auto"

@@ -37,7 +37,7 @@ GLOBAL_PROPERTIES = ("TotalOrder", "Agreement", "SendProgress")
 """The built-in properties about all processes together. Only the state engine and single runs check them."""
 BUILT_IN_PROPERTIES = (*LOCAL_PROPERTIES, *GLOBAL_PROPERTIES)
 LIVENESS = ("Delivery", "Agreement", "SendProgress")
-"""The properties that a quiescent state or a fair cycle violates."""
+"""The properties that a quiescent state (only new sends are possible) or a fair cycle violates."""
 
 PARAMETERS_BY_KIND = {
     "state": ("model", "process", "state", "past"),

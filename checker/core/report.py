@@ -220,7 +220,7 @@ def count_lines(result: Result) -> list[Text]:
 
 
 def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
-    """Format a table of how often each labelled step of the model ran, changed its variable, and waited."""
+    """Format how often each labelled step (a numbered step of the paper) ran, changed its variable, and waited."""
     if not labels:
         return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
     rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]

@@ -1,4 +1,9 @@
-"""Events, counterexamples and the result of a model-checking run, shared by all engines and output formats."""
+"""Events, counterexamples and the result of a model-checking run, shared by all engines and output formats.
+
+A *copy* is a message on its way to one destination. A *direct* model has no buffers, relays or control messages. A
+*lasso* is a run whose last steps repeat for ever. The engine *histories* explores the states of single processes, with
+their causal pasts, instead of global states. *Readings* are the selected interpretations of a paper's ambiguous steps.
+"""
 
 from __future__ import annotations
 
@@ -179,6 +184,7 @@ class Result:
     bounds: Bounds
     complete: bool
     stopped: str | None
+    """Why the search ended early; None if it did not."""
     properties: tuple[PropertyResult, ...]
     distinct_states: int | None
     transitions: int | None
@@ -190,12 +196,14 @@ class Result:
     labels: tuple[LabelCount, ...] | None = None
     scenario: str | None = None
     pairs: int | None = None
+    """For histories: the number of pairs of a process state and a packet that can meet."""
     pasts: str | None = None
     orbits: int | None = None
     omission_probability: float | None = None
     shortest: bool = False
     notes: tuple[str, ...] = ()
     judged: EventCounts | None = None
+    """The numbers of events on which the properties were checked."""
     order: str = "causal"
     """The order that the model enforces: "causal", or "semantic" if only dependent messages are ordered."""
     settings: tuple[str, ...] = ()
@@ -205,7 +213,7 @@ class Result:
     digest: str | None = None
     """The digest of the model's source (`loading.digest`)."""
     effort: int = 0
-    """For histories over transmitted packets: about how many global states take the same time. Not in JSON."""
+    """For histories: the work done, as the number of global states that would take about as long. Not in JSON."""
     exhaustive: bool = False
     """Whether every run was covered, even if a property is left undecided. Not in JSON."""
     refuses_sends: bool = False

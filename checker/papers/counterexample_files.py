@@ -1,4 +1,9 @@
-"""Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram."""
+"""Writes and finds the stored counterexample of each refuted claim or reading: a trace, a scenario and a diagram.
+
+A *row* of the registry (checker/papers/registry/) is a claim of a paper or a *reading*, one interpretation of an
+ambiguous step. A `DecidedRow` is a row with the results of its checks; its `refuting` is (evidence, property name,
+outcome) for the first violation.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,14 @@
-"""Formats the decided rows of the registry (claims and readings of the papers) for the terminal and as JSON."""
+"""Formats the verdicts on the papers for the terminal and as JSON.
+
+A *row* of the registry is a claim of a paper or a *reading*, one interpretation of an ambiguous step. Its *evidence* is
+a list of commands with expected outcomes. The fields of a row are the keys of registry/*.toml: `about` is its model,
+`sense` qualifies the verdict (such as "wrong as stated"), `why` explains it, `restores` is a repair that makes the
+statement true, and `tried` says what was checked.
+
+A `DecidedRow` adds the results. `carried` holds all executed evidence, `deciding` the part that counts towards the
+verdict, and `whole` says that no deciding evidence was skipped. `refuting` is (evidence, property name, outcome) for
+the first violation, and `aspects` has separate verdicts on causal order, delivery and so on.
+"""
 
 from __future__ import annotations
 

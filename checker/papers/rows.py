@@ -26,7 +26,7 @@ VERDICT_QUALIFIERS = {
 OUTCOME_WORDS = (
     "holds", "violated", "incomplete", "not applicable", "proved", "refuted", "open", "same", "differs", "failed",
 )  # fmt: skip
-"""The possible outcomes of an engine, apart from a measured figure."""
+"""The possible outcomes of an engine, apart from a measured number."""
 
 _EXPECTATION = re.compile(
     rf"(?P<verdict>{'|'.join(OUTCOME_WORDS)})(?: (?P<steps>\d+))?|(?P<figure>\d+)|(?P<unknown>.*\?)"
@@ -35,7 +35,7 @@ _EXPECTATION = re.compile(
 
 @dataclass(frozen=True)
 class ExpectedOutcome:
-    """An expected outcome: a verdict with the counterexample's length, or a measured figure.
+    """An expected outcome: a verdict with the counterexample's length in `steps`, or a measured number (`figure`).
 
     `?` is a placeholder that matches no outcome.
     """
@@ -121,7 +121,9 @@ class RegistryRow:
     `about` is its model, and `compares` any further models that it concerns. `verdict` is the expected verdict, and
     `sense` one of `VERDICT_QUALIFIERS` or empty. `claimed` overrides the properties that decide it, by default those
     that the paper claims. `reading` says how we interpret the paper, if there is a choice. `derivation` is a test that
-    derives a refutation again from the paper's pseudo-code, without code of precede.
+    derives a refutation again from the paper's pseudo-code, without code of precede. `question` is the ambiguity that a
+    reading resolves, `why` explains the verdict, `restores` is a repair that makes the statement true, and `tried` says
+    what was checked.
     """
 
     id: str

@@ -1,4 +1,8 @@
-"""The interface of a *task*, which executes one evidence command of the registry, with its results and context."""
+"""The interface of a *task*, which executes one evidence command of the registry, with its results and context.
+
+The registry lists the papers' claims and the readings of their ambiguous steps. The evidence for each is a list of
+precede commands, such as `check` or `prove`, with their expected outcomes.
+"""
 
 from __future__ import annotations
 

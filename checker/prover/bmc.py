@@ -1,7 +1,8 @@
 """Bounded model checking with Z3: search all runs of at most K steps for a violation, and report the result.
 
 The formulas come from `precede.proofs.bounded`. Each counterexample of Z3 is replayed on the Python model and checked
-again, so a disagreement between the formulas and the model raises an error.
+again, so a disagreement between the formulas and the model raises an error. A reading is one interpretation of an
+ambiguous step of a paper; under GK-9b a receipt also chooses its dependency.
 """
 
 from __future__ import annotations

@@ -1,4 +1,5 @@
-"""Runs the hand-written proofs of the papers' claims (`precede prove CLAIM...`), and reports them as text and JSON."""
+"""Runs the hand-written proofs of the papers' claims (`precede prove CLAIM...`), and reports them as text and JSON. A
+claim is a statement of a paper, with an id such as KS-33; `precede.proofs.catalog` lists them."""
 
 from __future__ import annotations
 

@@ -166,6 +166,7 @@ class MinimalityResult:
     more: int
     """The maximum number of sends in a continuation of a past."""
     held: Counter[str] = field(default_factory=Counter)
+    """The number of distinct holders found; `decided` counts those that Z3 examined."""
     disordered: int = 0
     """The number of states and copies that were skipped because their past already violates causal order."""
     decided: Counter[str] = field(default_factory=Counter)
@@ -205,7 +206,7 @@ class MinimalityResult:
         return {"violated": VIOLATED, "incomplete": INCOMPLETE, "holds": HOLDS}[self.verdict]
 
     def lines(self) -> Iterator[str | Text]:
-        """Yield the model, the verdict, the table of facts and further figures."""
+        """Yield the model, the verdict, the table of facts and further statistics."""
         loaded = self.calls.loaded
         readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
         yield f"{loaded.name}: {self.calls.model.title}{', readings ' + readings if readings else ''}"

@@ -1,7 +1,8 @@
 """Builds the traces that refute claims of the papers, by executing each refuting run on the Python model.
 
 If Z3's model of a refutation in `precede.proofs` is itself a run of the algorithm, that run is used. Otherwise the
-trace is the shortest counterexample that `precede check` finds with the arguments of the refutation.
+trace is the shortest counterexample that `precede check` finds with the arguments of the refutation. A claim is a
+statement of a paper. GK-9b is the reading (interpretation) in which a receipt chooses its dependency.
 """
 
 from __future__ import annotations

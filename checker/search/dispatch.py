@@ -189,7 +189,7 @@ def _allows_histories(problem: Problem) -> bool:
 
 
 def _is_simple_problem(problem: Problem) -> bool:
-    """Return whether the model is direct and causal, on unordered channels, without faults or scenario."""
+    """Return whether there are no buffers, relays, signals, semantic order, ordered channels, faults or scenario."""
     calls = problem.calls
     is_direct = calls.model.direct or (calls.program is not None and not calls.program.answers.sends_extra_packets)
     is_free = calls.channel_rule == "unordered" and not any(problem.bounds.faults) and problem.scenario is None

@@ -2,7 +2,9 @@
 
 Every criterion uses means over seeds with 95 % confidence intervals; comparisons are paired by seed. A claim holds if
 its criterion holds for every number of processes and every load that it covers. A single seed gives no interval, so it
-decides nothing. *Dependents* are the paper's unit of control information (the column `units`).
+decides nothing. *Dependents* are the paper's unit of control information (the column `units`). Jang, RST and PRS are
+the algorithms that the paper compares. A *point* is one algorithm with one load (unicast or multicast) and n processes.
+A *copy* is a message on its way to one destination. `CLAIMS` states each claim.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from .studies import LOADS
 HOLDS, VIOLATED, UNDECIDED, UNKNOWN = "holds", "fails", "undecided", "no data"
 MAX_LINEAR_EXPONENT = 1.25
 PRS_BREAK_EVEN = 4 / 6
+"""The share of n^2 dependents at which PRS (6 bytes each) is as large as RST (n^2 of 4 bytes each)."""
 
 
 @dataclass(frozen=True)
@@ -122,7 +125,7 @@ def _check_multicast_advantage(rows: ResultRows) -> tuple[str, str]:
 
 
 def _jang_means(rows: ResultRows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
-    """Return the mean of a figure of Jang's algorithm at each load and size, with the name of that point."""
+    """Return the mean of a metric of Jang's algorithm at each load and size, with the name of that point."""
     points = product(_available_loads(rows), rows.values("processes"))
     return [(f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(figure)) for load, n in points]
 

@@ -1,7 +1,9 @@
 """The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
 
 A process delivers the oldest deliverable packet in its buffer, and re-examines the buffer after every delivery. `a` is
-the algorithm's state (see `kernel_interface`), `q` the `Queues`, and `truth` the tracker of `ground_truth`.
+the algorithm's state (see `kernel_interface`), `q` the `Queues`, and `truth` the tracker of `ground_truth`. A *packet*
+is a *copy* (a message on its way to one destination) or a *signal* (a control message). A *slot* stores the control
+information of a message in transit. A packet's *blocker* is the sender whose next delivery may unblock it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Run the points (single simulations) of a study on Spark, and save each as soon as it finishes.
 
-Points run group by group, the most expensive first.
+Points run group by group (a group is a named part of the study), the most expensive first.
 """
 
 from __future__ import annotations

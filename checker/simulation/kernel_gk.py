@@ -1,6 +1,8 @@
 """Compiled GK, which orders messages by semantic dependence rather than causality; it implements `kernel_interface`.
 
-A send may depend on the latest event of its process. Labels such as E1 and R1 name the paper's steps.
+A send may depend on the latest event of its process. Labels such as E1 and R1 name the paper's steps. `a` is the state,
+`i` the sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the matrices that
+m carries.
 """
 
 from __future__ import annotations
@@ -18,9 +20,13 @@ from .workload import Schedule
 
 
 class GK(NamedTuple):
-    """GK's state. event[p]: p's latest event. MCV[p]: its latest event that semantically precedes (reading GK-5a).
-    PREV, CONC[p, l, k]: sends from k to l up to MCV, and after it. SP, SC[slot]: a message's PREV and CONC. DELIV[p,
-    k]."""
+    """GK's state, in the paper's names.
+
+    - event[p]: the number of p's latest event.
+    - MCV[p]: the number of p's send that last moved CONC into PREV (interpretation GK-5a of the GK model).
+    - PREV[p, l, k]: the sends from k to l that p's next message must follow; CONC[p, l, k]: the other known ones.
+    - SP[slot], SC[slot]: the PREV and CONC that a message carries. DELIV[p, k]: p's deliveries from k.
+    """
 
     PREV: NDArray[np.int32]
     CONC: NDArray[np.int32]

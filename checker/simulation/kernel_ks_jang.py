@@ -4,7 +4,8 @@ Both keep a list of entries (s, t, D): message t of sender s may still be undeli
 Lists are sorted by (s, t). A message stores the sender's list from before the send; the part on each copy follows from
 its destinations, Dests. KS reduces D separately for each copy, and purges after adding its own entry. Jang removes the
 destinations from all copies alike and lists what each must wait for in DC; its step R8 also removes ids from older
-entries.
+entries. `a` is the state, `i` the sender, `j` the receiver and `m` a message. A *copy* is m on its way to one
+destination, and `slot` indexes the list that m carries. DC holds a copy's delivery constraints.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Compiled SA (Sanchez, Alvarez), implementing `kernel_interface`. Labels such as u1 and x1 name the model's steps.
 
-SA keeps a sparse matrix of delivery constraints, and sends extra messages (signals) to keep it within K entries.
+SA keeps a sparse matrix of delivery constraints, and sends extra messages (signals) to keep it within K entries. `a` is
+the state, `i` the sender, `j` the receiver, `m` a message, and `c` its copy for one destination. A *slot* indexes the
+control information of a message or signal in transit.
 """
 
 from __future__ import annotations
@@ -18,9 +20,14 @@ from .workload import Schedule
 
 
 class SA(NamedTuple):
-    """SA's state. M[p, b, a]: b must first deliver this many messages of a. filled[p, b], total[p]: non-zero entries in
-    column b, and in all. Mm, total_m: a message's. K[p]: p's threshold. Signals: contents column[slot]; a stack of free
-    slots; the last step's in to[e], at[e]. number: [free slots, signals of the last step, overflow flag]."""
+    """SA's state.
+
+    - M[p, b, a]: p knows that b must first deliver this many messages of a. DELIV[p, k]: p's deliveries from k.
+    - filled[p, b], total[p]: the non-zero entries in column b, and in all of M[p]. K[p]: p's limit on that total.
+    - Mm[slot], total_m[slot]: the matrix that a message carries, and its total. column[slot]: a signal's contents.
+    - free: a stack of unused signal slots. to[e], at[e]: the destination and slot of the last step's e-th signal.
+    - number: [free slots, signals of the last step, overflow flag].
+    """
 
     M: NDArray[np.int32]
     filled: NDArray[np.int64]

@@ -1,6 +1,8 @@
 """Compiled SES (Schiper, Eggli, Sandoz), implementing `kernel_interface`. Labels such as s1 name the model's steps.
 
-Each process keeps a vector clock, and for each destination the vector time of the latest known send to it.
+Each process keeps a vector clock, and for each destination the vector time of the latest known send to it. `a` is the
+state, `i` the sender, `j` the receiver, `m` a message, `c` its copy for one destination, and `slot` indexes the vectors
+that m carries.
 """
 
 from __future__ import annotations

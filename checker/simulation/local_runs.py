@@ -1,4 +1,8 @@
-"""Simulate one model, compiled algorithm or external program without Spark, and return the metrics."""
+"""Simulate one model, compiled algorithm or external program without Spark, and return the metrics.
+
+A *kernel* is the compiled version of a model, and a *reading* is one interpretation of an ambiguous step of its paper.
+A wait is *false* if all messages that must come first are already delivered.
+"""
 
 from __future__ import annotations
 
@@ -29,14 +33,14 @@ CUT_OFF = "\nA run was cut off because its packets did not end. What was missing
 
 @dataclass(frozen=True, repr=False)
 class SimulationResult(JobResult):
-    """The figures of some random runs. They are samples, so the result never says that a property holds."""
+    """The metrics of some random runs. They are samples, so the result never says that a property holds."""
 
     model: LoadedModel
     workload: Workload
     engine: str
     requested_runs: int
     figures: dict[str, Any]
-    """Counts summed over the runs, and averaged means, by name; None for a figure that was not measured."""
+    """The metrics by name: counts summed over the runs, and averaged means; None if not measured."""
     seeds_with_violations: list[int]
     trace = None
 
@@ -51,7 +55,7 @@ class SimulationResult(JobResult):
         return ModelError.exit_code if self.figures["never_delivered"] else HOLDS if self.complete else INCOMPLETE
 
     def lines(self) -> Iterator[object]:
-        """Yield the table of figures, and remarks about it."""
+        """Yield the table of metrics, and remarks about it."""
         runs, seeds = self.figures["runs"], self.seeds_with_violations
         yield from format_table([[name, _format_figure(value)] for name, value in self.figures.items()], right=[1])
         if not self.figures["sends"]:

@@ -1,4 +1,7 @@
-"""The results of a study, read from its folder: its tables, the verdicts on the paper's claims, and its figures."""
+"""The results of a study, read from its folder: its tables, the verdicts on the paper's claims, and its figures.
+
+A *point* is one simulation. The *base* group of points has the paper's own loads; other groups vary one parameter.
+"""
 
 from __future__ import annotations
 

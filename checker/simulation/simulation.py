@@ -4,7 +4,8 @@ The workload fixes the send times and each copy's delay; other packets (signals,
 delays. An arriving packet is offered to the model at once; if it must wait, it is offered again after every step of its
 process, oldest first. Among several steps the first is taken (internal steps take turns). Internal steps happen as soon
 as they are enabled; joint steps of all processes (view changes) never do. For the cross-check, each copy's control
-information is encoded as triples of integers and hashed to the *digest* that the kernels compute.
+information is encoded as triples of integers and hashed to the *digest* that the kernels compute. A *copy* is a message
+on its way to one destination, a *signal* is a control message, and a *kernel* is a compiled algorithm.
 """
 
 from __future__ import annotations
@@ -42,7 +43,9 @@ class PastTracker:
     def __init__(self, schedule: Schedule, truth: str) -> None:
         self.schedule, self.truth = schedule, truth
         self.known = [0] * schedule.processes
+        """For each process, the messages that precede its next event."""
         self.before: dict[int, int] = {}
+        """For each message, the messages that precede it."""
         self.outstanding = [0] * schedule.processes
 
     def record_send(self, p: int, m: int) -> None:
@@ -179,9 +182,11 @@ class Simulation:
         self.digest = np.zeros(copies, np.uint64)
         self.order: list[int] = []
         self.under_way: set[int] = set()
+        """The copies that have been transmitted at least once."""
         self.events = [0] * n
         self.internal_steps = [0] * n
         self.held: list[set[int]] = [set() for _ in range(n)]
+        """For each process, the copies that have arrived but are not yet delivered."""
         self.timers: dict[int, InTransit] = {}
         self.too_early = self.duplicates = self.packets_in_transit = 0
         self.is_cut_off = False

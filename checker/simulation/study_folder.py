@@ -1,4 +1,7 @@
-"""The output folder of a study, which stores its settings for resuming, evaluating and plotting it later."""
+"""The output folder of a study, which stores its settings for resuming, evaluating and plotting it later.
+
+A *point* is one simulation of the study. The *base* group of points is the paper's own experiment, without variations.
+"""
 
 from __future__ import annotations
 

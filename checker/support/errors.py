@@ -6,9 +6,12 @@ HOLDS = 0
 USAGE = 2
 INCOMPLETE = 3
 STUCK = 11
+"""A message is undelivered, and nothing more can happen."""
 VIOLATED = 12
 UNFAIR_CYCLE = 13
+"""A run repeats a loop for ever without delivering a message."""
 DISAGREE = 1
+"""Two results that were compared differ."""
 
 
 class PrecedeError(Exception):
@@ -33,7 +36,7 @@ class UsageError(PrecedeError):
 
 
 class UnknownReading(UsageError):
-    """No model implements the reading `id`, such as KS-1. The id may still name an ambiguity of a paper."""
+    """No model implements the reading (interpretation of a paper's ambiguous step) `id`, such as KS-1."""
 
     def __init__(self, text: str, id: str) -> None:
         super().__init__(text)

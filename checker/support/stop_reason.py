@@ -15,7 +15,7 @@ class StopReason(Enum):
     MEMORY = "memory"
     """The memory limit was reached, or memory is exhausted."""
     UNBOUNDED_HISTORY = "unbounded history"
-    """The histories engine cannot finish, since a process may transmit for ever."""
+    """The engine that enumerates the histories of single processes cannot finish: one may transmit for ever."""
     OTHER = "other"
     """Any other cause, such as the last random walk, or a verdict on every property."""
 

@@ -32,7 +32,10 @@ ALLOWED_KEYS = {
 
 @dataclass(frozen=True)
 class ManifestEntry:
-    """One TLC run of the manifest. An expected value that the manifest omits is None."""
+    """One TLC run of the manifest. An expected value that the manifest omits is None.
+
+    `readings` choose interpretations of ambiguous steps of the model's paper, and `settings` set its parameters.
+    """
 
     name: str
     size: str

@@ -142,10 +142,10 @@ class TlcOutput:
     """TLC's output so far, parsed line by line. A value that TLC has not reported is None.
 
     `generated` counts states with repetitions, initial ones included; `depth` counts states, the initial one included:
-    both are TLC's own figures. `violated` is TLC's name for the violated formula (empty if it has none), and `kind` is
+    both are TLC's own numbers. `violated` is TLC's name for the violated formula (empty if it has none), and `kind` is
     invariant, step (an action property) or liveness. `trace` holds the states of the counterexample; `back_to` is the
     number, from 1, of the state that its last step returns to, and `stutters` says that it stays in its last state for
-    ever. `coverage` is from the last report.
+    ever. `coverage` is from the last report. `ended` says that TLC ended, and `finished` that it did so without error.
     """
 
     version: str | None = None

@@ -1,4 +1,7 @@
-"""Formats TLC's result for the terminal, alone and beside precede's result."""
+"""Formats the result of the model checker TLC for the terminal, alone and beside precede's result (`ours`).
+
+A model's *readings* are the chosen interpretations of ambiguous steps of its paper, each an id with a letter.
+"""
 
 from __future__ import annotations
 
@@ -74,6 +77,7 @@ REPLAY_MESSAGES = {
     "gone": "the Python model takes the same steps, and {property} is not violated there",
     "not judged": "the Python model takes the same steps; {property} could not be evaluated there",
 }
+"""The text for each outcome of replaying TLC's counterexample in the Python model."""
 
 
 def _format_action_count(count: ActionCount, name: str) -> str:

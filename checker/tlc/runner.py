@@ -1,4 +1,7 @@
-"""Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result."""
+"""Runs TLC on a verification problem: writes its input, builds the command line, and turns its output into a result.
+
+TLC is the model checker for TLA+. A *reading* is one interpretation, named by a letter, of a paper's ambiguous step.
+"""
 
 from __future__ import annotations
 

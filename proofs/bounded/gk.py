@@ -1,7 +1,11 @@
 """Boolean encoding of the Gambhire-Kshemkalyani (GK) algorithm of `models/gk.py` for bounded model checking.
 
 The counters PREV, CONC, SP, SC and DELIV are unary. The vector clocks MCV and ECV are sets of steps that hold a prefix
-of each process's steps, so their maximum is the union. E1 to E7 and R1 to R8 are the paper's step labels.
+of each process's steps, so their maximum is the union. E1 to E7 and R1 to R8 are the paper's step labels. PREV counts,
+per channel, the messages that a send's receivers must wait for, and CONC the rest of the causal past. SP and SC are
+their values on a copy (a message to one destination), and DELIV counts deliveries. ECV covers the causal past, and MCV
+a prefix with all that an event depends on. GK-1 and the like are ambiguous steps; a letter selects a reading (see
+models/papers/).
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Boolean encoding of the causal past of every process and every send: the reference for checking properties."""
+"""Boolean encoding of the causal past of every process and every send: the reference for checking properties.
+
+A slot is the number of a step, and identifies the message that the step sends. A copy is a message on its way to one
+destination. A `Bit` is a bool or a Z3 formula. The parameter `taken` holds the variables of the step being added.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@
 
 The control information CI (stored) and CI_m (carried) has tuples (message, D), where D is a set of destinations. Some
 readings allow several tuples per message. `DC` holds the delivery constraints by destination, and `DLV` the deliveries
-recorded by R3. S1 to S5 and R1 to R9 are the paper's step labels.
+recorded by R3. S1 to S5 and R1 to R9 are the paper's step labels. J-1 and the like are ambiguous steps; a letter
+selects a reading (see models/papers/). A message is identified by its slot, the number of the step that sends it.
 """
 
 from __future__ import annotations

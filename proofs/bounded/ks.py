@@ -2,7 +2,9 @@
 
 LOG (stored) and O_M (carried) are indexed by message: `in` says that it has an entry, `D` lists the entry's Dests, and
 `SR` says that the delivery counter of its sender has reached it. SND and RCV are the paper's procedures. The initial
-entries (i, 0, {}) are omitted, since in RCV(4) and PURGE they affect no other entry.
+entries (i, 0, {}) are omitted, since in RCV(4) and PURGE they affect no other entry. KS-2 and the like are ambiguous
+steps; a letter selects a reading (see models/papers/). A message is identified by its slot, the number of the step that
+sends it. A copy is a message on its way to one destination.
 """
 
 from __future__ import annotations

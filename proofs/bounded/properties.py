@@ -1,7 +1,9 @@
 """Boolean encodings of property violations after the last step of a run.
 
 Except for Delivery, one local step shows a violation. In a shortest violating run every other step lies in its past,
-since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs.
+since a step that nothing depends on could be omitted. Each encoding restricts the search to such runs. A slot is the
+number of a step, and identifies the message that the step sends. A copy is a message on its way to one destination. A
+fact says "message m must still reach d".
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Boolean encoding of the Raynal-Schiper-Toueg (RST) algorithm of `models/rst.py` for bounded model checking.
 
-SENT[k, l] (stored), ST[k, l] (carried) and DELIV[k] are unary counters. Labels such as d1 are the model's steps.
+SENT[k, l] (stored), ST[k, l] (carried) and DELIV[k] are unary counters. Labels such as d1 are the model's steps. SENT
+counts the known messages from k to l, and DELIV the deliveries from k. RST-1 and the like are ambiguous steps; a letter
+selects a reading (see models/papers/).
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
 """Boolean encoding of the Sanchez-Alvarez (SA) algorithm of `models/sa.py` for bounded model checking.
 
 The matrix M and DELIV are unary counters. A step sends at most one extra (control) message to each process, since that
-leaves one entry in the process's column (reading SA-11single a). Labels such as d1 are the model's steps.
+leaves one entry in the process's column (reading SA-11single a). Labels such as d1 are the model's steps. M[a, b]
+counts the messages from a that b must deliver first, and DELIV[a] the deliveries from a. SA-1 and the like are
+ambiguous steps; a letter selects a reading (see models/papers/).
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
 Each model of the formulas is a run. Partial-order reduction keeps one ordering of independent steps, the least by
 process number. Symmetry reduction omits some renamings of processes if the algorithm is symmetric. Neither reduction
-hides a violation or lengthens the shortest counterexample.
+hides a violation or lengthens the shortest counterexample. A slot is the number of a step, and identifies the message
+that the step sends. A packet is a copy of a message for one destination, or a signal (a control message). The name
+`taken` stands for the variables of one step.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Verification conditions and lemmas that the proofs of causal order and of delivery share."""
+"""Verification conditions and lemmas that the proofs of causal order and of delivery share.
+
+A copy is a message on its way to one destination. A reading, such as RST-1b, is one interpretation of an ambiguous
+step. In formulas, i sends and j delivers, and `hb` is happened-before between sends.
+"""
 
 from __future__ import annotations
 

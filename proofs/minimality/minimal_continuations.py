@@ -1,10 +1,12 @@
 """Boolean encoding of all continuations of a cut, to find one that violates causal order when facts are missing.
 
-`minimal_cut` defines cuts, facts and the holder. The unknowns are the steps and the holder's facts. A twin is a second
-run with the same events in which some destinations were not addressed. Every acting process and received copy has the
-same facts and messages in both runs, the holder's facts are exactly those required in the twin, and there the last
-delivery is correct. No algorithm that sees only facts can then be right in both runs: delivering is wrong in one, and
-in the other there is nothing to wait for.
+A fact says "message m must still reach d". A cut is the causal past of one process state or copy (a message in transit
+to one destination), its holder; see `minimal_cut`. The unknowns are the further steps and the holder's facts.
+
+A twin is a second run with the same events in which some destinations were not addressed. Every acting process and
+received copy has the same facts and messages in both runs, the holder's facts are exactly those required in the twin,
+and there the last delivery is correct. No algorithm that sees only facts can then be right in both runs: delivering is
+wrong in one, and in the other there is nothing to wait for.
 """
 
 from __future__ import annotations
@@ -42,6 +44,7 @@ class SymbolicState:
     carried_known: dict[tuple[MessageId, MessageId], Bit]
     """For each (message, earlier message): whether the earlier one is in the past of the send."""
     carried: dict[tuple[Copy, Fact], Bit]
+    """For each (copy, fact): whether the copy carries the fact."""
 
 
 class Continuations:
@@ -178,6 +181,8 @@ class Continuations:
         return then, disj(wrong)
 
     def _send(self, now: SymbolicState, then: SymbolicState, sends: dict[Move, Bit]) -> None:
+        """Write the effect of the step's send, if any, into the next state `then`. It uses the next free
+        placeholder."""
         some = disj(list(sends.values()))
         self.solver.add(implies(some, neg(conj(list(now.is_sent.values())))))
         self.solver.add(*(implies(act, self._same_state(move.process)) for move, act in sends.items()))
@@ -205,6 +210,7 @@ class Continuations:
                         then.carried[(x, d), f] = either(was, both(addressed, reduced))
 
     def _receive(self, now: SymbolicState, then: SymbolicState, move: Move, x: MessageId, act: Bit) -> Bit:
+        """Write into `then` the effect of receiving x if `act` holds. Return whether that violates causal order."""
         at = move.process
         copy = x, at
         there = {f: now.carried.get((copy, f), False) for f in self.all_facts}

@@ -1,12 +1,15 @@
 """Find a smallest set of facts that preserves causal order, to test Theorem 2 of Kshemkalyani and Singhal (KS-33).
 
-`minimal_cut` defines facts, the holder and the observer. All others hold what the Propagation Constraints require.
+A fact says "message m must still reach d". The holder is the process state or copy under test, and a cut is its causal
+past. All others hold what the paper's Propagation Constraints require. The observer is a reference algorithm that uses
+only facts (see `minimal_cut`).
+
 - A set of facts is sufficient if, given to the holder, no continuation within the bound violates causal order.
 - `z3.Optimize` finds a smallest sufficient set, and whether it is unique.
 - For each fact in it, Z3 finds a shortest continuation that violates causal order without that fact.
-- A fact is indistinguishable if such a continuation has a twin (see `minimal_continuations`): then no algorithm that
-  sees only the other facts is correct. Otherwise the copy's receiver has the fact itself, and could stay safe by
-  keeping facts that are not required.
+- A fact is indistinguishable if such a continuation has a twin, a run that looks the same but in which the delivery is
+  correct: then no algorithm that sees only the other facts is correct. Otherwise the copy's receiver has the fact
+  itself, and could stay safe by keeping facts that are not required.
 
 More facts never enable more deliveries, so a set is sufficient exactly if, for each violating continuation, it has a
 fact that alone blocks it. The search is counterexample-guided: it tests the smallest set not yet refuted. The observer

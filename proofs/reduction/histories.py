@@ -11,6 +11,10 @@ the closure.
 
 The network is arbitrary too: `blocks` says which copies hold back later ones in their channel, and `lost` and
 `repeated` say which copies suffer faults. A crash or restart is an internal step.
+
+A copy is a packet to one process. A state and a copy are *compatible* if their pasts agree; the closure then lets the
+state receive the copy. The proof is an induction over runs: each state and copy that occurs is in the closure, and a
+copy in transit is compatible with its receiver's state, so the closure also has the result of the receipt.
 """
 
 from __future__ import annotations

@@ -6,6 +6,9 @@ may be the same send in different runs, so the events of a process are ordered o
 The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
 and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver
 has the past of `HERE`, and `C` is in transit. The numbers of processes and events are arbitrary.
+
+The engine computes a closure: a set of process states and copies (packets to one process) with their causal pasts. A
+state and a copy are compatible if their pasts agree. A `Message` stands for an event, a step that transmits packets.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Tests of `precede ablate`, which removes one labelled step of a model at a time and checks what then fails.
 
-The first tests cover the rewriting of source code; the others, the results for built-in and user models.
+The first tests cover the rewriting of source code; the others, the results for built-in and user models. A label is a
+comment such as `# s1` that names a step of the paper; models/README.md lists the steps of the built-in models rst, ks
+and jang. A wait is a condition that delays a delivery. `needed_for` says what breaks without the step: it is empty if
+nothing breaks, and None if that is unknown.
 """
 
 from __future__ import annotations
@@ -175,7 +178,7 @@ def test_what_the_steps_of_rst_are_needed_for() -> None:
 
 
 def test_ks_without_its_guard_and_its_pruning() -> None:
-    """PURGE_NULL_ENTRIES removes only entries without information, so no property needs it."""
+    """The purge steps remove only log entries that carry no information, so no property needs them."""
     found = run_ablation("ks", sends=2)
     assert counterexample_lengths(found["RCV(1)"]) == {"CausalOrder": 3}
     assert counterexample_lengths(found["SND(2) modify"]) == {"Minimality": 2}
@@ -184,7 +187,7 @@ def test_ks_without_its_guard_and_its_pruning() -> None:
 
 
 def test_ks_purges_for_the_size_of_its_packets() -> None:
-    """Each of the three purges does the work of the others; without all of them packets are half larger."""
+    """Each of the three purge steps can replace the others. Without all three, packets are about 50% larger."""
     bounds = Bounds(processes=3, sends=3, dests="unicast")
     ablation = Ablation(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",), Limits(), measures_sizes=True)
     purges = ("SND(5)", "SND(2) purge", "RCV(5)")
@@ -251,6 +254,7 @@ def test_jang_needs_r8_for_nothing_and_the_rest_of_r4_to_r7() -> None:
 
 
 def test_a_step_that_a_reading_switches_off_is_never_executed() -> None:
+    """The reading (interpretation of the paper) J-4b skips step R8."""
     found = run_ablation("jang", 1, ("J-4b",))["R8"]
     assert found.needed_for == () and found.note.startswith("never executed")
 

@@ -1,6 +1,8 @@
 """Tests of `precede assumptions` and its stored table of each model's verdict under each channel type and fault.
 
-The tests check the table's contents, and that recomputing a row gives the stored cells.
+The tests check the table's contents, and that recomputing a row gives the stored cells. A row is a model, and a column
+is a switch: one assumption, such as "fifo" or "loss". The cell "CO 3" means that CausalOrder has a counterexample of 3
+steps; "int" stands for Integrity, and "stuck" for Delivery. The model "null" delivers every message on arrival.
 """
 
 import json

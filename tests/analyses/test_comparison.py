@@ -1,5 +1,11 @@
 """Tests of `precede compare`, which runs two algorithms on the same schedules and finds the shortest run in which their
-facts, packet sizes or deliveries differ."""
+facts, packet sizes or deliveries differ.
+
+A fact is a record that a message may still be undelivered at a destination. A copy is a message on its way to one
+destination, and 1.2 is the second message of process 1. The two models are the sides "a" and "b"; `more[side]`
+describes the cases in which that side has more than the other. `precede list` describes the models (ks, jang, rst,
+...).
+"""
 
 import json
 import re
@@ -40,6 +46,7 @@ def compare_named(a, b, sends=3, readings=((), ()), **more):
 
 
 def schedule_lengths(more):
+    """Return, for each side, the length of a shortest run in which it has more than the other side, or None."""
     return {side: d.schedule and len(d.schedule) for side, d in more.items()}
 
 
@@ -48,7 +55,8 @@ def case_counts(more):
 
 
 def test_ks_and_jang_carry_the_same_facts_on_every_copy():
-    """J-14: CI + DC assert what O_M asserts, although jang counts and encodes it differently."""
+    """Jang's control information expresses the same facts as that of KS, although it is counted and encoded differently
+    (registry entry J-14)."""
     found = compare_named("ks", "jang")
     assert found.complete and found.copies == 876 and found.distinct_states == 8757
     facts, stored = found.measures["facts"], found.measures[STATE_FACTS]
@@ -63,7 +71,8 @@ def test_ks_and_jang_carry_the_same_facts_on_every_copy():
 
 
 def test_the_printed_guard_of_ks_stores_a_fact_too_many_after_five_steps():
-    """KS-2a: at 3 multicasts no copy is sent from such a state yet."""
+    """Reading KS-2a takes the guard as the paper prints it, and KS-2b is the default. With three multicasts, the extra
+    fact appears in a state but not yet in a packet."""
     found = compare_named("ks", "ks", readings=(("KS-2a",), ("KS-2b",)))
     assert schedule_lengths(found.measures[STATE_FACTS].more) == {"a": 5, "b": None}
     assert found.measures[STATE_FACTS].more["a"].explanation.startswith("process ")

@@ -1,6 +1,7 @@
 """Tests of `precede growth` and `precede bench`, mostly with fake measurements.
 
-The table must appear if at least one engine gives a result, and timings must exclude kernel compilation.
+`growth` tabulates how a check grows with the number of sends, for each engine ("states" or "histories"). The table must
+appear if at least one engine gives a result, and timings must exclude kernel compilation.
 """
 
 import json
@@ -34,6 +35,7 @@ def fake_results(monkeypatch):
 
 
 def rows(capsys, *arguments, code=0):
+    """Run `precede growth` and return (sends, engine, verdict) for each row of its table."""
     assert run(["growth", *arguments, "--json", "-"]) == code
     return [(r["sends"], r["engine"], r["verdict"]) for r in json.loads(capsys.readouterr().out)["rows"]]
 

@@ -23,6 +23,7 @@ def measure_with_precede(model: str, bounds: Bounds) -> benchmark.Measurement:
 
 @pytest.fixture(autouse=True)
 def quickly(monkeypatch):
+    """Speed up the tests: compile SPIN's verifier without optimisation, and run precede in this process."""
     monkeypatch.setattr(spin, "COMPILER_OPTIONS", (*spin.COMPILER_OPTIONS, "-O0"))
     monkeypatch.setattr(benchmark, "measure_precede", measure_with_precede)
 

@@ -1,5 +1,9 @@
-"""Tests of `check --silence`, which measures sender starvation: for how many rounds a process can be kept from
-sending."""
+"""Tests of `check --silence`, which measures sender starvation: for how many rounds a process can be kept from sending.
+
+`rounds[k]` is the longest such silence if the other processes make up to k further sends; None means that it can last
+for ever. A reading, such as CY-3a, is one interpretation of an ambiguous step of a paper; `precede list MODEL`
+describes each.
+"""
 
 from __future__ import annotations
 
@@ -74,6 +78,8 @@ def test_the_python_api_refuses_invalid_options(options):
     [("hybrid-buffering", "unordered"), ("cykas", "fifo"), ("bss", "fifo-delivery"), ("synchronous", "rendezvous")],
 )
 def test_the_system_without_pasts_allows_the_same_steps_as_a_run(model, channel):
+    """`TransitionSystem` omits causal pasts. In every reachable state, it must have the same local states and as many
+    transitions as `Run`, the reference semantics."""
     bounds = Bounds(2, 2, dests="unicast", channel=channel)
     calls = ModelCalls(load_model(model), bounds)
     system = TransitionSystem(calls)

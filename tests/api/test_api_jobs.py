@@ -1,4 +1,8 @@
-"""`tlc`, `audit`, `simulate`, `explore` and `query` as Python functions, without Spark."""
+"""Tests of `tlc`, `audit`, `simulate`, `explore` and `query` as Python functions, without Spark.
+
+`GOOD` is a log in causal order, and `BAD` one with a violation. Exit code 12 means violated, 3 incomplete, and 75 an
+error in the model.
+"""
 
 import json
 import os
@@ -47,6 +51,7 @@ class Deaf(Eager):
 
 @pytest.fixture(scope="module")
 def tables(tmp_path_factory):
+    """The output folder of an exploration of the model "rst" with two sends."""
     out = tmp_path_factory.mktemp("tables") / "rst"
     result = explore("rst", sends=2, out=out)
     assert result.holds and result.as_json()["distinct_states"] == 484

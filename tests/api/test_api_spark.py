@@ -18,6 +18,8 @@ COUNT = "SELECT count(*) FROM states"
 
 
 def snapshot(spark):
+    """Return the session's views and settings, the active session, and the SIGINT handler. A job must not change
+    them."""
     views = sorted(table.name for table in spark.catalog.listTables())
     active = spark._jvm.SparkSession.getActiveSession().toString(), type(spark).getActiveSession()
     return views, spark.conf.getAll, active, spark.sparkContext.pythonExec, signal.getsignal(signal.SIGINT)

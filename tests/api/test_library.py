@@ -19,7 +19,8 @@ from precede.checker.support.files import write_text
 
 CHECKER = Path(__file__).parents[2] / "checker"
 PROGRAMS = ("cli/", "entrance/__main__.py", "programs/examples/", "/readers/regex_process.py")
-"""Parts of the paths of programs: the last is a child process that answers on its standard output."""
+"""Path fragments of the files that are programs, and so may print. The last is a child process that replies on its
+standard output."""
 FORBIDDEN = {"print", "exit", "quit", "SystemExit", "sys.exit", "sys.stdout.write", "sys.stderr.write", "make_console"}
 
 
@@ -54,6 +55,7 @@ from precede import check, prove, read_trace
 assert check("rst", sends=2, reading="RST-1b", trace="run.json").exit_code == 12 and read_trace("run.json").steps
 assert "click" not in sys.modules
 """
+"""A program that calls `check` as a user without a home folder."""
 
 
 def test_check_is_silent_and_needs_neither_a_home_nor_click(tmp_path):

@@ -194,4 +194,5 @@ def test_an_ignored_signal_and_the_callers_alarm_are_left_alone():
 
 
 def test_a_violated_claim_is_shown_with_its_statement():
+    """A claim is a statement of a paper; C-J-B1 bounds the size of Jang's control information (CI)."""
     assert 'C-J-B1 does not hold ("a component of CI has at most' in check("jang", sends=3, property="C-J-B1")

@@ -2,6 +2,10 @@
 
 The inputs are public ShiViz logs, generated logs with planted violations, and precede's own traces, whose verdict is
 compared with one computed from the checker's causal pasts.
+
+The verdict is the strongest order that the run satisfies: "synchronous", "causal", "fifo" or "none". Exit code 12 means
+violated, and 3 incomplete. In the log `TRIANGLE`, process a sends m1 to c and m2 to b; b then sends m3, which c
+delivers early, before the late m1. A crown is a cycle of messages that shows that a run is not synchronous.
 """
 
 import json

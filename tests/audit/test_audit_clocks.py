@@ -14,7 +14,7 @@ from precede.checker.audit.tables import DELIVER, SEND, events_from_columns
 
 
 def events_table(events):
-    """Events (host, clock) as EVENTS, one a line."""
+    """Build the audit's event table from (host, clock) pairs, one for each line of the log."""
     columns = {
         "execution": pa.array(["x"] * len(events)),
         "process": pa.array([host for host, _ in events]),
@@ -31,7 +31,7 @@ def analyse_log(events):
 
 
 def inferred_messages(found):
-    """(sender:its event, receiver) of every inferred message."""
+    """Return each inferred message as a pair: ("a:1", "c") was sent in event 1 of host a and received by c."""
     e, p = found.execution, found.paired
     return sorted(
         (e.message_name(int(e.message[i])), e.process_name(int(e.process[i])))
@@ -113,6 +113,7 @@ FAULTY_CLOCKS = {
     "clocks-disagree": ([("b", {"b": 1, "c": 1}), ("c", {"c": 1}), ("a", {"a": 1, "b": 1})], 3),
     "bad-clock": ([("a", {"a": 1}), ("a", "{torn")], 2),
 }
+"""For each problem code, a log with that problem and the line at which it must be reported."""
 
 
 @pytest.mark.parametrize("code", FAULTY_CLOCKS)

@@ -1,5 +1,9 @@
 """Tests of the control information and delays that each algorithm would have caused on the traffic of a log. The
-compiled algorithms must agree with the Python models."""
+compiled algorithms must agree with the Python models.
+
+A delivery is early if it overtakes a causally earlier message; `Reference` finds these from the definition. "held"
+counts the deliveries that an algorithm would delay, and a copy is a message on its way to one destination.
+"""
 
 import pytest
 

@@ -1,6 +1,7 @@
 """Tests of `precede audit --follow`, the online monitor: it reports each violation at once and uses bounded memory.
 
-The oracle is `Reference`, a direct implementation of the definitions.
+The oracle is `Reference`, a direct implementation of the definitions. In the log `TRIANGLE`, process c delivers m3
+before the causally earlier m1. Exit code 12 means violated, and 3 incomplete.
 """
 
 import subprocess
@@ -18,6 +19,7 @@ from precede.checker.audit.tables import DELIVER, KIND_NAMES, SEND
 
 
 def follow_text(text, size=100, window=100):
+    """Feed `text` to the monitor in chunks of `size` bytes. Return the exit code and the printed lines."""
     data, output = text if isinstance(text, bytes) else text.encode(), []
     return follow(
         (data[i : i + size] for i in range(0, len(data), size)), "log", ReadOptions(), window, output.append

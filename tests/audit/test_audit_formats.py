@@ -1,5 +1,9 @@
 """Tests of reading logs in many real-world formats. Each must give the verdict of the same run in the standard format,
-computed by `Reference`, or say what the reader did not understand."""
+computed by `Reference`, or say what the reader did not understand.
+
+In the log `TRIANGLE`, process c delivers m3 before the causally earlier m1. Exit code 12 means violated, 3 incomplete,
+and 153 unreadable input. `doubts` lists the reasons why an audit is incomplete.
+"""
 
 import gzip
 import json

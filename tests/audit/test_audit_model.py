@@ -1,4 +1,9 @@
-"""Tests of `precede audit --model`, which finds the first event of a log that the given algorithm would not allow."""
+"""Tests of `precede audit --model`, which finds the first event of a log that the given algorithm would not allow.
+
+A delivery is early if it overtakes a causally earlier message; `Reference` finds these from the definition. An exact
+algorithm, such as "ks" or "rst", delays early deliveries and no others; "null" delays none. Exit code 12 means
+violated, and 3 incomplete.
+"""
 
 import pytest
 

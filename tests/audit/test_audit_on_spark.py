@@ -112,7 +112,7 @@ def test_a_killed_audit_leaves_complete_parts_and_resumes(logs, tmp_path):
 @pytest.mark.sweep
 @pytest.mark.parametrize("moment", [".reading-*/_temporary/*", "parts/part-000001.parquet"], ids=["reads", "audits"])
 def test_a_killed_audit_on_spark_leaves_complete_parts_and_resumes(logs, tmp_path, moment):
-    """kill -9 of the driver and of its Java process, once Spark has begun to read or has audited two batches."""
+    """Send SIGKILL to the driver and its Java process, once Spark has begun to read or has audited two batches."""
     out = tmp_path / "out"
     code = "from precede.checker.audit import on_spark; on_spark.MAX_BATCH_EXECUTIONS = 2\n"
     code += "from precede.checker.cli import main; main()"

@@ -1,7 +1,8 @@
 """Tests of the audit's classification of small random runs as synchronous, causal, FIFO or none of these.
 
-The oracle is `Reference`, a direct implementation of the definitions. A crown is a cycle of messages that shows that a
-run is not synchronous.
+The oracle is `Reference`, a direct implementation of the definitions. An event is (process, kind, message,
+destinations). A delivery is early if it overtakes a causally earlier message, the late one; the smallest such pair has
+the shortest causal chain. A crown is a cycle of messages that shows that a run is not synchronous.
 """
 
 import random
@@ -19,6 +20,7 @@ def analyse_events(events, lines=None):
 
 
 def named_copies(found, numbers):
+    """Convert indices of copies (a message to one destination) to (message name, destination) pairs."""
     e, p = found.execution, found.paired
     return [(e.message_name(int(p.message_of[c])), int(e.process_name(int(p.to[c])))) for c in numbers]
 

@@ -1,5 +1,9 @@
 """Tests that an audit reads the same events with and without Spark, for any file name and any split of a file into
-parts."""
+parts.
+
+`GOOD` is a log in causal order; `BAD` and the Parquet file `PANDAS` each have a violation. Exit code 12 means violated,
+and 3 incomplete.
+"""
 
 import shutil
 import sys

@@ -1,4 +1,8 @@
-"""Tests of the command line: exit codes, one-line errors, and the use of stdout and stderr."""
+"""Tests of the command line: exit codes, one-line errors, and the use of stdout and stderr.
+
+Exit codes: 0 holds, 2 usage error, 3 incomplete, 12 violated, 151 invalid bounds, 153 file or system problem. A
+reading, such as RST-1c, is one interpretation of an ambiguous step of a paper; that one violates causal order.
+"""
 
 import json
 import os
@@ -171,7 +175,7 @@ def test_memory_sizes_are_parsed(size, expected):
 
 
 def precede(*arguments, **settings):
-    """The command in a process of its own."""
+    """Run the command in a subprocess."""
     return subprocess.run(
         [sys.executable, "-m", "precede.checker.cli", *arguments], capture_output=True, text=True, **settings
     )

@@ -94,7 +94,8 @@ def test_a_generator_exit_anywhere_else_is_one_line(ending, capsys, where, code)
 
 @pytest.mark.parametrize(("method", "code"), [("__hash__", 75), ("__eq__", 12), ("__repr__", 12)])
 def test_a_value_that_raises_generator_exit_is_one_line_or_has_no_text(tmp_path, capsys, method, code):
-    """State identity never calls a user's `__eq__`, so that model gets the verdict of `null`."""
+    """The checker never calls a user's `__eq__` and tolerates a failing `__repr__`. Those models get the verdict of
+    their base class `Null`, which violates causal order (exit code 12)."""
     path = tmp_path / f"{method}.py"
     path.write_text(
         "from precede.models.null import Null\n"

@@ -1,4 +1,8 @@
-"""Tests of the commands that run the TLA+ model checker TLC: `tlc`, `demo` and `bench`."""
+"""Tests of the commands that run the TLA+ model checker TLC: `tlc`, `demo` and `bench`.
+
+RST-1c is a reading (an interpretation of the paper) of the model "rst" that violates causal order. A replay reports a
+violation as "there" or "gone". Exit code 12 means violated, 3 incomplete, and 1 that TLC and precede disagree.
+"""
 
 import json
 import shutil

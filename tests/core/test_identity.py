@@ -1,5 +1,9 @@
 """Tests that model values are compared by type and structure, not by `==`, and that the checker detects dependence on
-set order, hidden state, and false symmetry."""
+set order, hidden state, and false symmetry.
+
+`freeze` converts a value to a hashable canonical form, and `thaw` converts it back. `REVERSED.apply` copies a value so
+that its sets iterate in reverse order. The faulty models are in tests/cases/check.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +59,8 @@ def test_named_tuples_of_different_types_are_different_values() -> None:
 @pytest.mark.parametrize("how", [{}, {"engine": "states"}, {"fingerprints": True}, {"search": "directed"}])
 @pytest.mark.parametrize("name", ["NoCompare", "OneTrue", "OneFloat"])
 def test_equal_states_are_not_merged(name: str, how: dict[str, Any]) -> None:
+    """These models have states that are equal under `==` but behave differently, such as 1 and True. Merging them would
+    hide the violation."""
     assert check(f"{CASES}/equal_values.py:{name}", sends=2, **how).properties["Delivery"].verdict == "violated"
 
 

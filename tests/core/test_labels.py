@@ -19,7 +19,7 @@ from precede.models.catalog import CATALOG
 
 
 def count_labels(source: str, *calls: tuple[Any, ...], owners: set[str] | None = None) -> dict[str, LabelCount]:
-    """The counts after `calls` of the function `f` of a module."""
+    """Instrument `source`, call its function `f` with each argument tuple, and return the counts by label."""
     code, labels = instrument(source, "module.py")
     names = labels.namespace()
     exec(code, names)
@@ -43,6 +43,7 @@ def f(x):
 
 
 def test_a_wait_and_a_rewriting_statement() -> None:
+    """R1 counts as waiting when it returns None. R2 counts as changing when it gives `x` a new value."""
     counts = count_labels(WAIT, (1,), (2,), (4,), (7,), (7,))
     assert counts["R1"] == LabelCount("R1", fired=5, waited=2)
     assert counts["R2"] == LabelCount("R2", fired=3, changed=1)

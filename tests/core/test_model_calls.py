@@ -1,4 +1,9 @@
-"""Tests of `ModelCalls`, which enforces the contract of a model's methods, and of its error message for each breach."""
+"""Tests of `ModelCalls`, which enforces the contract of a model's methods, and of its error message for each breach.
+
+A method returns one `Step`, several alternative steps, or None if it is not enabled. Facts are the (message,
+destination) pairs that a state or packet records. With `self_addressed="at-send"`, a sender receives its own copy of a
+message within the send step. A reading, such as RST-3b, is one interpretation of an ambiguous step of a paper.
+"""
 
 from __future__ import annotations
 

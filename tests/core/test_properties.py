@@ -36,6 +36,7 @@ constant = 3
 
 @pytest.fixture
 def own(tmp_path: Path) -> Path:
+    """The path of a file that contains `USER_PROPERTIES`."""
     path = tmp_path / "mine.py"
     path.write_text(USER_PROPERTIES)
     return path

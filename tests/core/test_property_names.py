@@ -1,4 +1,7 @@
-"""Tests that property functions with the same `__name__` get distinct names and separate verdicts."""
+"""Tests that property functions with the same `__name__` get distinct names and separate verdicts.
+
+The sample properties bound the entries of `state.V`, the vector clock of the model "bss".
+"""
 
 from functools import partial
 

@@ -1,5 +1,8 @@
-"""Tests that models still work when they are loaded repeatedly, in threads, or with a helper process for model
-calls."""
+"""Tests that models still work when they are loaded repeatedly, in threads, or with a helper process for model calls.
+
+Labels are comments such as `# R1` in a model; a search counts how often each labelled statement runs. A claim, such as
+C-B-4, is a statement of a paper that `precede claims` checks.
+"""
 
 from __future__ import annotations
 
@@ -40,7 +43,8 @@ class Eager(Model):
 
 @pytest.fixture
 def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
-    """A search has a second process where it makes twenty calls at once; whether it answered, turn by turn."""
+    """Make searches fork a helper process for batches of 20 model calls. Return a list that records, for each use of
+    the helper, whether it replied."""
     answered: list[bool] = []
     end = parallel_calls.WorkerProcess.end
 

@@ -1,4 +1,9 @@
-"""Tests of `Run`, the step-by-step semantics: which events the bounds, channel and model enable, and their effects."""
+"""Tests of `Run`, the step-by-step semantics: which events the bounds, channel and model enable, and their effects.
+
+The message id `(1, 2)`, also written 1.2, is the second message of process P1. A copy is a pair (message id,
+destination); it waits while the receiver's delivery condition refuses it. In the schedule `TRIANGLE`, P1 sends to P3
+and then to P2, which delivers that message and sends to P3.
+"""
 
 from __future__ import annotations
 

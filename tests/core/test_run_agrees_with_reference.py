@@ -50,7 +50,7 @@ SYSTEMS = [
 
 
 def to_reference_state(run: Run) -> ReferenceState:
-    """The state of a run as the reference explorer writes it."""
+    """Convert the state of a run to the reference explorer's representation."""
     contents = [Transit(*transit[:2]) for transit in run.in_transit.values()]
     network: Counter[object] | dict[object, tuple[Transit, ...]] = Counter(contents)
     if run.bounds.channel in ("fifo", "fifo-delivery"):
@@ -71,6 +71,8 @@ def apply_to_copy(run: Run, event: Event) -> tuple[Run, StepTaken]:
 
 
 def transition_key(kind: str, state: ReferenceState, wrong: object) -> tuple[object, ...]:
+    """Return a hashable key of a transition: its kind, its target state, and the properties that it violates
+    (`wrong`)."""
     return kind, state, frozenset(wrong)  # type: ignore[call-overload]
 
 

@@ -1,5 +1,11 @@
 """Tests of `Run` with signals (control messages), buffers, joint steps and faults: which events are enabled, what they
-do, and why the others are refused."""
+do, and why the others are refused.
+
+Message 1.2, or `(1, 2)`, is the second message of process P1, and `send(1, 2)` is a send from P1 to P2. The arguments
+of `ReceiveEvent` are the receiver, the message (None for a signal), the model's alternative, the sender, and the index
+in the channel. `run.apply` returns a record of the step, whose field `wrong` has the violated properties and `held` the
+buffered messages. A joint step is a step of all processes together. A direct model has no buffers, relays or signals.
+"""
 
 from __future__ import annotations
 
@@ -192,7 +198,8 @@ def test_the_token_comes_back_to_the_same_state():
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 def test_the_order_of_transmission_is_part_of_the_state_only_where_channels_are_queues(channel):
-    """Of 1.1, 1.2, 1.1 the first or the last is lost."""
+    """The channel holds P1's first message, its second, and a duplicate of the first. Losing the original or the
+    duplicate gives the same state only on an unordered channel."""
     twice = (send(1, 2), send(1, 2), FaultEvent("duplicate", 2, 1, 0))
     first, last = (
         make_run(toys.Counting(), *twice, FaultEvent("lose", 2, 1, place), channel=channel, duplicates=1, losses=1)

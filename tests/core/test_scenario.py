@@ -1,4 +1,8 @@
-"""Tests of scenario files, which script the sends and arrivals of a run: parsing, errors, and the runs they allow."""
+"""Tests of scenario files, which script the sends and arrivals of a run: parsing, errors, and the runs they allow.
+
+The line "m3: 2 -> 3 after m2" means that P2 sends m3 to P3 after it has delivered m2. The message id `(1, 2)` is the
+second message of P1.
+"""
 
 from __future__ import annotations
 
@@ -95,7 +99,8 @@ def test_without_a_delivery_condition_the_triangle_is_delivered_as_it_arrives(tm
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo-delivery"])
 def test_a_packet_that_the_channel_holds_back_has_arrived(tmp_path, channel):
-    """Without a condition, only fifo-delivery makes the second message wait: then the first may be received."""
+    """The second message arrives first, and the model has no delivery condition. A fifo-delivery channel holds that
+    message back; it still counts as arrived, so the first message may be received."""
     scenario = load_scenario(SCENARIOS / "fifo-violation.txt")
     bounds = scripted_bounds(scenario, Bounds(channel=channel))
     run = Run(calls_of(write_user_model(tmp_path), bounds), bounds, scenario)

@@ -1,5 +1,11 @@
 """Tests that every engine implements the documented semantics of restarts, self-addressed messages, rendezvous and
-losses."""
+losses.
+
+A restarted process numbers its messages from 1 again, so the checker tags each message with its sender's incarnation
+(the number of restarts). With `self="at-send"`, a sender receives its own copy of a message within the send step. In a
+rendezvous, a send and its receipts are one step. The engine "states" searches global states, and "histories" the local
+histories of single processes. `STEPS` is a file of further test models.
+"""
 
 import pickle
 import sys
@@ -83,6 +89,7 @@ def test_a_stale_message_is_delivered_twice_and_the_new_one_never():
     ids=["Stale", "Queue", "QueueOfNames", "lamport"],
 )
 def test_messages_with_one_number_stay_apart(model, processes, property, steps, engine):
+    """Messages sent before and after a restart may have the same number. The checker must not confuse them."""
     result = check(model, processes=processes, property=property, engine=engine, **RESTART)
     assert result.holds if steps is None else counterexample_lengths(result) == {property: steps}
 
@@ -200,6 +207,8 @@ class Uneven(Plain):
 
 
 def test_engine_and_run_number_the_combinations_of_a_rendezvous_alike():
+    """In `Uneven`, send alternative k gives receiver d exactly k * d alternatives. A rendezvous picks one alternative
+    for the sender and one for each receiver; the combination is numbered in mixed radix."""
     options = {"channel": "rendezvous", "dests": "broadcast", "sends": 1}
     bounds = Bounds(**options)
     combinations = (0 + 1 + 4) * (2 * 3 + 1 * 3 + 1 * 2)

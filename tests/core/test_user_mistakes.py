@@ -1,4 +1,5 @@
-"""What users' own models and properties are told, by every command that calls them."""
+"""Tests of the messages that users get for mistakes in their own models and properties, such as hidden state or
+dependence on set order. Exit code 75 means an error in the model, and 11 an undeliverable message."""
 
 from __future__ import annotations
 

@@ -1,5 +1,10 @@
 """Tests of the stored counterexamples of refuted registry rows. Each replays with its violation, and exploring its
-scenario finds the violation again."""
+scenario finds the violation again.
+
+A row of the registry (checker/papers/registry) is a claim of a paper, or a reading: one interpretation of an ambiguous
+step, such as KS-2a. Its evidence is a list of commands with their expected results. A scenario is a script of the sends
+and arrivals of a run.
+"""
 
 from __future__ import annotations
 
@@ -71,7 +76,8 @@ def test_exploring_every_other_scenario_finds_its_violation_again(id):
 
 
 def test_every_row_refuted_by_a_run_has_a_stored_counterexample():
-    """`precede claims --witnesses checker/papers/counterexamples`, and readings."""
+    """To write missing files, run `precede claims --witnesses checker/papers/counterexamples`, and the same with
+    `precede readings`."""
     runs = {id: run for id, row in REFUTED.items() if (run := main_evidence(row)) is not None}
     by_a_run = [id for id, run in runs.items() if any(e.verdict == "violated" for e in run.expect.values())]
     without = [id for id in by_a_run if not find_stored_trace(id)]

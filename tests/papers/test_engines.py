@@ -1,5 +1,10 @@
 """Tests of every kind of evidence that a registry row can name (check, seek, compare, prove, TLC and others): the
-results of each, and the bound that it reports."""
+results of each, and the bound that it reports.
+
+A row is a claim of a paper or a reading (one interpretation of an ambiguous step). Its evidence is a list of commands
+with expected results; "violated 4" means a counterexample of 4 steps. `decide()` runs the evidence, and `carried` lists
+the evidence that was run, with its outcomes.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +33,8 @@ RUNS = {
     "bounded": ("bounded rst --reading RST-1b --steps 4", {"CausalOrder": "violated 4"}, "runs of at most 4 steps of "),
     "minimal": ("minimal ks --sends 1", {"minimal": "holds"}, None),
 }  # fmt: skip
+"""For each case: the command, its expected results, and its bound (a number of sends, the start of the text, or
+None)."""
 
 
 def make_row(run, expect, more=""):
@@ -97,6 +104,7 @@ def test_a_scenario_is_found_from_wherever_precede_is_called(tmp_path, monkeypat
 @pytest.mark.sweep
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
 def test_tlc_answers_by_the_manifest():
+    """The manifest, tla/manifest.toml, lists named TLC runs."""
     (found,) = session_of([make_row("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
     assert found.carried[0].outcomes["Delivery"].text == "violated 1"
 
@@ -111,7 +119,7 @@ def test_without_java_tlc_decides_nothing(monkeypatch):
 
 @pytest.mark.sweep
 def test_a_study_is_simulated_and_its_claims_evaluated():
-    """About two minutes, with Spark."""
+    """This test takes about two minutes and uses Spark."""
     row = make_row("study jang --scale 0.001 --seeds 2", {"C-J-F1": "holds", "C-J-F6": "violated"})
     (found,) = session_of([row]).decide()
     assert {name: outcome.verdict for name, outcome in found.carried[0].outcomes.items()} == {

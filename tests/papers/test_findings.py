@@ -1,5 +1,8 @@
-"""Tests of `precede findings`, which generates a Markdown summary from the registry of the papers' claims and
-readings."""
+"""Tests of `precede findings`, which generates a Markdown summary from the registry of the papers' claims and readings.
+
+A row of the registry (checker/papers/registry) is a claim, such as C-KS-T4, or a reading: one interpretation of an
+ambiguous step, such as KS-2a. Its evidence is a list of commands with their expected results.
+"""
 
 from __future__ import annotations
 
@@ -36,7 +39,8 @@ def test_every_row_is_on_the_page_and_every_file_it_links_to_is_there(text):
 
 
 def test_only_refuted_rows_have_traces_and_every_picture_is_linked():
-    """`precede claims --witnesses checker/papers/counterexamples`, and readings."""
+    """These files are written by `precede claims --witnesses checker/papers/counterexamples`, and by the same option of
+    `precede readings`."""
     folder = ROOT / "checker" / "papers" / "counterexamples"
     by_form = {form: {file.stem for file in folder.glob(f"*.{form}")} for form in ("json", "txt", "svg")}
     pages = "".join(file.read_text("utf-8") for file in (ROOT / "models" / "papers").glob("*.md"))

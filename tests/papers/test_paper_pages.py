@@ -1,5 +1,9 @@
 """Tests of the generated Markdown page for each paper: the committed pages are current and complete, their links and
-commands work, and their prose agrees with the registry."""
+commands work, and their prose agrees with the registry.
+
+A row of the registry (checker/papers/registry) is a claim of a paper, such as C-KS-L5, or a reading: one answer to a
+question that the paper leaves open, such as KS-16b.
+"""
 
 from __future__ import annotations
 

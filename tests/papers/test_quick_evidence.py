@@ -1,7 +1,9 @@
 """Runs the quick evidence of every registry row and compares the results with the expected ones.
 
-The families of rows are in separate classes, so that they can run in parallel. `precede claims --check` and `precede
-readings --check` run all evidence.
+A row is a claim of a paper (its id starts with "C-") or a reading, one interpretation of an ambiguous step. Its
+evidence is a list of commands with expected results. A family is the set of rows with one id prefix, usually the
+authors' initials. The families are in separate classes, so that they can run in parallel. `precede claims --check` and
+`precede readings --check` run all evidence.
 """
 
 from __future__ import annotations
@@ -16,7 +18,8 @@ FAMILIES = ("C-KS", "C-J", "C-GK", "C-SA", "C-B", "KS", "J", "GK", "SA", "X")
 
 
 def find_differences(family: str) -> list[tuple[str, str, str, str]]:
-    """(row, run and what was asked, expected, found) wherever the last two differ; "" is the family of the rest."""
+    """Run the quick evidence of a family, and return (row id, command and property, expected, found) for each mismatch.
+    The family "" has the rows outside `FAMILIES`."""
     rows = [row for row in load_registry() if row.id.startswith(f"{family}-")]
     if not family:
         rows = [row for row in load_registry() if not row.id.startswith(tuple(f"{f}-" for f in FAMILIES))]

@@ -1,5 +1,9 @@
 """Tests that the registry of the papers' claims and readings is complete: it has every entry of `reference.toml`, and
-every variant that a model offers."""
+every variant that a model offers.
+
+A reading is one interpretation of an ambiguous step of a paper: KS-25a is variant a of the ambiguity KS-25. Ids of
+claims start with "C-". The registry has one row for each claim and each variant.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ IDS = [row.id for row in load_registry()]
 
 
 def is_registered(id: str) -> bool:
-    """Whether the registry has the row, or one for each model or case of it: X-4a-gk, KS-25ax, C-KS-SC-SYNC."""
+    """Return whether the registry has this id, alone or with a suffix for a model or case (X-4a-gk for X-4a)."""
     return any(own == id or (own.startswith(id) and not own[len(id)].isdigit()) for own in IDS)
 
 
@@ -34,7 +38,7 @@ def test_every_variant_of_the_reference_is_in_the_registry():
 
 
 def test_every_variant_of_a_model_is_in_the_registry():
-    """Compound ones too: KS-25ax is KS-25a with KS-25ownx."""
+    """A variant may also be part of a compound row: KS-25ax combines the variants KS-25a and KS-25ownx."""
     offered = {
         (id, letter) for model in CATALOG.values() for id, (_, reading) in model.readings().items()
         for letter in reading.variants
@@ -46,7 +50,7 @@ def test_every_variant_of_a_model_is_in_the_registry():
 
 
 def in_compound(id: str, letter: str) -> bool:
-    """Whether a run of some row sets it."""
+    """Return whether the evidence of some row selects this variant."""
     return any(f"{id}{letter}" in evidence.run.split() for row in load_registry() for evidence in row.evidence)
 
 

@@ -1,5 +1,10 @@
 """Tests of the registry of the papers' claims and readings: parsing and selecting rows, and consistency rules, such as
-that each verdict follows from the expected results of its evidence."""
+that each verdict follows from the expected results of its evidence.
+
+A row is a claim or a reading, one interpretation of an ambiguous step: KS-3a is variant a of the question KS-3. `about`
+names its model. Its evidence is a list of commands with expected results, such as "violated 6" (a counterexample of 6
+steps). Evidence marked `repair` tests a fix; `deciding` is the evidence that counts towards the verdict.
+"""
 
 from __future__ import annotations
 
@@ -107,7 +112,7 @@ def test_every_verdict_follows_from_what_the_evidence_is_expected_to_say():
 
 
 def test_every_refuted_row_says_why_and_what_restores_it():
-    """And has the run that shows it, unless nothing does."""
+    """A refuted row must also have evidence for its repair, unless it says that nothing restores it."""
     refuted = {id: row for id, row in ROWS.items() if row.verdict == "refuted"}
     assert [id for id, row in refuted.items() if not (row.why and row.restores)] == []
     restored = {id: row for id, row in refuted.items() if not row.restores.startswith("nothing")}
@@ -119,13 +124,13 @@ def test_every_open_or_no_effect_row_says_what_was_tried():
 
 
 def test_every_non_default_variant_has_evidence_that_selects_it():
-    """Where the row is a reading of the model that it is about, some evidence sets it, or it is the default."""
+    """The row of a non-default variant must have deciding evidence whose command selects that variant."""
     variants = {id: row for id, row in ROWS.items() if not row.is_claim and not is_default(row)}
     assert [id for id, row in variants.items() if not any(id in e.run.split() for e in row.deciding)] == []
 
 
 def is_default(row: RegistryRow) -> bool:
-    """Whether the row is what its model does anyway, or no reading of its model."""
+    """Return whether the row is the default variant of its model, or is not a variant of that model at all."""
     for name, (field, reading) in CATALOG[row.about.partition("@")[0]].readings().items():
         letter = row.id.removeprefix(name)
         if letter != row.id and letter in reading.variants:

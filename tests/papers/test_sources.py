@@ -1,5 +1,10 @@
 """Tests of the rules for calling a paper's claim refuted: the paper itself was read, the claim is wrong as stated, and
-a test that uses no code of precede reproduces the refutation."""
+a test that uses no code of precede reproduces the refutation.
+
+Each claim is a row of the registry. `about` names its model, `sense` says in what sense it fails, and `derivation` is
+the file of its independent test. A claim is second-hand if it rests on a paper known only through other papers. A
+reading is one interpretation of an ambiguous step.
+"""
 
 from __future__ import annotations
 

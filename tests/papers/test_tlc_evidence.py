@@ -1,4 +1,5 @@
-"""Evidence of other engines: which runs are shared, and when TLC gives a verdict."""
+"""Tests of the tasks that gather evidence for the papers' claims with TLC, bounded model checking and minimality
+checks: when a task gives a verdict, and when two tasks may share one run."""
 
 import pytest
 
@@ -12,6 +13,8 @@ from precede.checker.tlc.manifest_runs import EntryResult
 
 
 def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
+    """The manifest, tla/manifest.toml, lists TLC runs with their expected counts. A run with other counts is
+    incomplete."""
     run = TlcTask("RST").manifest_entry()
     found = TlcResult(
         model="rst", readings={}, bounds=run.bounds, invariants=(), workers=1, version="2.15", verdict="holds",
@@ -26,6 +29,7 @@ def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
 
 @pytest.mark.parametrize(("kind", "options"), [(BmcTask, (4, None, None)), (MinimalityTask, (1, None, 0))])
 def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
+    """Tasks with equal keys share a run, so the key must depend on the model's parameter K."""
     def key(setting):
         bounds = Bounds(3, 2, dests="unicast")
         return kind(ModelCalls(load_model("sa", settings=[setting]), bounds), bounds, *options).key

@@ -1,5 +1,9 @@
 """Tests of running the registry's evidence in worker processes and of caching its results between commands. The results
-must equal those of a single process."""
+must equal those of a single process.
+
+A row of the registry is a claim of a paper or an interpretation of one of its steps. Its evidence is a list of commands
+with expected results, and a job is one such run.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +63,7 @@ def test_the_counterexample_is_available_after_a_parallel_run(monkeypatch):
 
 
 def make_result(number):
+    """Return a result whose explanation has the job's number, and True if the job ran in the parent process."""
     return TaskResult(
         "states", {"asked": Outcome("holds", explanation=f"{number} in {os.getpid() == PARENT_PID}")}, None, 0.0
     )
@@ -110,7 +115,7 @@ def test_jobs_of_a_group_are_done_by_one_process():
 
 @pytest.fixture
 def asked(monkeypatch, tmp_path):
-    """The explorations that were made; the user's cache folder is an empty one."""
+    """A list that records the properties of each exploration. The user's cache folder is replaced by an empty one."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
     made = []
     examine = engine_tasks.model_check

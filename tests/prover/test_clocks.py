@@ -1,6 +1,9 @@
 """Tests that the counter axioms behind `precede prove MODEL` are true in random causally ordered runs.
 
-The oracle computes the counters by their definitions from the checker's causal pasts. No algorithm takes part.
+The prover describes a causal past by four tables of counters (see `counters`). The oracle computes them by their
+definitions from the checker's causal pasts. No algorithm takes part. A copy is a message on its way to one destination.
+The load says whether messages are unicasts, multicasts or broadcasts. With `ticks`, each delivery also uses up a
+message number, as in clocks that count all events.
 """
 
 from itertools import product
@@ -21,10 +24,16 @@ k, t, d = clock_axioms.k, clock_axioms.t, clock_axioms.d
 
 
 def count_sends(k, *pasts):
+    """Return the number of distinct messages of process `k` in the given causal pasts."""
     return len({s.id for past in pasts for s in past.sent if s.message.sender == k})
 
 
 def counters(past, owner, everyone):
+    """Return the four counter tables of a causal past of process `owner`.
+
+    Each counts messages of a process k: those in the past; those that process d is known to have seen; those that
+    precede some message to d; and those that precede any message.
+    """
     def seen(k, d):
         return (
             count_sends(k, past)
@@ -75,6 +84,7 @@ def random_run(bounds, chance, ticks=False):
 @pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
 @pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
+    """At each send and each possible receipt, the axioms hold, and the symbolic update yields the true counters."""
     answers, axioms = (
         set(),
         {step: clock_axioms.step_axioms(step, load) + clock_axioms.group_axioms(step) for step in ("send", "receive")},

@@ -3,6 +3,10 @@
 A causal past is a set of sends and a set of deliveries, updated as in the checker. First an induction over causally
 ordered runs shows that vectors of counts describe these sets. Then each axiom, and each rule by which a step changes
 the counters, follows from the definitions of the counters.
+
+Notation: k.t is message number t of process k, and DEST(k, t, d) says that it is addressed to d. KNOWN(q, k) counts the
+messages of k in the past of process q, and CLOCK(q, u, k) those in the past of message q.u. In a step, process ME sends
+its message NUMBER or receives SENDER.NUMBER. A load is unicast, multicast or broadcast.
 """
 
 import pytest
@@ -36,6 +40,7 @@ DELIVERY_BEFORE = smt.Symbol("the past of q.u has the delivery of k.t at d", (P,
 
 
 def unproved_goals(given, goals, works=(200_000, 1_000_000, 1_000_000, 5_000_000)):
+    """Return the indices of the goals that Z3 cannot derive from `given`. `works` has each attempt's resource limit."""
     attempts = list(enumerate(works))
     assert not check_implication(given, smt.FALSE, resource_limit=50_000).follows
     return [
@@ -46,7 +51,8 @@ def unproved_goals(given, goals, works=(200_000, 1_000_000, 1_000_000, 5_000_000
 
 
 def seen(known, owner, k, d):
-    """The messages of k that d knew at its last event in a past; for another process than the owner, that is a send."""
+    """Return the number of messages of k that d knew at its last event in a past. If d is not the owner, that event is
+    a send."""
     return ite(or_(eq(d, owner), eq(d, k)), known(k), ite(le(ONE, known(d)), CLOCK(d, known(d), k), ZERO))
 
 
@@ -84,10 +90,12 @@ def expand_sets(term):
 
 
 def is_missing(k, t):
+    """Return the formula: k.t precedes the arriving message, is addressed to ME, and is not yet delivered there."""
     return expand_sets(and_(SEND_BEFORE(SENDER, NUMBER, k, t), DEST(k, t, ME), not_(HAS_DELIVERY(ME, k, t, ME))))
 
 
 IS_DUE = forall([k, t], not_(is_missing(k, t)))
+"""Causal order allows the arriving message to be delivered."""
 GUARDS = {
     "start": [],
     "send": [
@@ -127,6 +135,7 @@ UPDATES = {
 
 
 def preservation_goals(step):
+    """Return the formulas which say that `VECTORS` and `SETS` hold after the step."""
     goals = list(VECTORS)
     for symbol, meaning in as_definitions(SETS).items():
         sender, number, *_ = symbol.axes
@@ -149,7 +158,7 @@ def test_counts_do_not_describe_pasts_after_an_early_delivery():
 
 
 def recursion(k, t, d):
-    """The definitions of `latest` and `amount`, at t >= 1."""
+    """Return the recursive definitions of `LATEST` and `COUNT_TO` for t >= 1."""
     before = k, smt.plus(t, -1), d
     return and_(
         eq(LATEST(k, t, d), ite(DEST(k, t, d), t, LATEST(*before))),
@@ -160,6 +169,7 @@ def recursion(k, t, d):
 @pytest.mark.sweep
 @pytest.mark.parametrize("load", ["multicast", "broadcast"])
 def test_the_axioms_of_latest_and_amount_follow_by_induction(load):
+    """Among the first t messages of k, `LATEST` is the last one addressed to d, and `COUNT_TO` counts those to d."""
     to_all = [
         implies(le(ZERO, t), eq(s(k, t, d), smt.expand(s(k, t, d), clock_axioms.BROADCAST_DEFINITIONS)))
         for s in clock_axioms.BROADCAST_DEFINITIONS
@@ -181,7 +191,11 @@ def test_the_axioms_of_latest_and_amount_follow_by_induction(load):
 
 
 def definitions(cut, owner):
-    """`covered` and `followed` are the greatest counts that the messages of a past have, or 0."""
+    """Yield the definitions of the counters of the causal past `cut`.
+
+    `covered(k, d)` is the greatest count for k in the clock of any message to d in that past, or 0. `followed(k)` is
+    the same over all messages.
+    """
     yield forall([k, d], eq(cut.seen(k, d), seen(cut.known, owner, k, d)))
     for top, counts in ((cut.covered(k, d), and_(cut.has(q, u), DEST(q, u, d))), (cut.followed(k), cut.has(q, u))):
         yield forall([k, d, q, u], implies(counts, le(CLOCK(q, u, k), top)))

@@ -1,6 +1,8 @@
-"""Tests of proofs for models that send only changed entries (delta encoding).
+"""Tests of proofs for models that send only the changed entries of a matrix (delta encoding).
 
-A proof may treat the rebuilt value as part of the copy only if the receiver is certain to rebuild that value.
+A proof may treat the matrix that the receiver rebuilds as if the packet carried it, but only if the receiver is certain
+to rebuild that value. The subclasses here have bugs that appear only at message 1000 or with 50 processes. The verdict
+"open" means neither proved nor refuted.
 """
 
 import pytest

@@ -45,6 +45,7 @@ class Numbering(Stamps):
 
 
 def test_messages_are_numbered_as_events_only_if_the_model_cannot_notice():
+    """The prover numbers messages by event counts only if a clock ticks at every step and `m.number` is only an id."""
     assert [counts_events(translate_direct(x)) for x in (Stamps(), SES(ticks="b"), SES(), Numbering())] == [
         True,
         True,

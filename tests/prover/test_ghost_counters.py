@@ -1,5 +1,10 @@
-"""Tests that the axioms and step effects of the prover's ghost-counter theory are true in random runs of real
-models."""
+"""Tests that the axioms and step effects of the prover's ghost-counter theory are true in random runs of real models.
+
+Ghost counters are global counts that exist only in the proof, for example of the packets on a channel, including
+signals (control messages). NOW holds their symbols for the present state, THEN for the moment when a packet departed,
+and LATER for the state after another process's step. An interpretation gives each symbol a finite table of values, so
+that formulas can be evaluated.
+"""
 
 from itertools import product
 
@@ -50,6 +55,7 @@ def interpretation_at(observer, end, p, transit=None):
 
 
 def axioms_hold(conditions, sample, step, kind=None):
+    """Return whether all axioms that the prover assumes for `step` are true in the interpretation `sample`."""
     given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), smt.TRUE, ""), USED)
     assert set(given) >= set(axioms.ghost_axioms(step))
     given += conditions.token.consequences(step, kind) if conditions.token else ()
@@ -57,6 +63,7 @@ def axioms_hold(conditions, sample, step, kind=None):
 
 
 def definitions_match(conditions, sample, definitions, tables, symbols):
+    """Return whether the definition of each symbol evaluates to its real value in `tables`, at all arguments."""
     return all(
         sample.evaluate(conditions.finalise(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
         == tables.get(s, {}).get(at, 0)
@@ -67,6 +74,11 @@ def definitions_match(conditions, sample, definitions, tables, symbols):
 
 @pytest.mark.parametrize(("model", "runs"), CASES)
 def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
+    """Each real step satisfies the axioms, and some symbolic move of its handler yields the real counters after it.
+
+    The axioms must also hold at a process that did not move, and the oldest packet in transit must have no predecessor
+    left to wait for.
+    """
     seen = set()
     for conditions, before, taken, after, end in sample_steps(model, runs):
         p, handler = taken.event.process, before.find_handler(taken.event, taken.taken)

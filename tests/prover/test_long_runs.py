@@ -34,6 +34,7 @@ PROVED = [
     "serialised-multicast", "serialised-broadcast", "isolated-buffers", "hybrid-buffering", "ks", "jang", "oracle",
     "ks-sequence", "ks-lookahead", "gk", "gk-ks",
 ]  # fmt: skip
+"""The built-in models that `prove` proves correct."""
 BITS = 11
 
 
@@ -54,6 +55,7 @@ def test_bugs_beyond_the_small_bound_are_exposed(case, violated):
 
 @pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 23), ("a5_reversed_set", 21)])
 def test_a_late_exception_is_an_error_of_the_model(case, line):
+    """The model raises only in a long run. The error names its line, and Python's trace function is restored."""
     tracer = sys.gettrace()
     with pytest.raises(ModelError, match=rf"receive raised TypeError.*{case}.py, line {line}\), in a long run of 7"):
         run_long_on(f"{CASES / case}.py:M")
@@ -112,6 +114,7 @@ class Unreached(BSS):
     (Repeating, "Integrity", "random traffic", 7), (Forgetful, "Minimality", "random traffic", 7),
 ])  # fmt: skip
 def test_the_runs_grow_with_the_constants_and_check_each_property(model, violated, workload, processes):
+    """Each model above hides a bug behind a constant in its code, so the runs must grow large enough to exceed it."""
     found = run_long_on(model)
     assert (found.violation.item, *found.runs[-1][:2]) == (violated, workload, processes)
 
@@ -156,6 +159,7 @@ def test_the_reference_semantics_allows_the_run_and_agrees_on_causal_order(name,
 
 
 def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
+    """The induction is patched to prove everything. The long runs must still find the violation."""
     monkeypatch.setattr(
         theorem._ProofAttempt, "_prove_by_induction", lambda self, way, samples: (self.outcome.names, [])
     )
@@ -165,6 +169,7 @@ def test_a_false_proof_does_not_reach_the_user(monkeypatch, tmp_path):
 
 
 def test_a_theorem_states_its_runs_and_its_hypotheses():
+    """The report of a proof lists the long runs that were made and the assumptions that were not proved."""
     found = prove("bss", sends=2, seeds=1, effort=10).result
     text, runs = "\n".join(map(str, found.lines())), found.as_json()["long_runs"]
     assert [(run["processes"], run["messages"]) for run in runs["runs"]] == [(7, 150), (7, 319), (3, 600)]

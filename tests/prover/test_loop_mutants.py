@@ -1,4 +1,8 @@
-"""Mutation test of the prover on models with loops: the original's invariant proves no mutant that a run refutes."""
+"""Mutation test of the prover on models whose loops deliver or send several messages in one step.
+
+A mutant is the model with one small change to its source. If `check` finds a run in which a mutant violates a property,
+Z3 must not prove that property from the invariant of the original model.
+"""
 
 import inspect
 from collections import Counter, defaultdict
@@ -32,7 +36,7 @@ RARE_BUGS = {
     "Chained": [("Delivery", "    early -= {due[0]}", "    if packet.to == 50: break\n            early -= {due[0]}")],
     "Window": [("CausalOrder", "waits = True", "waits |= letter.to < 50")],
 }
-"""Mutations that break a property only with 50 processes, or with hundreds of messages."""
+"""By model, (property, old code, new code): mutations that break it only with 50 processes or hundreds of messages."""
 
 
 @pytest.mark.sweep
@@ -50,6 +54,8 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
         return f"{file}:{original.__name__}"
 
     def is_proved(text, wanted):
+        """Return whether the original's invariant is inductive for the source `text` and implies the property
+        `wanted`."""
         bounds = found.question.bounds
         conditions = NetworkConditions(
             translate_with_loops(build_problem(written(text)).calls.model, bounds.dests), bounds

@@ -1,7 +1,10 @@
-"""Tests of `precede minimal`, which checks Theorem 2 of Kshemkalyani and Singhal (KS) fact by fact (reading KS-33).
+"""Tests of `precede minimal`, which checks fact by fact that Kshemkalyani and Singhal's algorithm (KS) stores no more
+than it must (their Theorem 2).
 
-A fact says that a message must still reach a destination. A fact is needed if dropping it from a state or a copy lets
-some continuation of the run violate causal order. The continuations are replayed on the Python model.
+A fact says that a message must still reach a destination. A fact is needed if dropping it from a state or a copy (a
+message on its way to one destination) lets some continuation of the run violate causal order. The continuations are
+replayed on the Python model. A `Cut` is the causal past of a state or a copy. 1.2 is the second message of process 1.
+Ids such as KS-6c name readings, the interpretations of ambiguous steps of the paper that the model lists.
 """
 
 from __future__ import annotations
@@ -50,6 +53,7 @@ def distinct_pasts():
 
 @cache
 def optima():
+    """Return each causal past with its smallest sufficient set of facts and a counterexample for each dropped fact."""
     return [(cut, FactMinimiser(cut, 1).find_optimum()) for cut in distinct_pasts()]
 
 
@@ -219,6 +223,7 @@ def run_to_cut(cut):
 
 
 def may_happen(cut, event, todo):
+    """Return whether no event in `todo` must precede `event`, which is a send or a (message, process) delivery."""
     if event in cut.sent:
         return not cut.sent[event].delivered & set(todo) and not cut.sent[event].known & set(todo)
     message, at = event
@@ -228,13 +233,13 @@ def may_happen(cut, event, todo):
 
 
 def remove_fact(entries, fact):
-    """LOG or O_M without a destination of one of its entries."""
+    """Return the entries of a KS log or piggyback, with the fact's destination removed from the fact's message."""
     message, d = fact
     return frozenset((m, dests - {d} if m == message else dests) for m, dests in entries)
 
 
 def drop_fact(run, cut, fact):
-    """KS-33: drop the fact in LOG (a), or on the one copy (b)."""
+    """Remove the fact from the log of the cut's process or, if the cut belongs to a copy, from that copy."""
     if cut.copy is None:
         local = run.locals[cut.at]
         run.locals[cut.at] = local._replace(state=local.state._replace(LOG=remove_fact(local.state.LOG, fact)))
@@ -275,6 +280,8 @@ def test_unmodified_ks_allows_none_of_the_continuations():
 
 
 def test_impossible_continuations_are_distinguished_from_harmless_ones():
+    """`violates` returns True for a violation, None if the observer would block a move, and False for a harmless
+    run."""
     cut = Cut(3, 1, frozenset({((1, 1), SentMessage(frozenset({2}), frozenset(), frozenset()))}), frozenset())
     early = (Move(1, frozenset({2})), Move(2, taken=(1, 2)))
     assert cut.required == {((1, 1), 2)}

@@ -62,6 +62,7 @@ def mutate_node(node):
 
 
 def mutants(source):
+    """Yield (description, source) for each single change to a function of the model's source."""
     lines = source.splitlines(keepends=True)
     functions = [f for f in ast.walk(ast.parse(source)) if isinstance(f, ast.FunctionDef)]
     steps = [f for f in functions if not f.name.startswith("control_") and not f.name.endswith("facts")]
@@ -86,6 +87,7 @@ def write_mutant(folder, number, source, name):
 
 
 def is_proved(problem, conjuncts):
+    """Return whether Z3 proves the checked properties from those of `conjuncts` that are inductive for the model."""
     conditions = DirectConditions(translate_direct(problem.calls.model), problem.bounds)
     goals = [goal for name in CHECKED_PROPERTIES for goal in conditions.goals[name]]
     prover = houdini.InvariantSearch(conditions, [], conjuncts, lambda text: None)
@@ -174,6 +176,8 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
 
 
 def is_implied(conditions, condition, conjuncts):
+    """Return whether the invariant `conjuncts` imply a verification condition. Free variables are renamed for
+    caching."""
     given, goal, known = conditions.build_query(
         condition, [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
     )
@@ -192,6 +196,7 @@ def is_contradictory(formula):
 
 
 def dual_quantifiers(node):
+    """Rewrite `any` with `all` and conversely, and `in` with `any`. Return None for other nodes."""
     match node:
         case ast.Call(ast.Name("any" | "all" as word), [ast.GeneratorExp(test, loops)]):
             other = "all" if word == "any" else "any"
@@ -201,6 +206,7 @@ def dual_quantifiers(node):
 
 
 def negated_tests(node):
+    """Rewrite an equality test or a conditional expression with the opposite test."""
     match node:
         case ast.Compare(left, [ast.Eq() | ast.NotEq() as op], [right]):
             return f"not ({text(right)}) {'!=' if isinstance(op, ast.Eq) else '=='} ({text(left)})"
@@ -209,6 +215,7 @@ def negated_tests(node):
 
 
 def comprehensions(node):
+    """Rewrite tuple slicing, `map` and generator expressions as comprehensions."""
     match node:
         case ast.Tuple([ast.Starred(), item, ast.Starred(ast.Subscript(whole, ast.Slice(place)))]):
             return f"tuple(({text(item)}) if p_ == {text(place)} else x_ for p_, x_ in enumerate({text(whole)}, 1))"
@@ -219,6 +226,7 @@ def comprehensions(node):
 
 
 def spelled_out(node):
+    """Rewrite `max`, `sorted` and `Step` in longer forms that do not change the model's behaviour."""
     match node:
         case ast.Name("max"):
             return "lambda a_, b_: a_ if a_ > b_ else b_"

@@ -1,4 +1,8 @@
-"""Tests that the transitions and axioms of the prover's network theory describe every step of random real runs."""
+"""Tests that the transitions and axioms of the prover's network theory describe every step of random real runs.
+
+The network theory describes global states: all processes and the packets in transit, including signals (control
+messages). An interpretation gives each symbol a finite table of values, taken here from a real run.
+"""
 
 from itertools import product
 
@@ -27,7 +31,7 @@ class Chatty(provable_protocols.Numbers):
 
 
 def describes(conditions, step, sample, after):
-    """Whether the transition is enabled in the interpretation `world` and yields the tables `after`."""
+    """Return whether the transition `step` is enabled in the interpretation `sample` and yields the tables `after`."""
     given = [
         *axioms.call_hypotheses(conditions.protocol, step.handler),
         *conditions.step_hypotheses(step),
@@ -59,6 +63,7 @@ def describes(conditions, step, sample, after):
     pytest.param(provable_loops.Window, {}, marks=pytest.mark.sweep),
 ])  # fmt: skip
 def test_each_step_of_a_run_is_a_transition(model, options):
+    """Each real step matches a symbolic transition, and each symbolic transition is matched by some real step."""
     problem = build_problem(model, sends=5, **options)
     translate = translate_with_loops if model is provable_loops.Window else translate_protocol
     conditions = NetworkConditions(translate(problem.calls.model, problem.bounds.dests), problem.bounds)

@@ -1,4 +1,9 @@
-"""Tests of `precede prove MODEL` and its four verdicts: proved, violated, open, and outside the supported subset."""
+"""Tests of `precede prove MODEL` and its four verdicts: proved, violated, open, and outside the supported subset.
+
+"Open" means neither proved nor refuted; "outside the subset" means that the model uses Python that the prover cannot
+translate. Capitalised model names are classes in `provable.py`; the others are built in. A hint is a candidate
+invariant from the user. `--reading` selects an interpretation of an ambiguous step of a paper.
+"""
 
 import json
 from pathlib import Path
@@ -18,6 +23,7 @@ sweep = pytest.mark.sweep
 
 @pytest.fixture
 def prove(capsys):
+    """Return a function that runs the command on a model and returns its JSON report."""
     def answer(model, *options):
         code = run(["prove", f"{FILE}:{model}" if model[0].isupper() else model, "--sends=2", *options, "--json=-"])
         found = json.loads(capsys.readouterr().out)

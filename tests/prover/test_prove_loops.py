@@ -1,6 +1,8 @@
 """Tests of `prove` for models whose loops deliver or transmit several messages in one step.
 
-The prover treats such a step as a first move followed by loop iterations. This must match Python, or be refused.
+The prover splits such a step into a first move (the code before the loop) and loop iterations, which its messages call
+turns. This must match Python, or be refused. The models are in `provable_loops.py`. The verdict "open" means neither
+proved nor refuted.
 """
 
 import inspect
@@ -43,6 +45,7 @@ def write_mutant(folder, name, old, new):
 
 
 def compare_with_python(model, spoil=lambda protocol: None):
+    """Compare the model's formulas with Python on random runs, after `spoil` has had the chance to corrupt them."""
     problem = build_problem(model)
     spoil(protocol := translate_with_loops(problem.calls.model, problem.bounds.dests))
     return sample_protocol(problem.calls.loaded, protocol, problem.bounds, print, [(3, 6), (3, 9)], IteratingObserver)
@@ -117,6 +120,8 @@ def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, 
     ("Batches", "buffer - {p}", "buffer - {p} if p.to < 50 else frozenset()", [], "stay as they are"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(tmp_path, monkeypatch, name, old, new, proved, named):
+    """Each mutant fails only in very large runs. `proved` lists what is still proved; the report must contain
+    `named`."""
     monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(write_mutant(tmp_path, name, old, new), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found

@@ -1,4 +1,8 @@
-"""Tests of the Python function `prove` on models with signals (control messages), buffers and queues."""
+"""Tests of the Python function `prove` on models with signals (control messages), buffers and queues.
+
+Capitalised model names are classes in `provable_protocols.py`; the others are built in. A reading selects an
+interpretation of an ambiguous step of a paper. The verdict "open" means neither proved nor refuted.
+"""
 
 import pytest
 
@@ -48,6 +52,8 @@ def test_correct_protocols_are_proved_without_hints(words):
     ("Mute", ["CausalOrder"], "lost at receive"), ("Dropping", ["CausalOrder", "Integrity"], "lost at receive"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+    """Each model fails only in very large runs. `proved` lists what is still proved; the report must contain
+    `named`."""
     monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(getattr(protocols, model), sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found

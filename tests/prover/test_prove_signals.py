@@ -1,4 +1,10 @@
-"""Tests of `prove` for models whose signals (control messages) carry ordering constraints or a token."""
+"""Tests of `prove` for models whose signals (control messages) carry ordering constraints or a token.
+
+Capitalised model names are classes in `provable_signals.py`; `sa` is the built-in model of that name, which sends extra
+messages to keep its matrix small. Ids such as SA-2b are readings: interpretations of ambiguous steps of a paper, listed
+in the model. The subclasses from `Forgetting` to `Wrapping` have bugs that only very large runs show, so their verdict
+must be "open": neither proved nor refuted.
+"""
 
 import pytest
 
@@ -21,6 +27,7 @@ sweep = pytest.mark.sweep
 
 
 def run_prove(words, sends=2):
+    """Prove the model named first in `words`. The other words are options (`name=value`) or readings."""
     model, *options = words.split()
     named = dict(option.split("=", 1) for option in options if "=" in option)
     readings = [option for option in options if "=" not in option]
@@ -126,6 +133,7 @@ class Wrapping(signals.Ledger):
     (Wrapping, [], "lost at signal"), (Skipping, [], "lost at send"), (Hoarding, ["CausalOrder"], "lost at send"),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(monkeypatch, model, proved, named):
+    """`proved` lists the properties that are still proved, and the report must contain the text `named`."""
     monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, seeds=1)
     assert (found.verdict, found.result.proved, found.stopped) == ("open", proved, None) and named in found, found
@@ -156,6 +164,7 @@ CALLS = [
     ("state._replace(got=got), tuple(x for x in signals if x.to < 50)", PASSED),
     ("state._replace(got=got if len(signals) < 50 else state.got), signals", PASSED),
 ]  # fmt: skip
+"""Pairs of return expressions for `RECURSION`. Only the first pair passes the results on unchanged, like a loop."""
 
 
 @pytest.mark.parametrize(("outer", "inner"), [*CALLS[:2], *(pytest.param(*one, marks=sweep) for one in CALLS[2:])])

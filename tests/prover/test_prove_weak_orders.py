@@ -1,6 +1,9 @@
 """Tests of `prove` for orders weaker than causal order: semantic order, chains of two messages, and FIFO order.
 
-Under semantic order, a message waits only for the messages on which its send is declared to depend.
+Under semantic order, a message waits only for the messages on which its send is declared to depend; the models `gk` and
+`gk-ks` implement it. `chains-two` orders only causal chains of two messages (claim C-KS-L8, Lemma 8 of Kshemkalyani and
+Singhal). Ids such as GK-2b are readings: interpretations of ambiguous steps of a paper, listed in the model. The
+verdict "open" means neither proved nor refuted.
 """
 
 import pytest
@@ -89,6 +92,7 @@ def test_a_wrong_reading_is_violated_and_z3_does_not_prove_it(words, monkeypatch
 
 
 def parse_problem(words):
+    """Build a problem from a model name followed by any readings, settings, destination mode and channel type."""
     model, *words = words.split()
     return build_problem(
         model, sends=1 if "internal_events=1" in words else 2, properties=LEMMA_8[:2] * (model == "chains-two"),

@@ -1,4 +1,8 @@
-"""Tests of the committed counterexamples to refuted claims: each replays on the Python model and is a shortest one."""
+"""Tests of the committed counterexamples to refuted claims: each replays on the Python model and is a shortest one.
+
+The ids are listed in `precede.proofs.catalog`. One that starts with C- names a statement of a paper. One like KS-2a
+names a reading: variant a of the paper's ambiguous step KS-2.
+"""
 
 from __future__ import annotations
 

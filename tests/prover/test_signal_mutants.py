@@ -1,6 +1,7 @@
 """Mutation test of the prover on models with extra control messages or a token.
 
-With the invariant of the original model, Z3 must prove no mutant that `check` refutes.
+A mutant is the model with one small change to its source. If `check` finds a run in which a mutant violates a property,
+Z3 must not prove that property from the invariant of the original model.
 """
 
 from collections import Counter
@@ -27,6 +28,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
         uses.setdefault((condition.step, condition.text), []).append(used)
 
     def is_proved(model, wanted="Delivery"):
+        """Return whether the original's invariant is inductive for `model` and implies the property `wanted`."""
         conditions = GhostConditions(
             translate_prompt(build_problem(model, settings=settings).calls.model, bounds.dests), bounds
         )

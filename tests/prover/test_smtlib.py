@@ -1,4 +1,7 @@
-"""Tests of `precede prove --smt2`: a second solver, cvc5, confirms the exported verification conditions."""
+"""Tests of `precede prove --smt2`: a second solver, cvc5, confirms the exported verification conditions.
+
+Ids such as C-KS-T4 name the hand-written proofs of papers' claims, listed in `precede.proofs.catalog`.
+"""
 
 import json
 

@@ -1,6 +1,8 @@
 """Tests of the symbolic executor against CPython: its formulas give Python's result on random inputs, or it refuses.
 
-Code that may raise yields obligations, formulas that a proof must show. Results are compared where these hold.
+Code that may raise yields obligations, formulas that a proof must show. Results are compared where these hold. Each
+snippet is the body of a function of n (the number of processes), processes i and j, vectors V and W, a matrix M, a set
+D of processes, and a set S of (process, number) pairs.
 """
 
 import runpy
@@ -39,6 +41,7 @@ ARGUMENTS = Fields(
 
 
 def execute_symbolically(tmp_path, body):
+    """Return the Python function with this body, its result's shape, the result's formulas, and the obligations."""
     (tmp_path / "code.py").write_text(
         "import operator\ndef code(n, i, j, V, W, M, D, S):\n" + textwrap.indent(body, " ")
     )
@@ -171,6 +174,7 @@ REFUSED = {
     "while i in D: i = j\nreturn i": "`while i in D:` is not understood",
     "return code(n, i, j, V, W, M, D, S)": "calls itself 4 times or more",
 }
+"""Snippets that the executor must refuse, each with a pattern of its error message."""
 
 
 @pytest.mark.parametrize("body", SUPPORTED)
@@ -190,6 +194,7 @@ def test_code_without_an_exact_translation_is_refused(tmp_path, body):
 
 
 def random_program(chance):
+    """Return a random function body of nested loops, conditions and assignments."""
     def pick(*options):
         return chance.choice(options)
 

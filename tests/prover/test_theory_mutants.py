@@ -1,5 +1,8 @@
-"""Some mutants for every theory of the automatic prover; `.ci/run` runs them all. Each must be killed by a
-counterexample to a verification condition: a solver that gives up fails the test."""
+"""Mutation tests for every theory (proof strategy) of the automatic prover; `.ci/run` runs them all.
+
+A mutant is a model with one wrong edit. Each must be killed, which means that Z3 finds a counterexample to one of its
+verification conditions. A solver that gives up fails the test.
+"""
 
 import inspect
 import sys
@@ -37,6 +40,7 @@ from provable_loops import Walrus
 
 
 class Case(NamedTuple):
+    """A strategy class, a model that it proves, options, and (old, new) edits that break the model."""
     kind: type
     model: type
     options: dict
@@ -91,6 +95,7 @@ def conditions_of(problem, strategy):
 
 
 def prove_original(case):
+    """Prove the unchanged model with the case's strategy. Return the strategy and the outcome."""
     found = Outcome(build_problem(case.model, sends=2, **case.options), 1)
     strategy = next(
         strategy for strategy in choose_strategies(found.question, (), lambda text: None) if type(strategy) is case.kind

@@ -1,6 +1,8 @@
 """Soundness tests of the symbolic executor: tricky Python programs must be translated exactly or refused.
 
-CPython is the oracle. No test here relies on runs of a protocol.
+CPython is the oracle. No test here relies on runs of a protocol. The snippets are function bodies whose variables (V,
+D, i, t ...) and helper classes come from `python_programs.py`. An obligation is a formula that a proof must show to
+exclude an exception.
 """
 
 import runpy
@@ -36,6 +38,7 @@ WRONG_MODELS = {
     "b5_stale_filter": "depends on several",
     "b8_mode_after_loop": "changed again after the loop",
 }
+"""Buggy models in tests/cases/prove, each with the reason for which it must be refused."""
 
 
 @pytest.mark.parametrize("name", WRONG_MODELS)
@@ -113,6 +116,7 @@ REFUSED = {
     "if False: f = lambda a=(Pair := t): a\nreturn Pair(i, t)": "Pair may have no value",
     "if t > 255: V.__name__": "attribute __name__",
 }
+"""Snippets that must be refused, each with a pattern of the error message."""
 RAISING = [
     "return sorted(Record(k) for k in D)",
     "return sorted([i, None if t > 0 else j])",
@@ -121,6 +125,7 @@ RAISING = [
     "match Pair(i, t) if t > 0 else None:\n case Pair(_, k=1): pass",
     "match Pair(i, t) if t > 0 else None:\n case Pair(None, _, _): pass",
 ]
+"""Snippets that raise for some inputs only."""
 EXACT = [
     "return tuple(reversed(Q))",
     "return list(reversed({i: t})), tuple[int, ...](V), sorted(S, reverse=False)",

@@ -1,4 +1,8 @@
-"""Tests against misleading theorems: `prove` warns of blocked senders, and keeps properties of the same name apart."""
+"""Tests against misleading theorems: `prove` warns of blocked senders, and keeps properties of the same name apart.
+
+A model that stops sending satisfies causal order trivially, so its proof needs a warning. A hint is a candidate
+invariant from the user. Two lambdas share a name, and proving one must not count as proving the other.
+"""
 
 from functools import partial
 from pathlib import Path

@@ -1,6 +1,10 @@
-"""Tests that the axioms and step updates of the prover's theory for weaker orders are true in random runs.
+"""Tests that the axioms and step updates of the prover's theory for orders weaker than causal order are true in random
+runs.
 
-The theory has a parameter that says which events are barriers; the tests vary it at random.
+In that theory a copy (a message on its way to one destination) waits only for part of its causal past, the awaited
+messages. A parameter says which events are barriers, which make later messages await earlier ones; the tests vary it at
+random. `order` says how a run delivers: in "any" order, "in turn" (FIFO), or in FIFO order and after all "awaited"
+messages. `worlds` builds interpretations: finite tables on which formulas are evaluated.
 """
 
 from itertools import product
@@ -57,7 +61,10 @@ class Anything(Model):
 
 
 def random_run(run, worlds, order, chance):
-    """Each step and each copy in transit as (step, process, the Local before, the Transit, the Local after or None)."""
+    """Yield each step of a random run, and each copy in transit, as (step, process, state before, copy, state after).
+
+    The state after is None for a copy that stays in transit.
+    """
 
     def allowed(transit):
         p, sent = transit.packet.to, transit.sent
@@ -97,6 +104,7 @@ def immutable_tables(run, worlds, top):
 
 
 def definitions_match(sample, definitions, real):
+    """Return whether the definition of each symbol evaluates to its table in `real`, at all arguments."""
     return all(
         sample.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
         for symbol, table in real.items()
@@ -154,6 +162,7 @@ def check_run(seed, order):
 
 
 def check_copy(sample, sent, missing, order):
+    """Check the formulas about one copy against its real past. Return whether an awaited message is undelivered."""
     def messages(term):
         return {
             (q, n)

@@ -1,7 +1,8 @@
 """Mutation tests of the prover for orders weaker than causal order.
 
-With the original's proof plan and invariant, Z3 must prove no mutant that `check` refutes. Equivalent rewritings of a
-model must still be proved.
+A mutant is the model with one small change to its source. With the original's proof plan and invariant, Z3 must prove
+no mutant that `check` refutes. Equivalent rewritings of a model must still be proved. C-KS-L8 (Lemma 8 of Kshemkalyani
+and Singhal) is the property that causal chains of two messages are delivered in order.
 """
 
 import ast
@@ -32,6 +33,7 @@ CHECKED_PROPERTIES = {
 
 @cache
 def proof_of(name):
+    """Prove the unchanged model. Return the plan of the proof (what messages wait for) and its invariant."""
     found = Outcome(build_problem(name, sends=2, properties=CHECKED_PROPERTIES[name]), 1)
     (strategy,) = choose_strategies(found.question, (), lambda text: None)
     theorem._ProofAttempt(found, (), 1, None, strategy.on_progress)._try_strategy(strategy)
@@ -40,6 +42,7 @@ def proof_of(name):
 
 
 def is_proved(model, name, properties):
+    """Return whether the plan and invariant of the built-in model `name` prove `properties` for `model`."""
     (plan, conjuncts), problem = proof_of(name), build_problem(model)
     conditions = WeakConditions(translate_direct(problem.calls.model), problem.bounds, plan, properties)
     prover = houdini.InvariantSearch(conditions, [], conjuncts, lambda text: None)

@@ -1,4 +1,7 @@
-"""Tests of the time and memory estimate that a long search prints. A short search must not compute one."""
+"""Tests of the time and memory estimate that a long search prints. A short search must not compute one.
+
+The estimate is extrapolated from small searches: the same problem with fewer sends.
+"""
 
 from __future__ import annotations
 
@@ -27,6 +30,7 @@ COUNTS = {
     "ks, pairs": [12, 192, 2712, 38_820, 576_456, 8_903_436],
     "bss, pairs": [6, 48, 210, 672, 1764, 4032],
 }
+"""The sizes of searches with 1 to 6 sends: global states, or pairs of a process state and a packet."""
 
 
 @pytest.fixture

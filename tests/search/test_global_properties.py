@@ -1,6 +1,8 @@
 """Tests of properties that compare processes: TotalOrder, Agreement and user properties of the global state.
 
-The oracle is a plain breadth-first enumeration of `Run` objects, which does not use the search engine.
+TotalOrder says that processes deliver their common messages in the same order. Agreement says that a message delivered
+at one destination is eventually delivered at all live ones. The oracle is a plain breadth-first enumeration of `Run`
+objects, which does not use the search engine. A replay reports "there" if the violation is reproduced.
 """
 
 from copy import copy
@@ -79,6 +81,7 @@ def test_agreement_in_a_scenario(tmp_path):
     ids=str,
 )
 def test_a_property_sees_once_each_combination_that_plain_runs_reach(model, options):
+    """A global property is called exactly once for each reachable combination of process states and delivery orders."""
     seen = []
 
     def noted(states, deliveries):

@@ -1,5 +1,9 @@
-"""Cross-check of the compiled search engine against an enumeration of `Run` objects: both must count the same states
-and transitions, and the engine's counterexamples must replay."""
+"""Cross-check of the compiled search engine against an enumeration of `Run` objects, which execute a model in plain
+Python.
+
+Both must count the same states and transitions, and the engine's counterexamples must replay ("there" means that the
+violation is reproduced). A scenario is a script that fixes which messages are sent.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
-"""Tests that a check reports when "holds" would be vacuous: a scenario that no run finishes, a sender blocked for ever,
-or a bound on sends that no run reaches. Also tests of SendProgress, and of Agreement on cycles."""
+"""Tests that a check reports when "holds" would be vacuous: a scenario (a script of sends) that no run finishes, a
+sender blocked for ever, or a bound on sends that no run reaches.
+
+Also tests two liveness properties. SendProgress says that no sender is blocked for ever. Agreement says that a message
+delivered at one destination is eventually delivered at all. A replay reports "there" if the violation is reproduced.
+"""
 
 import subprocess
 import sys

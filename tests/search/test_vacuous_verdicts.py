@@ -1,5 +1,10 @@
 """Tests of vacuity detection: a property is "incomplete", never "holds", if the runs lack the sends or deliveries that
-it is about. Also tests of the event counts and the depth that a result reports."""
+it is about.
+
+Also tests of the event counts (`result.judged`) and the depth that a result reports. The "states" engine enumerates
+global states; the "histories" engine only process states and packets. A scenario, or script, fixes which messages are
+sent.
+"""
 
 from pathlib import Path
 

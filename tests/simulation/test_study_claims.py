@@ -1,6 +1,8 @@
 """Tests of the statistical criteria for the simulation claims of Jang et al., and of the tables and plots.
 
-Synthetic measurements that follow the paper must satisfy every claim; a changed measurement must refute its claim.
+Synthetic measurements that follow the paper must satisfy every claim; a changed measurement must refute its claim. The
+claims (C-J-F1 and so on, see `CLAIMS`) compare the control information of Jang's algorithm with that of RST and PRS, in
+bytes and in units (entries). A row holds the measurements of one simulation.
 """
 
 from __future__ import annotations
@@ -30,7 +32,7 @@ RESULTS = Path(study_plots.__file__).parent / "results"
 
 
 def paper_row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
-    """Figures as the paper has them, with a little noise that depends on the seed."""
+    """Return measurements that agree with the paper, with a little noise that depends on the seed."""
     noise = 1 + 0.001 * (seed - 2)
     sends = 1.0 if load == "unicast" else n / 2
     units = {
@@ -47,7 +49,7 @@ def paper_row(algorithm: str, load: str, n: int, seed: int) -> dict[str, Any]:
 
 
 def paper_rows(**changes: Any) -> ResultRows:
-    """All rows; `changes` multiply a figure of Jang's."""
+    """Return the rows of a whole study. Each keyword multiplies that measurement in the rows of Jang's algorithm."""
     found = [
         paper_row(a, load, n, s) for a in ("rst", "prs", "jang") for load in LOADS for n in SIZES for s in (1, 2, 3)
     ]

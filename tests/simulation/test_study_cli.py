@@ -1,4 +1,8 @@
-"""Tests of the output and the error messages of the `precede study` commands, which run simulation studies."""
+"""Tests of the output and the error messages of the `precede study` commands, which run simulation studies.
+
+A point is one simulation of a study, and the base group has the points of the paper itself. Exit code 3 means that the
+study is incomplete.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +22,7 @@ from precede.checker.support.formats import SIMULATION, STUDY_CLAIMS, THROUGHPUT
 
 @pytest.fixture(scope="module")
 def begun(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A study of which a few points are finished."""
+    """The folder of a study in which only a few points are finished."""
     out = tmp_path_factory.mktemp("studies") / "jang"
     points = open_study(out, StudySettings("jang", 0.0002, 1))
     points_folder(out).mkdir()

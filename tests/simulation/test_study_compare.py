@@ -69,7 +69,8 @@ def test_rst_has_the_same_figures_when_its_matrices_are_not_computed(monkeypatch
 
 
 def test_acknowledgements_and_the_wait_at_the_sender_count():
-    """A round trip takes 0.2 s, so message k (from 0) waits k intervals at its sender. 8 to 23 are measured."""
+    """A round trip takes 0.2 s, two send intervals, so message k (from 0) waits k intervals at its sender. Messages 8
+    to 23 are measured."""
     found = measure_model("mattern-fuenfrocken", load="unicast", delay_shape="constant", interval_shape="constant")
     assert (found["packets"], found["latency"]) == pytest.approx((2, 0.1 + 15.5 * 0.1))
     assert found["growth"] == pytest.approx(20.5 / 12.5)

@@ -46,7 +46,7 @@ def stable_rows(out: Path) -> list[dict[str, object]]:
 
 @pytest.fixture(scope="module")
 def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The points, run here one after the other."""
+    """A folder with the results of all points, computed sequentially in this process."""
     out = tmp_path_factory.mktemp("whole")
     points_folder(out).mkdir()
     for point in POINTS:

@@ -1,5 +1,10 @@
 """Cross-check of each compiled simulation kernel against its Python model: on the same workload, both must give the
-same deliveries, waits and control information."""
+same deliveries, waits and control information.
+
+`slow` is the outcome of the model, and `fast` that of the kernel. `truth` is the order, causal or semantic, against
+which a wait counts as needless. The algorithm SA sends extra messages (signals) when its control information exceeds
+the threshold K. A form of PRS is a combination of interpretations of its ambiguous steps.
+"""
 
 from __future__ import annotations
 
@@ -27,13 +32,13 @@ class MixedSA(CATALOG["sa"]):  # type: ignore[misc,name-defined]
         return n + 1 if i % 2 else n * n
 
 
-MixedSA.__name__ = "SA"  # what it carries is what SA does
+MixedSA.__name__ = "SA"  # it carries the same control information as SA
 
 
 def run_model_and_kernel(
     name: str, load: Workload, truth: str = "causal", K: int = 0
 ) -> tuple[Schedule, Outcome, Outcome]:
-    """The same run of the model and of its kernel."""
+    """Simulate one schedule with the model and with its kernel. Return the schedule and both outcomes."""
     schedule = generate_schedule(load)
     extra = {"thresholds": (K or load.processes + 1,)} if name == "sa" else {}
     model: Model = CATALOG["sa"](K=K) if name == "sa" else CATALOG[name]()

@@ -1,5 +1,9 @@
 """Tests that a study reports an unmeasured value as missing, not as 0, and decides no claim from one seed or from only
-some of its points."""
+some of its points.
+
+A point is one simulation of a study, and the base is the set of points of the paper itself. `paper_rows` returns
+synthetic measurements that satisfy every claim of Jang et al.
+"""
 
 from __future__ import annotations
 
@@ -151,7 +155,7 @@ def test_plots_state_the_missing_points_and_the_number_of_seeds(tmp_path: Path) 
 
 
 def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Also where the first lines of a panel have no points."""
+    """An algorithm keeps its colour even in a panel where an earlier algorithm has no points."""
     seen: list[dict[str, Any]] = []
     monkeypatch.setattr("precede.checker.simulation.plotting.style_of", lambda name, names: seen.append(
         {name: style_of(name, names)["color"]}) or style_of(name, names))  # fmt: skip

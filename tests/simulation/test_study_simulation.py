@@ -1,5 +1,9 @@
 """Tests of the Python simulator: each built-in model delivers every message of a random workload, in causal order if it
-claims so. The oracle counts violations directly from the definition."""
+claims so. The oracle counts violations directly from the definition.
+
+A copy is a message on its way to one destination. A wait is needless, or false, if the required order would have
+allowed the delivery. Semantic order keeps only the dependencies that the application declares.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +30,7 @@ def simulate_model(name: str, **changes: object) -> tuple[Schedule, Outcome]:
 
 
 def count_violations(schedule: Schedule, outcome: Outcome) -> int:
-    """Deliveries of a message at a process that had not delivered one before it, from the definition."""
+    """Count the deliveries that overtake a causally earlier message to the same process."""
     happened = [(schedule.sent[m], 0, m) for m in range(len(schedule.sent))]
     happened += [(outcome.delivered[c], 1 + k, c) for k, c in enumerate(outcome.order)]
     known: list[set[int]] = [set() for _ in range(schedule.processes)]
@@ -53,7 +57,7 @@ def test_every_model_delivers_every_message(name: str) -> None:
     assert (outcome.delivered >= schedule.sent[schedule.message]).all()
     assert sorted(outcome.order.tolist()) == list(range(len(schedule.dest)))
     late_sends = name.startswith("serialised") or name == "mattern-fuenfrocken"
-    if "CausalOrder" in CATALOG[name].claims and not late_sends:  # whose sends wait for more than their time
+    if "CausalOrder" in CATALOG[name].claims and not late_sends:  # these models transmit later than the scheduled send time
         assert count_violations(schedule, outcome) == 0
 
 

@@ -101,7 +101,7 @@ def test_an_unreachable_name_node_gives_a_one_line_error() -> None:
 
 
 def test_workers_run_the_python_of_a_packed_environment(on_cluster: list[str], tmp_path: Path, monkeypatch) -> None:
-    """That Python is a script which leaves a mark. Without the archive, one line says what is missing."""
+    """The packed Python is a script that creates a marker file. Without the archive, the error says what is missing."""
     python = tmp_path / "packed" / "bin" / "python"
     python.parent.mkdir(parents=True)
     python.write_text(f'#!/bin/sh\ntouch "{tmp_path}/used"\nexec "{sys.executable}" "$@"\n')

@@ -1,7 +1,8 @@
 """Tests of breadth-first exploration on Spark, which stores each level of states on disk.
 
 The oracle is the in-memory engine: counts, verdicts and counterexample lengths must agree. Further tests cover resuming
-and damaged folders.
+and damaged folders. The driver itself expands small levels; `few` sets that size, so `few=0` sends all work to the
+workers. In the table of states, "high" and "low" are the halves of the fingerprint, and "ways" counts transitions.
 """
 
 from __future__ import annotations
@@ -113,7 +114,8 @@ def test_the_states_on_disk_are_all_states_once(tmp_path: Path) -> None:
 
 
 def test_fingerprints_depend_on_the_state_and_not_on_the_bound(tmp_path: Path) -> None:
-    """The smaller bound's states are among the larger's, by fingerprint; their numbers differ."""
+    """Every state of the smaller bound has the same fingerprint under the larger bound, although internal ids
+    differ."""
     for sends in (1, 2):
         on_spark(None, RST, Bounds(sends=sends, dests="unicast"), tmp_path / str(sends))
     small, large = ({(r["high"], r["low"]) for r in read_rows(tmp_path / str(sends), "states")} for sends in (1, 2))
@@ -127,7 +129,7 @@ def test_a_collision_is_improbable() -> None:
 
 @pytest.mark.sweep
 def test_a_stopped_exploration_resumes_from_its_committed_levels(spark: SparkSession, tmp_path: Path) -> None:
-    """Stopped after any level, with rubbish of the next one left behind, the search ends as if never stopped."""
+    """The search stops and leaves uncommitted files of the next level. Resuming it gives the uninterrupted result."""
     bounds = Bounds(sends=2, dests="multicast")
     whole = on_spark(spark, RST, bounds, tmp_path / "whole")
     part = on_spark(spark, RST, bounds, tmp_path / "part", limits=Limits(states=100))
@@ -252,7 +254,7 @@ def test_small_levels_give_the_same_result_without_starting_spark(model, setting
 
 
 class SequentialJobs:
-    """Runs the tasks of Spark's jobs here, the last share first."""
+    """A stand-in for Spark that runs the tasks of each job in this process, in reverse order."""
 
     def __init__(self, *given: Any) -> None:
         self.broadcast = lambda value: SimpleNamespace(value=value)

@@ -59,7 +59,7 @@ def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
 
 
 def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path) -> None:
-    """Also in a study and an audit; afterwards the folder of the exploration is as good as before."""
+    """The error is the same for `explore`, `study` and `audit`. The exploration can still be resumed afterwards."""
     out = tmp_path / "seen" / "out"
     out.parent.mkdir()
     if not can_shadow(out.parent):
@@ -78,7 +78,7 @@ def test_a_folder_that_workers_cannot_see_gives_a_one_line_error(tmp_path: Path)
 
 
 def test_too_little_worker_memory_is_reported(tmp_path: Path) -> None:
-    """The job waits for a worker that can take it; Ctrl-C ends that, and leaves the folder in order."""
+    """The job waits for a worker with enough memory. Ctrl-C ends the wait and leaves a consistent folder."""
     command = [
         sys.executable,
         "-m",

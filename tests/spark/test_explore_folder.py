@@ -1,5 +1,9 @@
 """Tests of the output folder of an exploration, without Spark: paths and URIs, locking, messages for worker failures,
-and folders that other versions wrote."""
+and folders that other versions wrote.
+
+An exploration is a breadth-first search that stores each level of states, with a record of its counts. A search is
+graded if every transition leads to the next level.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ STORED = Path(__file__).parents[1] / "data" / "explorations"
 
 @pytest.fixture
 def stopped(tmp_path: Path) -> Path:
-    """A folder of an earlier version."""
+    """A copy of the folder of an unfinished exploration, written by an earlier version."""
     return shutil.copytree(STORED / "stopped", tmp_path / "out")
 
 

@@ -44,7 +44,7 @@ def rst_calls() -> ModelCalls:
 
 @pytest.mark.sweep
 def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
-    """Two executors in processes of their own; they expand the larger levels."""
+    """Two executors, each in its own process, expand the larger levels of the search."""
     properties = select_properties((), load_model("rst").model, "rst")
     with spark_session("tests", "local-cluster[2,1,1024]", 2**30, SPARK_SETTINGS) as session:
         from contextlib import nullcontext
@@ -60,7 +60,8 @@ def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
 @pytest.mark.sweep
 @pytest.mark.parametrize("few", [0, 20])
 def test_a_repeatedly_killed_driver_reaches_the_same_result(tmp_path: Path, few: int) -> None:
-    """kill -9 at moments that fall into every part of a level."""
+    """The driver gets SIGKILL after growing delays, to hit every phase of a level. `few` sets the size of the levels
+    that the driver expands without workers."""
     out, kills, delay = tmp_path / "out", 0, 4.0
     while kills < 30:
         run = subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(out), str(few)], start_new_session=True)
@@ -77,7 +78,7 @@ def test_a_repeatedly_killed_driver_reaches_the_same_result(tmp_path: Path, few:
 
 @pytest.mark.sweep
 def test_a_worker_that_is_killed_is_replaced(tmp_path: Path) -> None:
-    """The Python processes that expand are killed while they do."""
+    """Up to three of Spark's Python worker processes are killed during the search."""
     run = subprocess.Popen([sys.executable, "-c", DRIVER_SCRIPT, str(tmp_path / "out"), "0"], start_new_session=True)
     killed = 0
     while run.poll() is None:
@@ -93,7 +94,7 @@ def test_a_worker_that_is_killed_is_replaced(tmp_path: Path) -> None:
 
 
 def descendants(pid: int) -> list[int]:
-    """The processes that a process has started, and theirs."""
+    """Return the ids of a process's children, their children, and so on."""
     found: list[int] = []
     for line in subprocess.run(["ps", "-eo", "pid,ppid"], capture_output=True, text=True).stdout.splitlines()[1:]:
         child, parent = map(int, line.split())

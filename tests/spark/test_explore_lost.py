@@ -1,5 +1,9 @@
 """Tests that an exploration on Spark detects states missing from its output folder, including those that an earlier
-version lost, and recomputes the level or reports an error."""
+version lost, and recomputes the level or reports an error.
+
+A level is the set of states at one depth of the breadth-first search. It is committed when its record of counts is
+written. The driver itself expands small levels; `few` sets that size.
+"""
 
 from __future__ import annotations
 
@@ -87,7 +91,8 @@ def test_an_exploration_stopped_by_an_earlier_version_resumes(tmp_path: Path) ->
 
 
 def test_a_level_that_an_earlier_version_wrote_in_part_is_done_again(tmp_path: Path) -> None:
-    """One of two workers did not see the folder: fewer states than the steps lead to."""
+    """Half of a level is missing, as if one of two workers had not seen the folder. The stored steps then lead to more
+    states than the level has."""
     bounds, out = Bounds(processes=2, sends=2, dests="unicast"), tmp_path / "out"
     shutil.copytree(STORED / "stopped", out)
     lose_half(out, 2)

@@ -1,5 +1,9 @@
 """Tests of SQL queries on the tables of an exploration: queries with known results, agreement between Spark and the
-evaluation without Spark, and refusal of statements that are not read-only."""
+evaluation without Spark, and refusal of statements that are not read-only.
+
+The table `states` has the global states, `locals` the states of single processes, and `levels` the counts at each depth
+of the search.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ if TYPE_CHECKING:
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The tables of KS, 3 processes and 2 multicasts."""
+    """The output folder of an exploration of the model KS, with 3 processes and 2 multicasts."""
     out = tmp_path_factory.mktemp("ks") / "out"
     on_spark(None, CATALOG["ks"](), Bounds(sends=2, dests="multicast"), out)
     return out
@@ -82,6 +86,7 @@ def test_waits_are_steps_without_a_next_state(folder: Path) -> None:
 
 
 def test_ks_stores_just_what_is_required(folder: Path) -> None:
+    """In every local state, KS stores as many facts (dependency records) as the causal past requires."""
     differ = "SELECT count(*) FROM locals JOIN model_states USING (model_state) WHERE facts <> required"
     assert query_rows(folder, differ) == [[0]]
     assert query_rows(folder, "SELECT max(required) > 0 AS some_facts FROM locals") == [[True]]

@@ -37,7 +37,7 @@ assert signal.getsignal(signal.SIGINT) is before
 @pytest.mark.sweep
 @pytest.mark.parametrize("java", ["stays", "dies"])
 def test_nothing_is_said_and_nothing_is_left_behind(java: str) -> None:
-    """With a Java process that stays until the end, and with one that dies."""
+    """The session prints nothing, ends its Java process and restores the SIGINT handler, even if Java dies early."""
     done = subprocess.run([sys.executable, "-c", SESSION_SCRIPT, java], capture_output=True, text=True, timeout=300)
     assert (done.returncode, done.stdout, done.stderr) == (0, "", "")
 

@@ -1,4 +1,8 @@
-"""With PRECEDE_BOUNDS_CHECKS, no kernel indexes out of range, and all answers equal those of the native loader."""
+"""Tests that no kernel (a function compiled by Numba) indexes an array out of range.
+
+With PRECEDE_BOUNDS_CHECKS=1, kernels are compiled with bounds checks instead of being loaded as prebuilt native code.
+Every command must give the same result both ways.
+"""
 
 import json
 import os
@@ -19,7 +23,8 @@ SMALL = (
     "check ks --sends 3 --engine states",
     "check null --sends 3 --engine states",
 )
-"""What CI runs. The sizes make the tables grow, and `null` has counterexamples."""
+"""The commands that CI runs. They are large enough to make the tables grow, and the model `null` has
+counterexamples."""
 
 PROGRAM = """
 import json, sys

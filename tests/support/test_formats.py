@@ -150,7 +150,8 @@ def test_the_benchmark_writes_its_format():
 
 
 def test_formats_are_named_in_one_file_only():
-    """An exception is the file of `--keep`, which only the command that wrote it reads."""
+    """The exceptions are the cache file of `--keep`, which only the command that wrote it reads, and a log's own
+    format."""
     named = {path.name for path in (ROOT / "checker").rglob("*.py") if '"format": ' in path.read_text()}
     assert named == {"common.py", "result_cache.py", "read_stats.py", "log_audit.py"}  # the last two: a log's format
 

@@ -29,6 +29,7 @@ class Outer(NamedTuple):
 
 
 def total(outer, plain, offset, negate):
+    """A sample kernel that reads nested tuples, arrays of several types, an integer and a Boolean."""
     result = np.int64(offset)
     for row in range(outer.inner.size[0]):
         for column in range(outer.inner.rows.shape[1]):
@@ -38,6 +39,7 @@ def total(outer, plain, offset, negate):
 
 
 def arguments(offset=0, negate=False):
+    """Return sample arguments for `total`; with the defaults, its result is 998."""
     rows = np.array([[1, 2], [3, -4], [50, 60]], np.int32)
     return (
         Outer(Inner(rows, np.array([2])), np.array([1, 10], np.uint8)), (np.array([1000]), 5), offset, negate,
@@ -46,6 +48,7 @@ def arguments(offset=0, negate=False):
 
 @pytest.fixture
 def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """An empty folder that serves as the kernel cache."""
     monkeypatch.setattr(kernels, "CACHE", tmp_path)
     return tmp_path
 

@@ -1,4 +1,8 @@
-"""Tests of the prebuilt native kernels in the package: they match the sources, and a first check compiles nothing."""
+"""Tests of the prebuilt native kernels in the package: they match the sources, and a first check compiles nothing.
+
+A kernel is a function compiled by Numba. Its symbol name contains a digest of its source and of everything that it
+uses, so a stale kernel has a different name.
+"""
 
 from __future__ import annotations
 

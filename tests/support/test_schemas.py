@@ -11,7 +11,7 @@ from precede.checker.support.formats import schemas
 
 
 def test_the_frozen_schemas_match_the_code():
-    """When a field was added: python -m precede.checker.support.formats.schemas."""
+    """After adding a field, update the snapshot with `python -m precede.checker.support.formats.schemas`."""
     assert schemas.load_snapshot() == schemas.current_schemas()
     assert schemas.FILE.read_text() == schemas.format_snapshot(schemas.current_schemas())
 

@@ -1,4 +1,5 @@
-"""The reason of an early end travels with its sentence."""
+"""Tests of `result.stopped`, the message that says why a search ended early. It is a string that also carries a
+`StopReason`, which `reason_of` returns."""
 
 import json
 import pickle

@@ -1,6 +1,7 @@
 """Tests that TLC's counterexamples to faulty readings are as short as the engine's and replay on the Python model.
 
-A reading is one interpretation of a paper's ambiguous step. One runs by default, the rest with `pytest -m sweep`.
+A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists its
+own. One case runs by default, the rest with `pytest -m sweep`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Tests that TLC and the engine agree on verdict, states, transitions and depth for various channels and workloads."""
+"""Tests that TLC and the engine agree on verdict, states, transitions and depth for various channels and workloads.
+
+A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists its
+own. An empty list of properties means those that the model claims.
+"""
 
 from __future__ import annotations
 
@@ -48,6 +52,8 @@ def test_counts_are_equal(model, bounds, readings, properties):
     ],
 )
 def test_an_own_copy_that_waits_at_the_send_stays_in_transit(model, reading, dests):
+    """With "at-send", a sender receives its own message within the send. If it cannot yet, the packet stays in
+    transit."""
     problem = model, Bounds(processes=2, sends=2, dests=dests, self_addressed="at-send"), reading, "CausalOrder"
     assert counts(tlc(*problem)) == counts(engine(*problem))
 

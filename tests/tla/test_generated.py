@@ -1,4 +1,8 @@
-"""Tests that TLA+ modules generated from Python models, or written by users, have the model's states under TLC."""
+"""Tests that TLA+ modules generated from Python models, or written by users, have the model's states under TLC.
+
+Capitalised model names are classes in the `provable` fixture modules; the others are built in. Generation supports only
+a subset of Python. Signals are control messages.
+"""
 
 import json
 import shutil
@@ -18,6 +22,7 @@ needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java he
 
 
 def compare_with_tlc(capsys, *words):
+    """Run `precede tlc`. Return the exit code, the number of common states, and the number that only one side has."""
     capsys.readouterr()
     code = run(["tlc", *words, "--sends=2", "--json=-"])
     out, err = capsys.readouterr()

@@ -1,4 +1,8 @@
-"""Tests that TLA+ modules generated from models of semantic order have the model's states under TLC."""
+"""Tests that TLA+ modules generated from models of semantic order have the model's states under TLC.
+
+Under semantic order, a message waits only for the messages on which its send is declared to depend. Capitalised model
+names are classes in `provable_semantic.py`. `--reading` selects an interpretation of an ambiguous step of the paper.
+"""
 
 import json
 import shutil

@@ -1,7 +1,9 @@
-"""Tests of the manifest of expected TLC results: it matches the files in `tla/`, and precede and TLC reproduce it.
+"""Tests of the manifest, the list of TLC runs with their expected results: it matches the files in `tla/`, and precede
+and TLC reproduce it.
 
-By default precede does the small and the failing runs, except for slow ones. TLC's runs, which also compare the sets of
-states, and all other runs: `precede tlc --all`, or `pytest -m sweep tests/tla/test_manifest.py`.
+A run is "small", "large", or "fails" (a violation is expected). By default precede does the small and the failing runs,
+except for slow ones. For all other runs, and for TLC's, which also compare the sets of states, use `precede tlc --all`
+or `pytest -m sweep tests/tla/test_manifest.py`.
 """
 
 from __future__ import annotations

@@ -22,6 +22,7 @@ EDITS = [
     ("jang", "Jang", "WithOwn(C, M) == [C EXCEPT ![M.sender] = @ \\cup {Tuple(M.number, M.dests)}]",
      "WithOwn(C, M) == [C EXCEPT ![M.sender] = {Tuple(M.number, M.dests)}]"),
 ]  # fmt: skip
+"""Wrong edits, as (model, TLA+ module, old text, new text)."""
 
 
 def mutate_specification(monkeypatch, module, old, new):

@@ -1,4 +1,7 @@
-"""Tests that `precede tlc --states` shows a shortest run to a state that only the specification or the model has."""
+"""Tests that `precede tlc --states` shows a shortest run to a state that only the specification or the model has.
+
+The model is `rst`, whose variable DELIV counts the deliveries from each sender. 1.1 is the first message of process 1.
+"""
 
 from __future__ import annotations
 
@@ -46,6 +49,7 @@ def test_a_specification_that_waits_for_ever_lacks_states_of_the_model(monkeypat
 
 @pytest.mark.sweep
 def test_two_violations_do_not_keep_the_states_from_being_compared(capsys):
+    """The variant RST-1c violates causal order in both the model and the specification, which have the same states."""
     code, document = compare_with_tlc(capsys, "--reading", "RST-1c")
     assert (code, document["state_sets"]["common"], document["states_left_out"]) == (12, 502, None)
 

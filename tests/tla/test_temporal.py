@@ -1,4 +1,9 @@
-"""Tests of TLC's further modes against the Python models: refinement, liveness, symmetry, coverage, random walks."""
+"""Tests of TLC's further modes against the Python models: refinement, liveness, symmetry, coverage, random walks.
+
+RST-1c and RST-3c are readings (interpretations of ambiguous steps of the paper) under which the model `rst` is faulty:
+the first violates causal order, and the second deadlocks on self-addressed messages. An orbit is a set of states that
+differ only by a renaming of processes.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +38,7 @@ def tlc(model: str, bounds: Bounds, readings: str, properties: tuple[str, ...], 
 
 
 def replay_counterexample(model: str, bounds: Bounds, readings: str, tlc_result: TlcResult) -> str:
-    """Replay TLC's counterexample on the Python model; return "there" or "gone" for the violation."""
+    """Replay TLC's counterexample on the Python model. Return "there" if the violation is reproduced, else "gone"."""
     calls = calls_of(model, readings, bounds)
     schedule = trace_to_schedule(calls, bounds, tlc_result.trace, tlc_result.loop)
     assert len(schedule) == tlc_result.trace_length

@@ -1,4 +1,8 @@
-"""Tests of trace validation: TLC checks that the specification allows a given run, or names the first wrong step."""
+"""Tests of trace validation: TLC checks that the specification allows a given run, or names the first wrong step.
+
+That step's number is the result's `refused`. 3.1 is the first message of process 3. Ids such as RST-1b select faulty
+readings: interpretations of a paper's ambiguous steps.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +37,7 @@ TRIANGLE = (
 
 @dataclass(frozen=True)
 class ForgetsToPurge(KS):
-    """KS whose SND(3) leaves the destinations of the message in the older entries."""
+    """KS with a bug: a send does not remove its destinations from the older log entries."""
 
     def send(self, state, message):
         step = KS.send(self, state, message)
@@ -54,7 +58,7 @@ def test_a_run_of_the_model_is_one_of_the_specification():
 def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     """Models that accept every packet on arrival get FIFO channels: a specification cannot tell equal packets apart.
 
-    The specification of `centralised` has a variable `taken`.
+    The case `centralised` also covers a specification that has a variable named `taken`.
     """
     loaded = load_model(model)
     channel = loaded.model.channel if loaded.model.direct or loaded.model.channel == "rendezvous" else "fifo"
@@ -66,7 +70,7 @@ def test_a_random_run_of_every_model_is_one_of_its_specification(model):
 
 
 def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
-    """Each message has all earlier ones in its past: written out, the last would hold 2^24 of them."""
+    """Each message nests all earlier ones in its causal past. Written out without sharing, the last would hold 2^24."""
     bounds = Bounds(3, 25)
     sends = [SendEvent(1, frozenset({2, 3}))] * 24
     run_ = (*sends, ReceiveEvent(2, (1, 1)), SendEvent(2, frozenset({3})), ReceiveEvent(3, (1, 1)))

@@ -1,4 +1,8 @@
-"""Tests that TLC's labelled state graph has exactly the transitions of the Python model."""
+"""Tests that TLC's labelled state graph has exactly the transitions of the Python model.
+
+"Ours" is the Python side. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
+paper; each model lists its own.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +31,7 @@ MAIN_MODELS = [("rst", ""), ("ks", ""), ("jang", ""), ("gk", ""), ("sa", "K=1")]
 
 
 class TransitionSets(NamedTuple):
-    """The two relations compared: how many steps are in both or in one only, and the first few of these in words."""
+    """The numbers of transitions that both sides have or only one has, and descriptions of the first differences."""
 
     common: int
     only_ours: int
@@ -87,6 +91,7 @@ def test_every_labelled_transition_of_any_specification_is_the_same(model, tmp_p
 
 @pytest.mark.sweep
 def test_another_reading_has_other_transitions_and_an_example_says_which(tmp_path):
+    """TLC and the engine get different readings of Jang's algorithm. The report names the differing variable, CI."""
     _, sets = compare_graphs("jang", 2, tmp_path, readings="J-7b", other="J-7a")
     assert sets.only_ours and sets.only_tlc
     assert sets.examples[0].startswith("only in precede: ") and "CI becomes" in " ".join(sets.examples)

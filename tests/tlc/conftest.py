@@ -7,7 +7,7 @@ import pytest
 
 @pytest.fixture
 def java(tmp_path, monkeypatch):
-    """Puts a java on the PATH that prints a text and then runs some shell commands."""
+    """Return a function that puts a fake `java` on the PATH. It prints `text`, then runs the shell commands `then`."""
 
     def install(text: str = "", then: str = "exit 0") -> None:
         (tmp_path / "text").write_text(text)

@@ -1,5 +1,9 @@
 """Tests of `precede tlc --all` with a fake Java: each result is printed at once, and a signal stops the command without
-leaving a Java process behind."""
+leaving a Java process behind.
+
+The command runs the entries of the manifest, tla/manifest.toml, which lists TLC runs with their expected counts. Exit
+code 3 means incomplete, and 1 a disagreement.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +97,7 @@ def test_ctrl_c_in_the_search_of_precede_ends_the_rest_as_well(java):
 
 
 def test_ctrl_c_in_tlc_ends_the_comparison_of_one_model_too(java, capsys, monkeypatch):
-    """Precede does not begin its own search after it."""
+    """After TLC is interrupted, precede must not start its own search."""
     java(format_messages(STARTED, PROGRESS), "exec sleep 60")
     monkeypatch.setattr("precede.checker.analyses.cross_check.model_check", None)
     before = signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -119,6 +119,8 @@ def test_an_incomplete_run_is_compared_with_nothing():
 
 
 def test_a_state_has_the_variables_of_the_specification():
+    """The state of KS after P1's first send. A LOG entry has a sender s, a message number t and the remaining
+    destinations D. SR has the last delivered number of each sender."""
     message = record(sender=1, number=1, dests=frozenset({2}))
     nothing = record(sent=frozenset(), delivered=frozenset())
     own = record(sent=frozenset({record(msg=message, past=nothing)}), delivered=frozenset())
@@ -139,6 +141,8 @@ def test_a_delivery_is_in_the_past_of_its_process():
 
 
 def test_jang_keeps_its_tuples_by_sender():
+    """In CI, Jang's control information, each process has one set of (message number t, destinations D) for each
+    sender."""
     tla_state = map_state("jang", state_after(SEND_AND_RECEIVE, "jang"))
     assert tla_state["CI"] == (
         (frozenset({record(t=1, D=frozenset({2}))}), frozenset()),

@@ -1,5 +1,9 @@
-"""Tests of TLC's options (temporal formulas, symmetry, coverage, simulation), with a fake Java that prints TLC
-output."""
+"""Tests of TLC's options (temporal formulas, symmetry, coverage, simulation), with a fake Java that prints TLC output.
+
+A message of TLC is (message code, severity, text). `java(output, commands)` installs the fake, which prints the output
+and then runs the shell commands. Exit codes: 3 incomplete, 11 deadlock, 12 safety violation, 13 lasso (a violating run
+that ends in a loop).
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Tests of the parser for the output of `tlc -tool`, for TLC 2.15 and later."""
+"""Tests of the parser for the output of `tlc -tool`, for TLC 2.15 and later.
+
+In that mode, TLC prints numbered messages. The tests write each as (message code, severity, text).
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
 """Tests of starting and stopping TLC, with a shell script in place of Java. Every failure must give a one-line error
-and the right exit code."""
+and the right exit code.
+
+`java(output, commands)` installs the script, which prints the output and then runs the shell commands. A message of TLC
+is (message code, severity, text).
+"""
 
 from __future__ import annotations
 
@@ -195,7 +199,7 @@ def test_a_java_that_is_too_old_is_named(java):
 
 
 def test_a_java_killed_after_its_final_output_gives_no_verdict(java):
-    """Its files, such as the states that it wrote, may be cut short."""
+    """The files of a killed TLC, such as its dump of states, may be truncated."""
     java(format_messages(STARTED, SUCCESS, TOTALS, DEPTH), "kill -9 $$")
     assert "killed by signal 9" in error_message(EnvironmentProblem)
 

@@ -61,6 +61,7 @@ def rst_calls() -> ModelCalls:
 
 
 def compare_with_dump(tmp_path, *states: str):
+    """Compare precede's states with a TLC dump of `states`. In the result, `kept` counts the states of the dump."""
     dump = tmp_path / "states.dump"
     dump.write_text("".join(f"State {n}:\n{state}\n" for n, state in enumerate(states, 1)))
     return compare_orbits("rst", iter_full_states(rst_calls(), BOUNDS), dump)

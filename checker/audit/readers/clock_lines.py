@@ -114,6 +114,7 @@ def _group_by_container(lines: Sequence[Line]) -> Sequence[Line]:
 
 
 def _partition_by_host(lines: Sequence[ClockLine], position: HostPosition) -> list[int]:
+    """Label each line with the index of the first line that has the same host, so that groupings can be compared."""
     first: dict[str, int] = {}
     return [first.setdefault(one.host(position), i) for i, one in enumerate(lines)]
 
@@ -180,6 +181,7 @@ class _RunSplitter:
         self.clocks = {}
 
     def run_name(self, record: Record) -> str:
+        """Return the name of an event's run: its heading, "run N" once there are several runs, or else ""."""
         host, clock = record["process"], record["clock"]
         first, last = self.clocks.get(host, (clock, ""))
         self.count[host] += clock == first != last

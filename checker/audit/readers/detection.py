@@ -36,7 +36,9 @@ class ReadOptions:
 
     parser: shiviz.Parser | None = None
     seconds: float = 60.0
+    """The time limit for matching `parser` against a log."""
     together: str | None = None
+    """The name of the one execution that all logs form (--together), or None."""
     notes: list[str] = field(default_factory=list)
     doubts: list[str] = field(default_factory=list)
     fields: Mapping[str, str] = field(default_factory=dict)

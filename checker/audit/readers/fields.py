@@ -127,6 +127,7 @@ class _Sample:
         self.kinds: dict[int, int | None] = {}
 
     def layout(self) -> FieldLayout:
+        """Assign fields to each meaning in turn, and return the layout with the ignored fields and the warnings."""
         self._assign("clock", [name for name in self._candidates("clock") if self._holds_clocks(name)])
         self._choose_kind()
         self._choose_process()
@@ -186,6 +187,7 @@ class _Sample:
         return any(text[:1] in "{[(<m" and not isinstance(parse_clock(text), str) for text in texts)
 
     def _choose_kind(self) -> None:
+        """Choose the field that says send, receive or deliver: by its name, or else by the verbs among its values."""
         named = self._candidates("kind")
         known = {
             name: [kind for v in self.values[name].values() if isinstance(v, str) and (kind := self.words.kind(v))]

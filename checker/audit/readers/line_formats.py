@@ -112,6 +112,7 @@ def parse_sentence_line(line: str, words: Vocabulary) -> Record | None:
 
 
 def _parse_sentence(line: str, words: Vocabulary) -> Record | None:
+    """Parse "[process] verb message", followed by phrases that begin with `PREPOSITIONS`; None for other text."""
     for spelling, replacement in _REWRITES:
         line = spelling.sub(replacement, line)
     line = _CALL.sub(lambda call: f"{call[1]} {call[2]}" if words.kind(call[1]) else call[0], line)

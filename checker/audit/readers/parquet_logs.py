@@ -1,4 +1,8 @@
-"""Read Parquet logs: one row per event, with columns named like the fields of any other log."""
+"""Read Parquet logs: one row per event, with columns named like the fields of any other log.
+
+`EVENTS` is the audit's table of parsed events. `file` is the log's index, and `default` the execution name for events
+that have none.
+"""
 
 from __future__ import annotations
 

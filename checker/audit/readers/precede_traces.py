@@ -18,7 +18,10 @@ def is_trace(path: Path) -> bool:
 
 
 def read_events(path: Path, file: int, default: str) -> pa.Table:
-    """Read a trace as an `EVENTS` table, with step numbers in place of line numbers. Raises EnvironmentProblem."""
+    """Read a trace as an `EVENTS` table, with step numbers in place of line numbers. Raises EnvironmentProblem.
+
+    `file` is the trace's index among the logs, and `default` the name of its execution.
+    """
     trace = read_trace(path)
     name, process_name = trace.names.message, trace.names.place
     rows: list[dict[str, Any]] = []

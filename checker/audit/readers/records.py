@@ -1,4 +1,7 @@
-"""Convert parsed records of any log format into the `EVENTS` table. Lines that are not events get rows too."""
+"""Convert parsed records of any log format into the `EVENTS` table. Lines that are not events get rows too.
+
+A *record* is the dict of one line's fields. A *layout* maps each *meaning* (process, kind, message ...) to field names.
+"""
 
 from __future__ import annotations
 

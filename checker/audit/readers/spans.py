@@ -70,6 +70,7 @@ def read_entries(path: Path) -> Iterator[Entry]:
 
 
 def _is_consumer(span: Span) -> bool:
+    """Return whether a span receives messages. OTLP numbers the span kinds: 4 is PRODUCER and 5 is CONSUMER."""
     by_kind = span.kind.endswith(("5", "CONSUMER")) and span.operation != "settle"
     return by_kind or span.operation in ("receive", "process", "deliver")
 

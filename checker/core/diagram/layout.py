@@ -1,7 +1,8 @@
 """Computes the geometry of a space-time diagram, in pixels: a column for each step, and a row for each process.
 
-A packet is an arrow. A wait is a *bar* below its process's line; overlapping bars are stacked in *lanes*. A step has a
-*mark* (a symbol) on the line of each process that takes part, and a *label* beside the mark names its message.
+A packet is an arrow. A packet that has arrived but must wait is a *bar* below its process's line; overlapping bars are
+stacked in *lanes*. A step has a *mark* (a symbol) on the line of each process that takes part, and a *label* beside the
+mark names its message. A packet that never arrives points to a *slot*, a column after the last step.
 """
 
 from __future__ import annotations

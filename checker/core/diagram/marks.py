@@ -1,4 +1,7 @@
-"""Draws the SVG symbols ("marks") for sends, deliveries, faults and waits, and the legend that explains them."""
+"""Draws the SVG symbols ("marks") for sends, deliveries, faults and waits, and the legend that explains them.
+
+A `Role` gives the colour and line style: ordinary, signal (control message), or part of the violation.
+"""
 
 from __future__ import annotations
 

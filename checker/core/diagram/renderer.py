@@ -1,4 +1,7 @@
-"""Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars."""
+"""Renders a trace as a space-time diagram: a line per process, time to the right, packets as arrows, waits as bars.
+
+A *mark* is the symbol of a step. A `Role` is a packet's style: ordinary, control message, or part of the violation.
+"""
 
 from __future__ import annotations
 

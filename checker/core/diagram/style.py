@@ -16,7 +16,8 @@ RING_RADIUS = 13
 
 @dataclass(frozen=True)
 class Role:
-    """A packet's role in the violation (offender, overtaken, signal or ordinary), with its drawing style."""
+    """A packet's role in the violation, with its drawing style: the *offender* is the message that violates the
+    property, an *overtaken* one should have been delivered before it, and a *signal* is a control message."""
 
     id: str
     colour: str

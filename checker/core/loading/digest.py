@@ -37,7 +37,8 @@ def _format_setting(value: Any) -> str:
 
 
 def model_digest(model: Model) -> str:
-    """Return sixteen hexadecimal digits that change with the model's source, its readings and its parameters.
+    """Return sixteen hexadecimal digits that change with the model's source, its parameters and its readings (the
+    selected interpretations of ambiguous steps of its paper).
 
     The source is the file of the model's class, and every file beside it (or among the built-in models) that it uses.
     """

@@ -37,7 +37,8 @@ except __error__:
 
 @dataclass
 class LabelledStatement:
-    """A labelled statement in the class `owner`. `fired`, `changed` and `waited` are indices into the marks."""
+    """A labelled statement in the class `owner`, with the indices of its marks: `fired` is set when it runs, `changed`
+    when it changes its variable, and `waited` when it is an `if` that returns no step."""
 
     label: str
     line: int
@@ -61,8 +62,8 @@ class ModuleLabels:
     def counts(self, calls: dict[bytes, int], owners: set[str]) -> tuple[LabelCount, ...]:
         """Return the coverage of the labels in the classes `owners` and in the module's functions, in source order.
 
-        `calls` gives the number of calls for each combination of marks. Statements with the same label (the branches of
-        a reading) count as one: a call that ran any of them is one call.
+        `calls` gives the number of calls for each combination of marks. Statements with the same label (alternative
+        interpretations of one step) count as one: a call that ran any of them is one call.
         """
         indices: dict[str, tuple[list[int], list[int], list[int]]] = {}
         for s in sorted(self.statements, key=lambda s: s.line):

@@ -39,6 +39,7 @@ def select_readings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
 
 
 def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
+    """Split text such as "J-3a" into the reading id and the variant letter. Raises UsageError with a hint."""
     readings = {reading_id: reading for reading_id, (_, reading) in model.readings().items()}
     for reading_id, reading in readings.items():
         prefix, letter = text[: len(reading_id)], text[len(reading_id) :]

@@ -25,7 +25,7 @@ from .labels import ModuleLabels, instrument
 
 @dataclass(frozen=True)
 class UserFile:
-    """An executed user file: its source, its instrumented module, and its labels."""
+    """An executed user file: its source, its module, and its labels (statements instrumented to measure coverage)."""
 
     source: bytes
     module: ModuleType

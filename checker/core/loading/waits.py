@@ -15,6 +15,7 @@ Ranks = frozenset[int]
 Environment = frozenset[tuple[str, Ranks]]
 """For each local name, the ranks of the values that it may hold."""
 Continuation = Callable[[Environment], Ranks]
+"""The rest of a function from some statement on: maps the environment there to the ranks that it can return."""
 
 NOTHING, HOLDS, DELIVERS = 0, 1, 2
 Function = ast.FunctionDef | ast.AsyncFunctionDef

@@ -1,7 +1,8 @@
 """The checker's only way to call a model. Every return value is checked against the contract of precede.models.
 
 Calls are also repeated, to detect nondeterminism, mutated arguments, hidden state and dependence on set order. For
-coverage, each call records its *marks*: one flag for each labelled statement of the model that it executed.
+coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the paper.
+A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
 """
 
 from __future__ import annotations
@@ -402,7 +403,7 @@ def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:
 
 
 def _explain_forbidden_self_addressing(loaded: LoadedModel, bounds: Bounds) -> str:
-    """Say which reading forbids self-addressed messages, and what to choose instead."""
+    """Say which reading (interpretation of the paper) forbids self-addressed messages, and what to choose instead."""
     model, option = loaded.model, f"--self {bounds.self_addressed}"
     for reading_id, (field, reading) in model.readings().items():
         others = ((letter, replace(model, **{field.name: letter})) for letter in reading.variants)

@@ -1,6 +1,7 @@
 """Validates the return values of a model against the contract of precede.models, and converts steps to plain tuples.
 
-A *direct* model, one without buffers, relays or signals, has a stricter contract: one packet for each destination.
+A *direct* model, one without buffers, relays or signals (control messages), must send one packet to each destination. A
+*semantic* model orders only events that it declares dependent. A *joint* step changes all processes at once.
 """
 
 from __future__ import annotations
@@ -187,6 +188,7 @@ class ContractChecker:
             raise self._error(f"{method} returns a value that holds {reason}") from None
 
     def _validate_facts(self, result: Any, _: Any) -> frozenset[Fact]:
+        """Validate a set of facts ((sender, number), d), each of which says "d must still get this message"."""
         processes = range(1, self.bounds.processes + 1)
         try:
             facts = frozenset(result)

@@ -87,7 +87,8 @@ class HiddenStateDetector:
         return found
 
     def clear_cached_messages(self) -> None:
-        """Clear each `functools` cache with a tagged message in a new key: it would return that for an equal one."""
+        """Clear each `functools` cache with a new key that holds a message tagged with its sender's restart: the cache
+        would confuse it with an equal message from another restart."""
         for function in self.initial.cached_functions:
             misses = function.cache_info().misses
             new_keys = islice(reversed(cache_table(function)), max(0, misses - self._misses.get(function, 0)))
@@ -97,6 +98,7 @@ class HiddenStateDetector:
             self._misses[function] = misses
 
     def _find_unrepeatable_call(self, call: Call) -> Call | None:
+        """Repeat `call` with the initial variables, and stored calls with the present ones; return one that differs."""
         with self.initial.restored():
             if self._started is None:  # `start` may store constants, such as the number of processes
                 self._start_all()

@@ -1,7 +1,9 @@
 """Claims and invariants of the older baseline algorithms, as properties of their states and packets.
 
 C-B-4 (differential vector clocks) and C-B-5 (Psync) are published claims. The invariants C-BSS (Birman, Schiper and
-Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination.
+Stephenson), C-BJ (Birman and Joseph) and C-PS (Psync) are our own. A *copy* is a message to one destination. V is a
+process's vector clock, and T a vector rebuilt from the differences on a packet. G is Psync's *view* or *context graph*:
+the known messages, each with its direct predecessors. BSS-4 names an ambiguity of the paper (`precede claims ID`).
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Lemma 8 of Kshemkalyani and Singhal: causal order over chains of messages of bounded length."""
+"""Lemma 8 of Kshemkalyani and Singhal: causal order over chains of messages of bounded length.
+
+In a *causal chain*, each message is delivered to the sender of the next one before that one is sent.
+"""
 
 from __future__ import annotations
 
@@ -33,5 +36,5 @@ def respects_chains(process: int, past: Past, length: int) -> bool:
 
 @claim("C-KS-L8", "chains-two", statement="deliveries respect chains of one and of two messages")
 def respects_chains_of_two(process: int, past: Past) -> bool:
-    """Lemma 8."""
+    """Check Lemma 8: no message overtakes one that precedes it through a chain of at most two messages."""
     return respects_chains(process, past, 2)

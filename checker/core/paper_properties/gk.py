@@ -2,8 +2,9 @@
 
 The vector ECV counts the events in the causal past EC; MCV delimits the prefix MC whose messages must be delivered
 first. Both are computed from the causal past by Definition 5 (`gk_events`), not taken from the model. The matrices PREV
-and CONC (SP and SC on a packet) count the messages inside and outside MC. A claim is about the state after an event
-(reading GK-14a); one that ends in "-msg" is about the control information that a send attaches (GK-14b).
+and CONC (SP and SC on a packet) count the messages inside and outside MC. A *copy* is the packet to one destination. An
+id such as GK-14a is a *reading*: variant a of an ambiguity in the paper, which `precede claims ID` explains. A claim is
+about the state after an event (GK-14a); one that ends in "-msg" is about what a send attaches (GK-14b).
 """
 
 from __future__ import annotations
@@ -68,7 +69,7 @@ def definitions_agree(process: int, past: Past) -> bool:
 
 @gk_claim("C-GK-DS", "MCV is a maximum of ECVs of past events; MC holds the sends of its deliveries")
 def MC_is_a_prefix(process: int, past: Past) -> bool:
-    """Section 3.1, between Definitions 4 and 5."""
+    """Check that MC is closed under happens-before (Section 3.1, between Definitions 4 and 5)."""
     events, MCV = known_events(process, past), event_clocks(process, past)[-1].MCV
     highest: Vector = {}
     for known in events.values():
@@ -97,7 +98,7 @@ def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: P
 
 @gk_claim("C-GK-L2", "SENT_PREV + SENT_CONC = SENT_ECV")
 def matrices_count_the_past(process: int, state: GKState, past: Past) -> bool:
-    """Lemma 2."""
+    """Lemma 2: PREV and CONC together count all messages sent in the causal past."""
     known, ECV = known_pasts(process, past), event_clocks(process, past)[-1].ECV
     return matrix_sum(state.PREV, state.CONC) == count_sent_within(known, ECV, len(state.DELIV))
 
@@ -112,7 +113,7 @@ def copy_counts_the_past(packet: Packet, past: Past) -> bool:
 
 @gk_claim("C-GK-L3", "SENT_PREV[j] counts exactly the messages that j sent up to event MCV[j]")
 def PREV_counts_MC(process: int, state: GKState, past: Past) -> bool:
-    """Lemma 3."""
+    """Lemma 3: PREV counts the messages sent inside the prefix MC."""
     MCV = event_clocks(process, past)[-1].MCV
     return as_counts(state.PREV) == count_sent_within(known_pasts(process, past), MCV, len(state.DELIV))
 
@@ -127,7 +128,7 @@ def PREV_of_a_copy_counts_MC(model: Any, process: int, before: GKState, event: A
 
 @gk_claim("C-GK-L4", "SENT_CONC[j] counts exactly the messages that j sent after MCV[j], up to ECV[j]")
 def CONC_counts_the_rest(process: int, state: GKState, past: Past) -> bool:
-    """Lemma 4."""
+    """Lemma 4: CONC counts the messages sent in the causal past but outside the prefix MC."""
     known, (ECV, MCV), n = known_pasts(process, past), event_clocks(process, past)[-1], len(state.DELIV)
     expected = matrix_difference(count_sent_within(known, ECV, n), count_sent_within(known, MCV, n))
     return as_counts(state.CONC) == expected
@@ -154,7 +155,7 @@ def CONC_of_a_copy_counts_its_own(model: Any, process: int, before: GKState, eve
 
 @gk_claim("C-GK-RST", "SENT_PREV + SENT_CONC is the SENT of Raynal, Schiper and Toueg")
 def matrices_sum_to_RST_matrix(process: int, state: GKState, past: Past) -> bool:
-    """Section 2."""
+    """Section 2: the two matrices split the single matrix of Raynal, Schiper and Toueg (RST)."""
     return matrix_sum(state.PREV, state.CONC) == RST_matrix(process, past, len(state.DELIV))
 
 
@@ -183,7 +184,7 @@ def only_MC_is_enforced(model: Any, process: int, before: GKState, event: Any, p
 
 @gk_claim("C-GK-SZ", "a copy carries 2n^2 counters")
 def copy_has_two_matrices(model: Any, packet: Packet) -> bool:
-    """Section 3.4."""
+    """Section 3.4: the control information of a packet is two n-by-n matrices."""
     return bool(model.control_units(packet) == 2 * len(packet.control.SP) ** 2)
 
 

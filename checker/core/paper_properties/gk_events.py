@@ -1,7 +1,8 @@
 """The definitions of Gambhire and Kshemkalyani (HiPC 2000), computed from causal pasts, independently of the model.
 
-An event *depends* on those that the application names; *false causality* is happens-before without dependence. The
-vector ECV counts the events in the causal past EC. MCV delimits the prefix MC whose messages must be delivered first.
+An event *depends* on those that the application names; *false causality* (`->w`) is happens-before without dependence.
+The vector ECV counts the events in the causal past EC. MCV delimits the prefix MC whose messages must be delivered
+first. An id such as GK-10a is a *reading*, one interpretation of an ambiguous passage; see `precede claims ID`.
 """
 
 from __future__ import annotations

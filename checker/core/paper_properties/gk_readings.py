@@ -1,6 +1,9 @@
 """The definitions and lemmas of Gambhire and Kshemkalyani under alternative readings, as properties.
 
-A *reading*, such as GK-6c, is one interpretation of an ambiguous passage. `gk_events` defines ECV, MCV and MC.
+A *reading*, such as GK-6c, is one interpretation of an ambiguous passage; `precede claims ID` explains it. The vector
+ECV counts the events in the causal past; MCV delimits its prefix MC, whose messages must be delivered first. The
+matrices PREV and CONC count the messages sent inside and outside MC. Definition 3 requires MCV to cover all events on
+which an event depends; Definition 5 and step E1 compute it.
 """
 
 from __future__ import annotations
@@ -120,7 +123,7 @@ def smallest_MCV_is_enough(process: int, past: Past) -> bool:
 
 @gk_claim("C-GK-D5-smallest", "at sends, the MCV of Definition 5 is the smallest that meets Definition 3")
 def definition_5_is_the_smallest(process: int, past: Past) -> bool:
-    """Definition 5 (GK-18c)."""
+    """Check whether Definition 5 gives the smallest admissible MCV, as reading GK-18c demands."""
     return last_event_kind(past) != "send" or vector_leq(
         event_clocks(process, past)[-1].MCV, smallest_MCV(process, past)
     )

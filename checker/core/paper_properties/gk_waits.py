@@ -1,7 +1,9 @@
 """Properties that measure the false causality left by the algorithm of Gambhire and Kshemkalyani (GK).
 
-*False causality* orders messages that do not depend on each other. It is counted in pairs of events (GK-20a), in
-needless waits (GK-20b), and against the waits of Raynal, Schiper and Toueg (RST, GK-20c). See `gk_events` for MC.
+*False causality* orders messages that do not depend on each other. The paper leaves its measure open, so there are
+three *readings*: pairs of events (GK-20a), needless waits (GK-20b), and a comparison with the waits of Raynal, Schiper
+and Toueg (RST, GK-20c). EC is the causal past of a send, and MC its prefix whose messages must be delivered first. A
+*copy* is the packet to one destination; its matrix SP counts the messages for which it must wait.
 """
 
 from __future__ import annotations
@@ -45,7 +47,7 @@ def held_back_by_RST(process: int, sent: Sent, past: Past) -> frozenset[MessageI
 
 @gk_claim("C-GK-FC-pairs", "the prefix MC of a send has no more falsely ordered pairs of events than its whole past EC")
 def MC_has_no_more_false_pairs(process: int, past: Past) -> bool:
-    """Section 3.4 (GK-20a)."""
+    """Section 3.4: counted in pairs of events (GK-20a), GK enforces no more false causality than causal order does."""
     if last_event_kind(past) != "send":
         return True
     pairs = measure_false_causality(process, past)

@@ -2,7 +2,8 @@
 
 CI is a set of tuples (k, t, D): message t of sender k must still reach each d in D. Each such pair of a message and d
 is a *fact*. A copy carries CI_m and its delivery constraints DC_m; DLV[k] is the last message delivered from k. S1 to
-S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts.
+S3 and R1 to R9 are the paper's send and receive steps. `redundancy_type` defines the five types of facts. A *reading*
+such as J-11a is one interpretation of an ambiguous passage; `precede claims ID` explains readings and claims.
 """
 
 from __future__ import annotations
@@ -48,13 +49,13 @@ def later_messages_are_constrained(model: Any, process: int, before: Any, event:
 
 @jang_claim("C-J-I3", "CI keeps the latest known tuple of each sender, even when its D is empty")
 def latest_tuples_are_kept(state: Any, past: Past) -> bool:
-    """Section 4.3, S3 and R9."""
+    """Section 4.3: steps S3 and R9 delete an empty tuple only if its sender has a later one."""
     return has_latest_tuples(state.CI, past)
 
 
 @jang_claim("C-J-I3-msg", "CI_m has each sender's latest tuple that was known before this send, even an empty one")
 def latest_tuples_are_carried(packet: Packet, past: Past) -> bool:
-    """Section 4.3, S3."""
+    """Section 4.3, step S3: a packet carries the latest known tuple of each sender."""
     return has_latest_tuples(packet.control.CI, past)
 
 
@@ -68,13 +69,13 @@ def r6_is_for_multicast(model: Any, before: Any, event: Any, past: Past) -> bool
 
 @jang_claim("C-J-I5", "no destination is in two tuples of one sender in CI")
 def destinations_are_in_one_tuple(state: Any) -> bool:
-    """Section 4.3, R8."""
+    """Section 4.3, step R8: a state holds at most one fact for each sender and destination."""
     return has_no_duplicates(state.CI)
 
 
 @jang_claim("C-J-I5-msg", "no destination is in two tuples of one sender in CI_m")
 def destinations_are_in_one_tuple_of_a_copy(packet: Packet) -> bool:
-    """Section 4.3, S2 and R8."""
+    """Section 4.3, steps S2 and R8: a packet carries at most one fact for each sender and destination."""
     return has_no_duplicates(packet.control.CI)
 
 
@@ -112,7 +113,7 @@ def no_already_replaced(model: Any, process: int, state: Any, past: Past) -> boo
 
 @jang_claim("C-J-R3", "CI asserts nothing redundant")
 def nothing_redundant_is_stored(model: Any, process: int, state: Any, past: Past) -> bool:
-    """Abstract and Section 4.3."""
+    """Abstract and Section 4.3: no stored fact is known to be delivered, or replaced by a later message."""
     return not any(redundancy_type(fact, process, past) for fact in model.state_facts(state))
 
 

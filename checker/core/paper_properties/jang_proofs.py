@@ -1,6 +1,8 @@
-"""The individual steps of the proofs of Jang et al., as properties. See `jang` for the notation.
+"""The individual steps of the proofs of Jang et al., as properties.
 
-Theorem 1 (causal order) is split by the length of the causal chain (J-17); Theorem 2 is liveness (J-18).
+Theorem 1 (causal order) is split by the length of the causal chain of messages from m_x to m_y; Theorem 2 is liveness.
+DC, the delivery constraints of a *copy* (a packet), names the messages that it waits for. DLV_i[k] is the number of the
+last message from k that i has delivered. A *reading* such as J-18a is one interpretation of an ambiguous passage.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
-"""Checks which step of the algorithm of Jang et al. removes which type of redundant information (question J-15).
+"""Checks which step of the algorithm of Jang et al. removes which type of redundant information (their Section 4.3).
 
-A *fact* (m, d), "d must still get m", is stated by a tuple of CI, of CI_m or of the message itself. See `jang`.
+A process stores a set CI, and a packet carries a set CI_m, of tuples (k, t, D): message t of sender k must still reach
+each d in D. Each such pair of a message and d is a *fact*. A fact is required (type 1), delivered here (2) or elsewhere
+(3), or replaced by a later message to d from this process (4) or from another (5). S2 and S3 are the paper's send
+steps, R4 to R9 its receive steps. Model fields such as `deletion` select interpretations of ambiguous steps by letter.
 """
 
 from __future__ import annotations
@@ -72,36 +75,36 @@ def removes_only(step: str, types: set[int], *event: Any) -> bool:
 
 @jang_claim("C-J-R2-S2", "S2 removes only what is just replaced (type 4)")
 def S2_removes_type_4(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3."""
+    """Check that a send removes only the facts that a message of this process replaces."""
     return removes_only("S2", {4}, model, process, before, event, past)
 
 
 @jang_claim("C-J-R2-R4", "R4 removes only what is just delivered (type 2)")
 def R4_removes_type_2(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3."""
+    """Check that step R4 removes only facts about deliveries at this process."""
     return removes_only("R4", {2}, model, process, before, event, past)
 
 
 @jang_claim("C-J-R2-R5", "R5 removes only what is already delivered or already replaced (types 3, 5)")
 def R5_removes_types_3_and_5(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3."""
+    """Check that step R5 removes only facts that another process has delivered or replaced."""
     return removes_only("R5", {3, 5}, model, process, before, event, past)
 
 
 @jang_claim("C-J-R2-R6", "R6 removes only what is already delivered or already replaced (types 3, 5)")
 def R6_removes_types_3_and_5(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3."""
+    """Check that step R6 removes only facts that another process has delivered or replaced."""
     return removes_only("R6", {3, 5}, model, process, before, event, past)
 
 
 @jang_claim("C-J-R2-R5-R6", "R5 and R6 remove nothing that is of type 1")
 def R5_and_R6_remove_nothing_required(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3: type 1 is required."""
+    """Check that steps R5 and R6 never remove a required fact (type 1)."""
     types = {2, 3, 4, 5}
     return all(removes_only(step, types, model, process, before, event, past) for step in ("R5", "R6"))
 
 
 @jang_claim("C-J-R2-R8", "R8 removes nothing")
 def R8_removes_nothing(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Section 4.3, on whether R8 is needed (question J-4)."""
+    """Check whether step R8 is superfluous, which the paper leaves open (question J-4)."""
     return removes_only("R8", set(), model, process, before, event, past)

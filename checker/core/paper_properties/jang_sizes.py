@@ -1,7 +1,9 @@
-"""Ways to count the items ("dependents") and bytes on one copy in the algorithm of Jang et al. (question J-20).
+"""Ways to count the items ("dependents") and bytes on one copy (packet) in the algorithm of Jang et al.
 
-A timestamp takes 4 bytes and a process id 2. The *core* size covers the control information, CI_m and DC_m (see
-`jang`); the *full* size adds the message's sender, timestamp and Dests. PRS is Prakash, Raynal and Singhal.
+A copy carries CI_m, a set of tuples (sender, timestamp, destinations D), and DC_m, the pairs (sender, timestamp) for
+which it waits. Their size is its *core* size; a timestamp takes 4 bytes and a process id 2. The paper does not say what
+it counts: J-20a to J-20c are the *readings* (interpretations). PRS is the algorithm of Prakash, Raynal and Singhal, and
+RST that of Raynal, Schiper and Toueg.
 """
 
 from __future__ import annotations

@@ -1,9 +1,11 @@
 """Claims of Kshemkalyani and Singhal (KS, Distributed Computing 11(2), 1998) about states, copies and local steps.
 
-A process stores entries ((sender, clock), Dests) in LOG, and a copy of a message carries them in O_M. Each d in Dests
-is a *fact*, "d must still get this message"; a causally later send to d *covers* it. TS(i) is the newest clock of
-sender i in a set of entries, and nd_i the number of destinations that its entries name. A claim about causal paths is
-checked event by event, by comparing the entries that reach an event with those that leave it.
+A process stores entries ((sender, clock), Dests) in LOG, and a *copy* (the packet to one destination) carries them in
+O_M. Each d in Dests is a *fact*, "d must still get this message"; a causally later send to d *covers* it. The *fixed
+points* of a fact are the delivery at d (FP1) and the first covering sends (FP2). TS(i) is the newest clock of sender i
+in a set of entries, and nd_i the number of destinations that its entries name. SR has one counter for each process. An
+id such as KS-19b is a *reading*, one interpretation of an ambiguous passage (`precede claims ID`). A claim about causal
+paths is checked event by event, by comparing the entries that reach an event with those that leave it.
 """
 
 from __future__ import annotations
@@ -39,7 +41,7 @@ state_claim = claims_about(*KS_STATE_MODELS)
 
 @state_claim("C-KS-L1", "a destination is in at most one entry of each sender in LOG")
 def destinations_are_in_one_entry(state: Any) -> bool:
-    """Lemma 1."""
+    """Lemma 1: the entries of one sender in LOG have disjoint destination sets."""
     return not has_repeated_destination(state.LOG)
 
 
@@ -51,7 +53,7 @@ def destinations_are_in_one_entry_of_a_copy(packet: Packet) -> bool:
 
 @state_claim("C-KS-L2", "TS(i, LOG) is always defined and never decreases")
 def ts_never_decreases(before: Any, after: Any) -> bool:
-    """Lemma 2."""
+    """Lemma 2: every step keeps, for each sender, an entry at least as new as before."""
     earlier, later = newest_clocks(before.LOG), newest_clocks(after.LOG)
     return all(earlier.get(i, -1) >= 0 and later.get(i, -1) >= earlier[i] for i in range(1, len(before.SR) + 1))
 
@@ -107,7 +109,7 @@ def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event
 
 @state_claim("C-KS-L7", "an empty entry is the newest of its sender in LOG")
 def empty_entries_are_the_newest(state: Any) -> bool:
-    """Lemma 7."""
+    """Lemma 7: an entry without destinations is kept only if its sender has no newer one."""
     return all(D or t == newest_clocks(state.LOG)[s] for (s, t), D in state.LOG)
 
 
@@ -188,7 +190,7 @@ def carried_facts_are_optimal(model: Any, packet: Packet, past: Past) -> bool:
 
 @state_claim("C-KS-S1", "0 <= nd_i <= n, and LOG has at most n entries of each sender")
 def entries_are_bounded(state: Any) -> bool:
-    """Section 6.2."""
+    """Check the size bounds of Section 6.2 on the LOG of a state."""
     return is_bounded(state.LOG, len(state.SR))
 
 
@@ -200,7 +202,7 @@ def entries_of_a_copy_are_bounded(before: Any, event: Any) -> bool:
 
 @state_claim("C-KS-S2", "nd_i < n where LOG has an empty entry of i")
 def empty_entry_implies_nd_below_n(state: Any) -> bool:
-    """Section 6.2."""
+    """Section 6.2: a sender with an empty entry has fewer than n destinations in LOG."""
     return nd_below_n_if_empty(state.LOG, len(state.SR))
 
 
@@ -218,13 +220,13 @@ def storage_is_the_least_possible(state: Any, past: Past) -> bool:
 
 @ks_claim("C-KS-S3-msg", "the overhead of a copy, the sum of nd_i, is the least possible")
 def overhead_is_the_least_possible(model: Any, packet: Packet, past: Past) -> bool:
-    """Section 6.2."""
+    """Section 6.2: a copy carries one pair (sender, destination) for each required fact."""
     return bool(model.control_units(packet) == count_channels(required_on_packet(packet, past)))
 
 
 @claim("C-KS-S4", "ks-complement", statement="complement encoding: 0 <= nd_i <= n/2 (KS-4 says what nd_i counts)")
 def encoding_halves_the_bound(model: Any, packet: Packet) -> bool:
-    """Section 6.2."""
+    """Section 6.2: a set of destinations or its complement has at most n/2 members."""
     return all(2 * size <= packet.control.processes for size in model.nd(packet).values())
 
 
@@ -241,7 +243,7 @@ def overhead_is_on_the_multicast_only(model: Any, packet: Packet, past: Past) ->
 
 @claim("C-KS-V2", "ks-lookahead", statement="lookahead: LOG loses redundant facts, and still holds all required ones")
 def lookahead_loses_nothing(model: Any, state: Any, past: Past) -> bool:
-    """Section 4.5."""
+    """Section 4.5: the lookahead variant still stores every required fact."""
     return past.required() <= stored_facts(model, state)
 
 
@@ -251,13 +253,13 @@ def lookahead_loses_nothing(model: Any, state: Any, past: Past) -> bool:
     statement="if entries are not repeated on a channel, LOG still holds exactly the required facts",
 )
 def differential_encoding_is_exact(model: Any, state: Any, past: Past) -> bool:
-    """Section 3.5."""
+    """Section 3.5: the variant that transmits only differences stores exactly the required facts."""
     return past.required() == stored_facts(model, state)
 
 
 @state_claim("C-KS-T4", "a process delivers a message only after all causally earlier messages addressed to it")
 def deliveries_are_ordered(process: int, past: Past) -> bool:
-    """Theorem 4."""
+    """Theorem 4: the deliveries at `process` are in causal order."""
     here = past.delivered_at(process)
     return all(s.past.to(process) <= here for s in past.sent if s.id in here)
 

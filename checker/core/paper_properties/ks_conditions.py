@@ -1,7 +1,9 @@
 """The necessary and the sufficient conditions of Kshemkalyani and Singhal (Section 3.3) for propagating a fact.
 
-A *fact* says "d must still get M". Sufficient condition 1 is printed without a negation: Deliver_d(M) happens at or
-before the event. Claims that end in "-printed" take it literally (reading KS-11a); the others negate it (KS-11b).
+A *fact* says "d must still get M"; a causally later send to d *covers* it. A process stores facts in LOG, and a *copy*
+(the packet to one destination) carries them. Sufficient condition 1 is printed without a negation: d delivers M at or
+before the event. Claims that end in "-printed" take it literally (interpretation KS-11a); the others negate it
+(KS-11b).
 """
 
 from __future__ import annotations
@@ -92,13 +94,13 @@ def needed_facts_enforce_order(packet: Packet, past: Past) -> bool:
 
 @ks_claim("C-KS-SUF-complement", "a fact meets the sufficient conditions, or a necessary one, not both")
 def conditions_are_complements(past: Past) -> bool:
-    """Section 3.3: "up to and only up to"."""
+    """Check that every known fact is either demanded or forbidden (Section 3.3: "up to and only up to")."""
     return demanded_facts(past) == known_facts(past) - forbidden_facts(past)
 
 
 @ks_claim("C-KS-SUF-printed", "LOG has every fact that is known to be delivered and is not covered")
 def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
-    """Section 3.3 as printed."""
+    """Check the sufficient conditions of Section 3.3, as printed, on the log of a process."""
     return demanded_facts_as_printed(past) <= stored_facts(model, state)
 
 
@@ -107,7 +109,7 @@ def delivered_facts_are_stored(model: Any, past: Past, state: Any) -> bool:
     "a copy has every fact that is delivered and not covered, except those about its message's other destinations",
 )
 def delivered_facts_are_carried(model: Any, packet: Packet, past: Past) -> bool:
-    """Section 3.3 as printed."""
+    """Check the sufficient conditions of Section 3.3, as printed, on a copy."""
     return restrict_to_copy(demanded_facts_as_printed(past), packet) <= carried_facts(model, packet)
 
 
@@ -124,5 +126,5 @@ def delivered_facts_enforce_order(packet: Packet, past: Past) -> bool:
     "C-KS-SUF-complement-printed", "a fact meets the sufficient conditions as printed, or a necessary one, not both"
 )
 def printed_conditions_are_complements(past: Past) -> bool:
-    """Section 3.3 as printed."""
+    """Like `conditions_are_complements`, with condition 1 as printed."""
     return demanded_facts_as_printed(past) == known_facts(past) - forbidden_facts(past)

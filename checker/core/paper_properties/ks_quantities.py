@@ -1,6 +1,7 @@
 """Computes the quantities that the claims of Kshemkalyani and Singhal refer to, from sets of log entries.
 
-An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it".
+An *entry* ((s, t), Dests) is about message t of sender s. Each d in Dests is a *fact*: "d must still get it". A process
+stores its entries in LOG; a *copy*, the packet to one destination, carries them in O_M.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""Checks the lemmas of Kshemkalyani and Singhal inside the procedures SND and RCV. See `ks` for the notation.
+"""Checks the lemmas of Kshemkalyani and Singhal between the numbered steps of their procedures SND and RCV.
 
-They are checked for LOG between the numbered steps (reading KS-21b), and for O_M during RCV (KS-21c). The steps follow
-the model's readings. In-place deletion (KS-16b) has several outcomes, and all of them are checked.
+A process stores entries ((sender, clock), destinations) in LOG, and a packet carries them in O_M. The paper does not
+say where its lemmas hold; two *readings* (interpretations) are checked here: for LOG between the steps (KS-21b), and
+for O_M during RCV (KS-21c). Deleting entries while iterating (KS-16b) has several outcomes, and all are checked.
 """
 
 from __future__ import annotations
@@ -40,7 +41,7 @@ def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]
 
 
 def after_RCV3(before: Any, packet: Packet) -> Log:
-    """Return O_M after RCV(3)."""
+    """Return O_M after RCV(3), which adds the message's own entry and removes the receiver from all entries."""
     k, tk, Dests = packet.message
     return {mt: D - {before.j} for mt, D in {**dict(packet.control), (k, tk): Dests}.items()}
 
@@ -71,14 +72,14 @@ def intermediate_O_M(model: Any, before: Any, event: Any) -> Iterator[tuple[Log,
 
 @ks_claim("C-KS-L1-between", "Lemma 1 holds for LOG after every numbered step")
 def destinations_are_in_one_entry_between(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 1 (KS-21b)."""
+    """Lemma 1 (KS-21b): the entries of one sender in LOG have disjoint destination sets."""
     runs = intermediate_logs(model, before, event)
     return not any(has_repeated_destination(LOG.items()) for run in runs for LOG in run)
 
 
 @ks_claim("C-KS-L2-between", "Lemma 2 holds for LOG from one numbered step to the next")
 def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 2 (KS-21b)."""
+    """Lemma 2 (KS-21b): the newest clock of each sender in LOG, the paper's TS, never decreases."""
     return all(
         newest_clocks(later.items()).get(s, -1) >= t
         for run in intermediate_logs(model, before, event)
@@ -89,7 +90,7 @@ def ts_never_decreases_between(model: Any, before: Any, event: Any) -> bool:
 
 @ks_claim("C-KS-L4-between", "Lemma 4 holds for LOG from one numbered step to the next")
 def entries_only_shrink_between(model: Any, process: int, before: Any, event: Any, past: Past) -> bool:
-    """Lemma 4 (KS-21b)."""
+    """Lemma 4 (KS-21b): an entry of LOG never gains a destination, and never returns once deleted."""
     known = known_before_event(process, event, past)
     return all(
         earlier[st] >= D if st in earlier else st not in known
@@ -101,29 +102,29 @@ def entries_only_shrink_between(model: Any, process: int, before: Any, event: An
 
 @ks_claim("C-KS-L7-between", "Lemma 7 holds for LOG after every numbered step")
 def empty_entries_are_the_newest_between(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 7 (KS-21b)."""
+    """Lemma 7 (KS-21b): an entry of LOG without destinations is the newest of its sender."""
     return all(only_newest_is_empty(LOG) for run in intermediate_logs(model, before, event) for LOG in run)
 
 
 @ks_claim("C-KS-L1-RCV3", "Lemma 1 holds for O_M after RCV(3)")
 def destinations_are_in_one_entry_after_RCV3(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 1 (KS-21c)."""
+    """Lemma 1 (KS-21c): the entries of one sender in O_M have disjoint destination sets."""
     return not any(has_repeated_destination(O_M.items()) for O_M, _ in intermediate_O_M(model, before, event))
 
 
 @ks_claim("C-KS-L1-RCV4", "Lemma 1 holds for the rest of O_M after RCV(4)")
 def destinations_are_in_one_entry_after_RCV4(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 1 (KS-21c)."""
+    """Lemma 1 (KS-21c), for the entries of O_M that step RCV(4) has not matched with LOG."""
     return not any(has_repeated_destination(O_M.items()) for _, O_M in intermediate_O_M(model, before, event))
 
 
 @ks_claim("C-KS-L7-RCV3", "Lemma 7 holds for O_M after RCV(3)")
 def empty_entries_are_the_newest_after_RCV3(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 7 (KS-21c)."""
+    """Lemma 7 (KS-21c): an entry of O_M without destinations is the newest of its sender."""
     return all(only_newest_is_empty(O_M) for O_M, _ in intermediate_O_M(model, before, event))
 
 
 @ks_claim("C-KS-L7-RCV4", "Lemma 7 holds for the rest of O_M after RCV(4)")
 def empty_entries_are_the_newest_after_RCV4(model: Any, before: Any, event: Any) -> bool:
-    """Lemma 7 (KS-21c)."""
+    """Lemma 7 (KS-21c), for the entries of O_M that step RCV(4) has not matched with LOG."""
     return all(only_newest_is_empty(O_M) for _, O_M in intermediate_O_M(model, before, event))

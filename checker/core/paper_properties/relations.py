@@ -1,7 +1,8 @@
-"""Claims about wider happens-before relations, which also count arrivals (X-1a) or extra messages (SA-12b).
+"""Claims about wider happens-before relations, which also count arrivals (C-X-1a) or extra messages (C-SA-12b).
 
-*Extra messages* are the control messages of Sanchez and Alvarez; SA-18 asks how long a chain of them can delay a copy.
-The checker's causal pasts record only deliveries, so instrumented models keep the additional history.
+*Extra messages* are the control messages of Sanchez and Alvarez; the claims C-SA-18 ask how long a chain of them can
+delay a *copy* (the packet to one destination). The checker's causal pasts record only deliveries, so instrumented
+models keep the additional history, and set `overtaken` in their state when a delivery violates the wider order.
 """
 
 from __future__ import annotations
@@ -40,23 +41,23 @@ def awaited_chain_length(packet: Packet) -> int:
 
 @extras_claim("C-SA-18-0", "a copy must wait for no extra message")
 def waits_for_no_extra(packet: Packet) -> bool:
-    """A counterexample shows that an extra message alone can delay a copy (SA-18)."""
+    """Check that no extra message delays a copy; a counterexample shows that one can."""
     return awaited_chain_length(packet) == 0
 
 
 @extras_claim("C-SA-18-1", "a copy never waits for an extra message that waits for another")
 def chain_is_at_most_one(packet: Packet) -> bool:
-    """SA-18."""
+    """Check that no chain of more than one extra message delays a copy."""
     return awaited_chain_length(packet) <= 1
 
 
 @extras_claim("C-SA-18-2", "a copy must wait for no chain of three extra messages")
 def chain_is_at_most_two(packet: Packet) -> bool:
-    """SA-18."""
+    """Check that no chain of more than two extra messages delays a copy."""
     return awaited_chain_length(packet) <= 2
 
 
 @extras_claim("C-SA-18-3", "a copy must wait for no chain of four extra messages")
 def chain_is_at_most_three(packet: Packet) -> bool:
-    """SA-18."""
+    """Check that no chain of more than three extra messages delays a copy."""
     return awaited_chain_length(packet) <= 3

@@ -2,7 +2,8 @@
 
 A matrix is a set of constraints: "b must have delivered the first M[a][b] messages of a". It demands of b its column b,
 and the columns carried by the counted messages to b, since b delivers these only when their columns are satisfied.
-DELIV counts the deliveries by sender, and K is the maximum number of non-zero entries that a process allows.
+DELIV counts the deliveries by sender, and K is the maximum number of non-zero entries that a process allows. An id such
+as SA-16a is a *reading*, one interpretation of an ambiguous passage; the model's fields hold the selected letters.
 """
 
 from __future__ import annotations
@@ -109,7 +110,7 @@ def named_messages_are_sent(model: SA, packet: Packet, past: Past) -> bool:
 
 @sa_claim("C-SA-COL", "the own column is always zero")
 def own_column_is_zero(process: int, state: SAState) -> bool:
-    """Section 3."""
+    """Section 3: a process stores no constraints on its own deliveries."""
     return not any(column(state.M, process))
 
 
@@ -140,7 +141,7 @@ def matrices_are_small(model: SA, process: int, state: SAState) -> bool:
 
 @sa_claim("C-SA-SZ-extra", "an extra message carries at most n counts")
 def extras_are_small(model: SA, before: SAState, event: Event, after: SAState) -> bool:
-    """Section 3: only a column."""
+    """Section 3: an extra message carries only one column of the matrix."""
     extras = (t for t in transmitted_by(model, before, event, after) or () if isinstance(t, Signal))
     return all(model.signal_units(extra) <= len(before.M) for extra in extras)
 

@@ -1,4 +1,7 @@
-"""Adapts an external program to the `Model` interface, so that every search can explore it."""
+"""Adapts an external program to the `Model` interface, so that every search can explore it.
+
+A state (`Node`) is the sequence of inputs that a process has been given. A *signal* is a control message.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """Represents the state of an external program's process by the sequence of its inputs and replies.
 
 These states form a tree of nodes. The root follows `init`, and each input leads to a child. `build_step` converts the
-reply at a node into a model `Step`, resolving the ids of the messages that it transmits and delivers.
+reply at a node into a model `Step`, resolving the ids of the messages that it transmits and delivers. The id 2.1 is the
+first message of process 2. A *signal* is a packet without a message of the application.
 """
 
 from __future__ import annotations
@@ -187,6 +188,7 @@ def unknown_message_violation(verb: str, id: MessageId) -> ProtocolViolation:
 
 
 def _count_timer_firings(node: Node) -> int:
+    """Return the value of `fired` for a new node: a send or a first delivery resets it, and a timer input adds one."""
     before, reply = node.parent, node.reply
     assert before is not None
     is_new = (all(id not in earlier.reply.delivered for earlier in before.ancestors()) for id in reply.delivered)

@@ -43,6 +43,7 @@ def record_program(program: Program, states: Iterable[Iterable[object]]) -> Reco
 
 
 def _collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
+    """Yield, step by step, the exchanges that led each process from its previous state to its new one."""
     latest: dict[int, Node] = {}
     for number, made in enumerate(states):
         for node in made:

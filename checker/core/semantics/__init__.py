@@ -1,6 +1,7 @@
 """The reference interpreter: executes one run step by step in plain Python, independently of the search engines.
 
-It is used to record traces, to replay them, and to follow the counterexamples of other tools.
+It is used to record traces, to replay them, and to follow the counterexamples of other tools. A `Transit` is a packet
+in transit. A *joint* step involves all processes; in a *rendezvous*, a send and its receipts are one step.
 """
 
 from __future__ import annotations
@@ -148,7 +149,7 @@ class Run(System):
         return taken
 
     def _apply_effect(self, taken: StepTaken, process: int, effect: Effect) -> StepTaken:
-        """Apply `effect` at `process`, and return `taken` extended by it."""
+        """Apply `effect` at `process`, and return `step` extended by it."""
         self.locals[process] = effect.local
         if effect.delivered:
             old = self.deliveries

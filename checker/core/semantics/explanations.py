@@ -92,7 +92,8 @@ def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -
 
 
 def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Counterexample:
-    """Execute `schedule` on the fresh `run`, and explain how the loop after `stem` steps violates the property."""
+    """Execute `schedule` on the fresh `run`, and explain how the endless loop after `stem` steps violates
+    `property`."""
     loop = LoopMonitor(property)
     for event in schedule[:stem]:
         run.take(event)

@@ -1,6 +1,7 @@
 """The effect of one model step on one process: its new state and causal past, its packets and its deliveries.
 
-These are pure functions on plain values. The module `system` decides which steps are enabled.
+These are pure functions on plain values. The module `system` decides which steps are enabled. Under *semantic* order, a
+step names the earlier local event on which it depends, and only dependent messages are ordered.
 """
 
 from __future__ import annotations
@@ -130,6 +131,7 @@ def is_deliverable(sent: Sent, here: Past, process: int) -> bool:
 def _apply_step(
     local: LocalState, process: int, step: Step, sent: Sent | None, depends_on: int | None, is_send: bool = False
 ) -> Effect:
+    """Apply `step`: match each delivered or transmitted message with its send, and check the deliveries in order."""
     known = [sent] if sent else []
     for group in (local.held, [*local.past.sent, *(sent.past.sent if sent else ())]):
         known += sorted(group, key=lambda s: s.id, reverse=True)
@@ -167,7 +169,7 @@ def _matching_sends(message: Message, known: Sequence[Sent], process: int, verb:
 
 
 def _choose_send(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:
-    """Choose the send that a delivery refers to. Only an untagged message after a restart has several candidates."""
+    """Choose the send that a delivery refers to; there are several only if a restart has reused a message number."""
     arrived = {sent.id for sent in held}
 
     def rank(sent: Sent) -> tuple[int, int]:

@@ -1,4 +1,7 @@
-"""A runtime monitor: evaluates properties after each step of a run, on only the parts that the step changed."""
+"""A runtime monitor: evaluates properties after each step of a run, on only the parts that the step changed.
+
+Minimality: states and packets hold only necessary control information. NoNeedlessDelay: no deliverable message waits.
+"""
 
 from __future__ import annotations
 
@@ -82,6 +85,7 @@ class Monitor:
                 yield item.name
 
     def _step_violations(self, run: Run, before: Locals, taken: StepTaken) -> Iterator[str]:
+        """Yield the user properties that a local step violates; `step.taken` is the packet that it received, if any."""
         if isinstance(taken.event, JointEvent) or len(taken.states) != 1:
             return
         ((p, after),) = taken.states

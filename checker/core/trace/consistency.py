@@ -1,4 +1,8 @@
-"""Checks that the steps of an untrusted trace fit together, for example that a received packet was sent."""
+"""Checks that the steps of an untrusted trace fit together, for example that a received packet was sent.
+
+`step.taken` is the number of the packet that a step receives, duplicates or loses. `packet.met` says that a packet is
+received in the step that sends it (a rendezvous).
+"""
 
 from __future__ import annotations
 

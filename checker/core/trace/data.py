@@ -123,7 +123,7 @@ class TraceStep:
 
     @property
     def label(self) -> str:
-        """A description such as "send 1.1 to 2,3" or "receive 1.1 at 3"."""
+        """A description such as "send 1.2 to 2,3" or "receive 1.2 at 3"; 1.2 is the second message of process 1."""
         return describe(self.event, self.message, self.called)
 
 
@@ -157,6 +157,7 @@ class Trace:
     model: str
     title: str
     readings: dict[str, str]
+    """The selected interpretation of each ambiguous step of the paper: id -> variant letter."""
     bounds: Bounds
     scenario: tuple[str, str] | None
     violation: Violation | None

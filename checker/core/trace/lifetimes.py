@@ -1,4 +1,8 @@
-"""Computes from a trace when each packet is sent, waits and is received, and how long arrived messages are held."""
+"""Computes from a trace when each packet is sent, waits and is received, and how long arrived messages are held.
+
+A packet *waits* while its receiver refuses it; a message is *held* from its receipt to its delivery. `step.taken` is
+the packet that a step receives, duplicates or loses; `packet.met` says that it is received in the step that sends it.
+"""
 
 from __future__ import annotations
 

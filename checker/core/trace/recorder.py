@@ -1,4 +1,7 @@
-"""Records a trace by executing a schedule on the reference interpreter."""
+"""Records a trace by executing a schedule (a sequence of events) on the reference interpreter.
+
+Each event gives a `StepTaken`, whose field `taken` is the packet that it received, duplicated or lost.
+"""
 
 from __future__ import annotations
 

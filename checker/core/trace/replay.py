@@ -110,6 +110,7 @@ def load_trace_model(trace: Trace, model: str | Program | None = None) -> Loaded
 
 
 def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
+    """Execute the steps of `trace` on `run`, and collect the first difference and the violated properties."""
     found, classes = _ReplayState(), trace.stored_classes()
     for process, recorded in enumerate(trace.initial, 1):
         now = encode(run.locals[process].state, classes=classes)

@@ -45,7 +45,7 @@ def format_run(trace: Trace, differences: bool = False, process: int | None = No
 
 
 def heading_lines(trace: Trace) -> list[str]:
-    """Format the heading of a trace: model, readings, bounds, and the violated property."""
+    """Format the heading of a trace: model, readings (interpretations of the paper), bounds, violated property."""
     readings = " ".join(f"{id}{letter}" for id, letter in trace.readings.items())
     lines = [f"{printable(trace.title) or 'model'} ({printable(trace.model)})"]
     if readings:
@@ -100,7 +100,7 @@ def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
 
 
 def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -> str:
-    """Format waiting packets: "2.1 at 3, signal at 1"."""
+    """Format waiting packets: "2.1 at 3, signal at 1" (the first message of process 2, and a control message)."""
     return ", ".join(f"{names.message(message)} at {names.place(at)}" for _, message, at in waiting) or "none"
 
 

@@ -1,7 +1,8 @@
 """The lessons of the course (lessons.toml) and their runs.
 
 Each lesson has the trace of its own schedule. Its "break it yourself" part has the shortest counterexample without each
-step that can be switched off.
+step that can be switched off. A schedule is a sequence of sends and receipts, and a switch is a labelled step that the
+reader can disable.
 """
 
 from __future__ import annotations

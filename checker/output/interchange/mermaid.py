@@ -35,6 +35,8 @@ def escape(text: str) -> str:
 
 
 def _step_lines(trace: Trace, step: TraceStep, packets: dict[int, TracePacket]) -> list[str]:
+    """Return the diagram lines of a step. `step.taken` numbers the packet that it receives or loses, a signal is a
+    control message, and `packet.met` marks a packet that is received in the step that sends it."""
     label, names = escape(trace.label(step)), trace.names
     if step.kind == "receive" and step.taken is not None:
         packet = packets[step.taken]

@@ -55,7 +55,8 @@ def _participants(step: TraceStep) -> list[int]:
 def _clocks_to_merge(
     step: TraceStep, process: int, before: dict[int, Clock], clocks: dict[int, Clock], on_packets: dict[int, Clock]
 ) -> list[Clock]:
-    """Return the clocks that a process merges into its own in this step."""
+    """Return the clocks that a process merges into its own in this step: all clocks in a joint step of several
+    processes, the sender's in a synchronous receipt, and otherwise that of the received packet, `step.taken`."""
     if step.kind == "joint":
         return list(before.values())
     if process != step.process:

@@ -14,7 +14,9 @@ from precede.checker.core.trace.values import Value
 class GlobalState:
     """The global state after `number` steps. `step` is the last of them, or None initially.
 
-    `states` holds the process states, from process 1, with None for a crashed one. `delivered` is cumulative.
+    `states` holds the process states, from process 1, with None for a crashed one. `delivered` is cumulative. `down`
+    has the crashed processes, `waiting` the packets that their receivers refuse for now, and `held` the messages that
+    are received but not yet delivered.
     """
 
     number: int

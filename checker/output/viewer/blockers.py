@@ -2,7 +2,8 @@
 
 This works for any model without its cooperation. The model is offered the packet again, with instrumented integers that
 log comparisons between carried and stored numbers. Experiments then confirm the suspects: the model accepts the packet
-if all reported parts are changed, and refuses it if any one is left unchanged.
+if all reported parts are changed, and refuses it if any one is left unchanged. A packet *waits* while its receiver
+refuses it. Carried numbers are those in the packet, and stored numbers those in the receiver's state.
 """
 
 from __future__ import annotations

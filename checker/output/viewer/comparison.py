@@ -1,4 +1,8 @@
-"""Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ."""
+"""Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ.
+
+A document is the JSON object that the viewer shows for a run. `called` is its display name, and `ahead` the number of
+nearby states to precompute. A reading is one interpretation of an ambiguous step of a paper.
+"""
 
 from __future__ import annotations
 
@@ -185,6 +189,8 @@ def _split_joint_trace(trace: Trace) -> tuple[Side, Side] | None:
 
 
 def _extract_side(trace: Trace, side: str, name: str) -> Side:
+    """Return one algorithm's run from a joint trace, whose states and packets hold a value for each side, "a" and
+    "b"."""
     steps: list[TraceStep] = []
     stop = ""
     for step in trace.steps:

@@ -1,7 +1,9 @@
 """Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
 
 States, packets and step records (see `records`) are stored once in `values` and referenced by index. Steps and packets
-are numbered from 1, as in a trace.
+are numbered from 1, as in a trace. A move is the record of a step. "pending" lists the packets that their receivers
+refuse for now and the buffered messages, "truths" the values of the properties, "others" the enabled steps, and "items"
+the facts ("message m must still reach d") in a state or packet.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The gallery of runs: an index page with featured runs first, then chapters by paper and by kind of failure.
 
 Each run has a card with an SVG thumbnail. The index is plain HTML that works without scripts; app/gallery.js adds a
-search box and grouping by failure. The counterexamples shipped with precede get their captions from the registry.
+search box and grouping by failure. The counterexamples shipped with precede get their captions from the registry. That
+is the list of the papers' claims and readings (interpretations of ambiguous steps), with one row each.
 """
 
 from __future__ import annotations

@@ -115,6 +115,7 @@ class _Graph:
                 heapq.heappush(queue, (distance + length, origin, edge[1]))
 
     def _edges(self, run: Run) -> Iterator[tuple[int, tuple[int, ...]]]:
+        """Yield (cost, edge) for each step enabled in the run's state, adding the target nodes."""
         scripted = [event for p, local in run.locals.items() if (event := self.sends.get((p, local.sent + 1)))]
         sends: Iterable[Event] = run.enabled_sends() if self.all_sends else scripted
         for event in (*(other.event for other in enabled_except_sends(run)), *sends):

@@ -1,7 +1,9 @@
 """Encode steps and waits as the compact JSON records that the viewer (app/run.js) reads.
 
 A record does not depend on earlier steps, so the recorded run and its branches share it. A `Pool` stores each record
-once, and other records refer to it by index.
+once, and other records refer to it by index. A *move* is the record of a step. A *wait* is a packet that its receiver
+refuses for now, and its *blockers* are the values that cause the refusal. *Statements* are the model's labelled lines,
+such as d1.
 """
 
 from __future__ import annotations
@@ -54,7 +56,9 @@ class Pool:
     ) -> int:
         """Store a step as [action, packet received, packets sent, [process, new state] pairs, statements].
 
-        Return its index. Under semantic order, `after` names the messages that a send depends on.
+        Return its index. `taken` is the index of the received packet, and `ran` has those of the executed statements.
+        Under semantic order, `after` names the messages that a send depends on. In the action, "called" is the model's
+        name for the step, and "met" lists the packets that are received in the same step (a rendezvous).
         """
         action = {
             "label": step.label,
@@ -93,7 +97,8 @@ def violation_record(property: str, found: Violation | Counterexample) -> dict[s
 
 
 class Recorder:
-    """Builds the records of a model's steps, with the statements that ran and the reasons for waits."""
+    """Builds the records of a model's steps, with the statements that ran and the reasons for waits. `classes` names
+    the classes whose values are encoded together with their class name."""
 
     def __init__(self, calls: TracedCalls, pool: Pool, classes: frozenset[str] = frozenset()) -> None:
         self.calls, self.pool, self.classes = calls, pool, classes
@@ -103,7 +108,8 @@ class Recorder:
         self._moves: dict[object, int] = {}
 
     def record_move(self, taken: StepTaken, before: Mapping[int, LocalState]) -> int:
-        """Return the index of a step's record. `before` holds the local states before the step."""
+        """Return the index of a step's record. `taken` is the executed step, and `taken.taken` the packet that it
+        received. `before` holds the local states before the step."""
         packet = self._packet_index(taken.taken) if taken.taken else None
         key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
         if key not in self._moves:
@@ -154,6 +160,7 @@ class Recorder:
         return [self.pool.intern([label, None, texts]) for label, texts in lines if texts]
 
     def _executed_statements(self, taken: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
+        """Return the statements that a step executed. For a send, add those of any receipt in the same step."""
         event = taken.event
         if isinstance(event, SendEvent):
             local = before[event.process]

@@ -1,6 +1,8 @@
 """Replay a trace with the current model to collect what the viewer needs and the trace file lacks.
 
-This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps.
+This includes the statements that ran, the reasons for waits, the value of each property, and the enabled steps. A wait
+is a packet that its receiver refuses for now. An item is a fact, "message m must still reach d", with the reason why it
+is required or redundant. Minimality holds if states and packets have exactly the required facts.
 """
 
 from __future__ import annotations

@@ -111,6 +111,8 @@ class TracedCalls(ModelCalls):
         return self._labels_by_marks[marks]
 
     def _decode_marks(self, marks: bytes) -> tuple[ExecutedLabel, ...]:
+        """Convert a call's marks, the byte flags that instrumented statements set when they run, into executed
+        labels."""
         found: dict[str, ExecutedLabel] = {}
         statements = self.loaded.labels.statements if self.loaded.labels is not None else ()
         for s in sorted(statements, key=lambda s: s.line):

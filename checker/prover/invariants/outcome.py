@@ -40,7 +40,12 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 
 @dataclass
 class Outcome:
-    """The result of a proof attempt; see `formats.THEOREM`. `guessed` are the candidates that held in the samples."""
+    """The result of a proof attempt for the problem `question`; `formats.THEOREM` describes its JSON form.
+
+    `guessed` are the candidate conjuncts that held in the samples, and `lost` those that a step was not shown to
+    preserve. `outside` is the error for unsupported code. `calls` and `values` count comparisons with Python, `hard`
+    the conditions at which a seed hit Z3's limit, and `explored` the states and copies rechecked without Z3.
+    """
 
     question: Problem
     seeds: int

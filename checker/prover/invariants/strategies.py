@@ -1,6 +1,7 @@
 """Chooses the proof strategies to try for a model, in order, and defines the main ones.
 
 A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
+Signals are control messages. A template is a candidate meaning of a stored variable; a hint is one from the user.
 """
 
 from __future__ import annotations

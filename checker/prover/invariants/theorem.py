@@ -127,6 +127,7 @@ class _ProofAttempt:
         return check_problem(asked, lambda progress: self.on_text(format_progress(progress)))
 
     def run(self) -> None:
+        """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
         outcome, problem = self.outcome, self.problem
         properties = [*problem.properties, *(h for h in self.hints if h.name not in outcome.names)]
         strategies, lookahead = tee(choose_strategies(problem, self.hints, self._report_progress))

@@ -40,7 +40,9 @@ class RunSize(NamedTuple):
 
 @dataclass
 class LongRuns:
-    """The result of `run_long`. A `violation` is at the end of the last run, whose events are in `schedule`."""
+    """The result of `run_long`. A `violation` is at the end of the last run, whose events are in `schedule`. `sampled`
+    names the properties checked at only some steps, `never_ran` has the uncovered lines by file, and `constants_beyond`
+    the model's integer constants that no run's message count exceeded."""
 
     runs: list[RunSize] = field(default_factory=list)
     constants_beyond: list[int] = field(default_factory=list)

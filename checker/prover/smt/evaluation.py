@@ -1,7 +1,8 @@
 """Evaluates terms in one finite interpretation, by compiling them to Python closures.
 
 To evaluate a quantifier, candidate values for its variables are read from equations and from the interpretation's
-tables, as in a database join, instead of trying all combinations.
+tables, as in a database join, instead of trying all combinations. An interpretation has a table of values for each
+function. In the closures, w is one, and v is a variable assignment.
 """
 
 from __future__ import annotations

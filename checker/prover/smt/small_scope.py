@@ -1,6 +1,8 @@
 """Checks formulas for a few processes and small integers, by grounding them to propositional logic.
 
 A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
+A scope is a number of processes and a range of integers. Each term becomes a circuit of AND gates, with one literal for
+each possible value. A selector is an assumption literal that switches one formula on, for unsat cores.
 """
 
 from __future__ import annotations
@@ -113,6 +115,7 @@ class SmallScope:
         return -self._and_gate(-literal for literal in literals)
 
     def _encode_unknown(self, name: Symbol | Term, at: tuple[int, ...]) -> Cases:
+        """Encode a free variable, or a function at these arguments, one-hot: exactly one value's literal is true."""
         if (name, at) not in self._unknowns:
             found = {x: self._new_variable() for x in ((True,) if name.sort == BOOL else self.domains[name.sort])}
             if isinstance(name, Symbol):
@@ -167,6 +170,7 @@ class SmallScope:
         return options[0][1] if len(options) == 1 else self._merge_cases(term.sort, options)
 
     def _encode_at(self, term: Term, at: tuple[int, ...]) -> Cases:
+        """Encode the term's outermost operator at the concrete arguments `at`, expanding quantifiers over the scope."""
         if term.data == smt.PROCESS_OF:
             ranks = {p: self._encode_unknown(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
             return self._last_true(PROCESS, ranks)

@@ -1,4 +1,5 @@
-"""Evaluates terms with NumPy, in many finite interpretations and for many variable assignments at once."""
+"""Evaluates SMT terms with NumPy, in many finite interpretations and for many variable assignments at once. An
+interpretation gives each uninterpreted function a table of values, as in one sampled state of a model."""
 
 from __future__ import annotations
 
@@ -107,6 +108,7 @@ class InterpretationBatch:
         return values[at] * (keys[at] == wanted)
 
     def _exists(self, binder: smt.Binder, interpretation: Any, args: list[Any]) -> Any:
+        """Evaluate an existential quantifier in each row, searching once for each distinct tuple of arguments."""
         _, first, back = np.unique(_fingerprints([interpretation, *args]), return_index=True, return_inverse=True)
         distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
         row = smt.fresh(INT)

@@ -1,6 +1,8 @@
 """Translates a direct model into formulas: the initial state, the effect of a send, and when a copy is delivered.
 
-A direct model has no buffers, relays or signals. A copy is a message to one destination, with its control information.
+A direct model has no buffers, relays or control messages. A copy is a message to one destination, with its control
+information. A shape is the inferred type of a stored value, a cell defines one SMT function of it, and a `Branch` is a
+comprehension `item for bound if test`. Under semantic order each event names the earlier event that it depends on.
 """
 
 from __future__ import annotations
@@ -185,6 +187,7 @@ def _execute_method(interpreter: Interpreter, model: Model, action: Action, stat
 
 
 def _extract_single_step(interpreter: Interpreter, result: Value, semantic: bool) -> tuple[Term, SymTuple]:
+    """Merge the alternatives that a method returns into one guard and one Step. They must exclude each other."""
     has_result, result = sym.split_optional(result)
     steps: list[Branch] = []
     if result is not None:

@@ -3,7 +3,9 @@
 Between two iterations, the process's state is the one that the method would return if the loop ended there. So each
 loop-carried variable must be stored in a field of that state, its *home*, or collect the step's results. An iteration
 then reads and changes only the state, like a step of `internal`, and the proof lets it happen at any time. Other
-numbers that it reads, such as the sender of the packet, count as arbitrary. Each distinct loop becomes a handler.
+numbers that it reads, such as the sender of the packet, count as arbitrary. Each distinct loop becomes a handler. A
+`Handler` is a translated method, and a `Move` is one step of it. A *part* is a leaf field of a variable, and a *shape*
+is its inferred type. A *probe* is an arbitrary value put into a part, to see where the method stores it.
 """
 
 from __future__ import annotations
@@ -220,6 +222,7 @@ class _LoopTranslator:
         return with_parts(self.state, new)
 
     def _insert_probes(self, call: MethodPath, node: Loop) -> None:
+        """In place of the loop, give each changed part a probe, and note the lists that collect results."""
         carried = call.initial_parts
         self.constants = {
             at: x for name, value in call.scope.variables.items() for at, x in split_parts(value, (name,))
@@ -237,6 +240,7 @@ class _LoopTranslator:
         call.set_parts(self.probes)
 
     def _find_homes(self, state: Value) -> None:
+        """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered."""
         constants, self.constants = self.constants, {}
         for home, field in loop_variables.split_like(state, self.state, ()):
             own = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
@@ -248,6 +252,7 @@ class _LoopTranslator:
                 self.constants |= {at: self.fields[home] for at, x in constants.items() if x == field}
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
+        """Execute each path through the body from an arbitrary state; leave the variables as after the loop."""
         scope, first = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
         persistent = {str(at[0]) for at in (*self.homes, *self.lists)}

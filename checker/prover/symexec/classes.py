@@ -1,4 +1,5 @@
-"""The whitelist of classes and class members whose behaviour the symbolic executor knows."""
+"""The whitelist of classes and class members whose behaviour the symbolic executor knows: plain Enums, and *records*
+(named tuples and frozen dataclasses that only hold their fields)."""
 
 from __future__ import annotations
 

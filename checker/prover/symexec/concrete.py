@@ -1,4 +1,9 @@
-"""Converts between a model's concrete Python values and tables of the functions that represent their shape."""
+"""Converts between a model's concrete Python values and tables of the SMT functions that encode them.
+
+A shape (see `shapes`) is the inferred type of a stored value: `Scalar`, `Fields` (a tuple or record), `Vector` (one
+item per process) or `Entries` (a set, dict or queue, whose entries are identified by their numbers, the *key*). A path
+such as `state.clock` names the function of one part. `Words` lists the possible values of a varying string.
+"""
 
 from __future__ import annotations
 

@@ -2,7 +2,8 @@
 
 The receiver stores a value for each sender, and updates it from each copy. If copies arrive in FIFO order, that value
 depends only on what the sender has transmitted, so the sender can compute it too. `DecodingModel` adds that computation
-to the model: each copy also carries the full value, so an invariant can describe single copies.
+to the model: each copy also carries the full value, so an invariant can describe single copies. A copy is a message to
+one destination. A shape is the inferred type of a value, and a cell is one SMT function of it.
 """
 
 from __future__ import annotations
@@ -205,6 +206,7 @@ def _is_under(symbol: smt.Symbol, path: str) -> bool:
 
 
 def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
+    """Yield a Decoder for each expression of `receive` that is provably stored as the sender's item of a field."""
     computed: dict[ast.expr, sym.SymCollection] = {}
 
     class Recording(MethodInterpreter):

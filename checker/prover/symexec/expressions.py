@@ -1,4 +1,6 @@
-"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls."""
+"""Symbolic execution of Python expressions: names, attributes, operators, comprehensions and calls. A number or a
+Boolean is an SMT `Term`, a `SymTuple` has a known length, and a `SymCollection` an unknown one. `self.assuming` extends
+the path condition. An obligation is a side condition that the proof must establish."""
 
 from __future__ import annotations
 import __future__
@@ -196,6 +198,7 @@ class Expressions(Library):
             return sym.merge(test, first, no())
 
     def _short_circuit(self, op: ast.boolop, parts: Sequence[ast.expr]) -> Value:
+        """Evaluate `and` or `or`. If the operands have different types, only the truth of the result is known."""
         first = self.evaluate(parts[0])
         if len(parts) == 1:
             return first
@@ -214,6 +217,7 @@ class Expressions(Library):
             return sym.TruthOnly(smt.ite(goes_on, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
 
     def _comprehension(self, loops: Sequence[ast.comprehension], element: Callable[[], Value]) -> Value:
+        """Evaluate a comprehension in its own scope, as nested maps over its loops that are then flattened."""
         def passing(level: int, tests: Sequence[ast.expr]) -> Value:
             if tests:
                 holds = self.evaluate_test(tests[0])

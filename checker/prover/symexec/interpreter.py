@@ -9,6 +9,7 @@ These kinds of loops are supported:
 - Iterations only switch a Boolean in one direction, as in `if late: ready = False`.
 - Iterations add to a number, as in `if late: count += 1`.
 - Iterations add items to the sets in a dict, as in `by_sender.setdefault(k, set()).add(t)`.
+A *cell* is one SMT function of a variable's value (see `shapes`); a `Branch` is a comprehension over loop variables.
 """
 
 from __future__ import annotations
@@ -98,7 +99,9 @@ class Interpreter(Statements):
         return smt.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
 
     def _summarise_loop(self, node: ast.For, items: SymCollection) -> Flow:
-        """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables."""
+        """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
+        are only added to; the other changed variables are loop-carried, and start with arbitrary values of their
+        shapes."""
         scope, prefix, noted = self.scope, f"loop{next(_serial)} ", len(self.obligations)
         before, owned, changed = dict(scope.variables), dict(scope.owned), modified_names(node)
         if not items.branches:
@@ -277,6 +280,7 @@ class LoopSummary:
         return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
 
     def _summarise_keyed_write(self, cell: Cell, group: list[Cell]) -> Term | None:
+        """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None."""
         axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
         value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
         if self.stops is not smt.FALSE or not self._reads_own(value, tuple(key)):
@@ -305,6 +309,7 @@ class LoopSummary:
         return is_valid(smt.implies(both, smt.and_(*same)))
 
     def _summarise_flag(self, cell: Cell) -> Term | None:
+        """Return the final value of a Boolean that iterations switch in one direction only; else None."""
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         old = symbol(*symbol.axes)
         reads_others = set(smt.find_applications(cell.value, self.changing)) - {old}
@@ -329,6 +334,7 @@ class LoopSummary:
         return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, more, smt.ZERO)))
 
     def _summarise_grouping(self, cell: Cell, own: list[Cell]) -> Term | None:
+        """Return the final membership predicate of a set or dict that iterations only add to; else None."""
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
             return None

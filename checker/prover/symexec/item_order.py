@@ -1,7 +1,8 @@
 """Tracks the order of the items of a symbolic collection: when collections are flattened, and at the head of a queue.
 
-A collection is a list of branches. Each is like a comprehension: an item for all values of some bound variables.
-For `queue[0]` and `queue[1:]`, fresh variables name the head, and a formula constrains them.
+A collection is a union of branches, each a comprehension `item for bound if test`. Its order is known if it is
+`ordered` (a queue: `ahead` compares two entries), `ascending` (sorted by value), `by_variables` (sorted by the bound
+variables) or a `vector` (one item per process). For `queue[0]` and `queue[1:]`, fresh variables name the head.
 """
 
 from __future__ import annotations

@@ -1,4 +1,16 @@
-"""Symbolic execution of built-in functions, and of the methods of tuples, lists, sets and dicts."""
+"""Symbolic execution of built-in functions, and of the methods of tuples, lists, sets and dicts.
+
+A number or a Boolean is an SMT `Term`. A `SymTuple` has a known length; a *record* is a named tuple or a dataclass. A
+`SymCollection` has an unknown size. It is a union of *branches*, each a comprehension `item for bound if test`. Its
+`kind` is its Python class, and four flags say what is known about the order of its items:
+
+- `vector`: it has one item for each process, in the order of the processes.
+- `ordered`: it is a queue. The branches follow each other, and `ahead` orders the items within one.
+- `ascending`: the items are sorted by their values.
+- `by_variables`: it has one branch, whose items are sorted by its bound variables, like a `range`.
+
+`self.require` records a proof obligation, such as "the sequence has an item", where Python could raise an error.
+"""
 
 from __future__ import annotations
 
@@ -65,6 +77,7 @@ class Aggregates(Operators):
         return reduce(partial(smt.arithmetic, "+"), sums, sym.to_int(start))
 
     def _len(self, value: Value, /) -> Value:
+        """Evaluate `len`. The collection behind each size is remembered, so that `compare` can avoid the sum."""
         value = self.unwrap(value)
         if not isinstance(value, SymCollection):
             return smt.constant(len(list(sym.branches(value))))
@@ -119,6 +132,7 @@ class Aggregates(Operators):
         return SymCollection(list, found, ascending=ascending, by_variables=in_order)
 
     def _min_or_max(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
+        """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
         if not args or (len(args) > 1 and default is not MISSING):
             raise Unsupported(f"{op} gets no argument, or several and a default", "pass one collection")
         for one, size in (args, args[::-1]) if op == "min" and len(args) == 2 and key is None else ():
@@ -148,6 +162,7 @@ class Aggregates(Operators):
         return sym.merge(self.compare(ast.Lt if op == "max" else ast.Gt, x, y), b, a)
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically."""
         keyed = self.map_items(items, lambda x: sym.tuple_of(_require_comparable(self._key_of(x, key)), x))
         self.require(sortable_condition(self.map_items(keyed, lambda both: both.items[0])), COMPARABLE)
         if len({_nesting(b.item.items[0]) for b in sym.branches(keyed)}) > 1:
@@ -169,7 +184,7 @@ class Aggregates(Operators):
             return super().head(SymCollection(tuple, tuple(b._replace(ahead=None) for b in found), ordered=True))
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        """Return the first item of a sequence."""
+        """Return the first item of a sequence. With `alone`, require that it is the only one."""
         return self._end_item("min", items) if _is_sorted(items) and not alone else super().head(items, alone)
 
     def item(self, value: Value, index: Value) -> Value:
@@ -197,6 +212,7 @@ def _is_integer(value: Value) -> bool:
 
 
 def _nesting(value: Value) -> object:
+    """Return the tuple structure of a value, without its contents."""
     return tuple(map(_nesting, value.items)) if sym.is_sequence(value) else None
 
 
@@ -208,6 +224,7 @@ def _require_comparable(value: Value) -> Value:
 
 
 def _best_number(op: str, found: list[Branch]) -> Term:
+    """Return the least (min) or greatest (max) integer of the branches. A minimum is a negated maximum."""
     def signed(x: Term) -> Term:
         return x if op == "max" else smt.arithmetic("-", smt.ZERO, x)
 
@@ -371,6 +388,7 @@ class Library(Aggregates):
             return default if has is smt.FALSE else sym.merge(has, self.head(items), default)
 
     def _range(self, first: Value, second: Value = MISSING, step: Value = smt.ONE, /) -> SymCollection:
+        """Evaluate `range`. A range of n numbers, for n processes, is a vector; a descending one loses its order."""
         start, stop = map(sym.to_int, (smt.ZERO, first) if second is MISSING else (first, second))
         if step is smt.constant(-1):
             return SymCollection(range, self._range(smt.plus(stop, 1), smt.plus(start, 1)).branches)
@@ -408,6 +426,7 @@ class Library(Aggregates):
         raise Unsupported(what, "zip and enumerate tuples with one item for each process")
 
     def _transpose(self, rows: SymCollection) -> Value:
+        """Evaluate `zip(*rows)` for a matrix: a vector of vectors."""
         if not rows.vector or not sym.is_vector(rows.branches[0].item):
             raise Unsupported("zip(*rows) is applied to something other than a matrix over the processes")
         return self.make_iterator(sym.vector(tuple, lambda q: sym.vector(tuple, lambda p: rows.at(p).at(q))))
@@ -436,6 +455,7 @@ class Library(Aggregates):
         return self.make_iterator(SymCollection(tuple, sym.unordered_branches(items)))
 
     def _combinations(self, iterable: Value, size: Value, /) -> Value:
+        """Evaluate `combinations` of all processes: one tuple for each set of processes of this size."""
         items, whole = self.iterate(iterable), smt.fresh(smt.GROUP)
         if not sym.is_vector(items) or items.branches[0].item is not smt.RANK(*items.branches[0].bound):
             raise Unsupported("combinations are made of something other than all processes", "write nested loops")
@@ -504,6 +524,7 @@ class Library(Aggregates):
         raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
 
     def _set_operation(self, op: type[ast.operator], value: SymCollection, other: Value) -> Value:
+        """Evaluate a union, intersection or difference with one operand, or with `*sets` of unknown number."""
         if not isinstance(other, StarArgument):
             return self.binary(op, value, self.to_set(other))
         sets = self.map_items(other.items, self.to_set)

@@ -4,7 +4,8 @@ A part is a leaf field of nested records or tuples. A `prototype` is a value who
 
 To the code after a loop over a buffer, a list of results is opaque: its length is unknown, and each item is an
 uninterpreted function of its position. The formulas retain every comparison of two items. Code is accepted if it maps
-or filters the items one by one and keeps their order.
+or filters the items one by one and keeps their order. A `Branch` is a comprehension `item for bound if test`; a shape
+is the inferred type of a stored value.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Symbolic execution of Python's operators: arithmetic, comparison, indexing, slicing and iteration.
 
-Where an operation may raise an error, it records an obligation: a side condition that the proof must establish.
+Where an operation may raise an error, it records an obligation: a side condition that the proof must establish. A
+`SymTuple` has a known length. A `SymCollection` is a union of *branches*, each a comprehension `item for bound if
+test`. A *vector* has one item per process, and `RANK(p)` is the number of process p, from 1.
 """
 
 from __future__ import annotations
@@ -273,6 +275,7 @@ class Operators:
         return replace(result, kind=kind)
 
     def _splice(self, head: Value, tail: Value) -> SymCollection:
+        """Concatenate two slices. `V[:k] + (item,) + V[k + 1:]` stays a vector, with one item replaced."""
         if isinstance(head, Slice) and isinstance(tail, Slice) and not head.then:
             return SymCollection(tuple, head.items().branches + tail.items().branches)
         fits = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None

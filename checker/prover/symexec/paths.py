@@ -2,7 +2,8 @@
 
 It executes a method with a buffer loop, and each iteration of that loop. Where an iteration takes one of several
 entries (`ready[0]`, `min(ready)`, an inner `for`), it takes an arbitrary one, unless they are in a queue. So the
-formulas over-approximate Python, and a proof covers every order.
+formulas over-approximate Python, and a proof covers every order. An entry is an item of a set or queue in the state. A
+`Branch` is a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -115,6 +116,7 @@ class Iteration(PathInterpreter):
         self.continues = all(one.kind is ast.Continue for one in exits)
 
     def _choose_any(self, items: Value) -> Value:
+        """Return an arbitrary item: fork over the branches, and add the chosen branch's test to the guard."""
         self.require(has := sym.to_bool(items), "there is a first item")
         *others, last = sym.branches(items)
         branch = next((b for b in others if self.next_decision()), last)

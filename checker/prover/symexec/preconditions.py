@@ -1,6 +1,7 @@
 """Checks that reject code in which a built-in operation would raise an error or confuse two types.
 
 They include the conditions under which a function with `functools.cache` or `lru_cache` returns what its code computes.
+The values are symbolic: an SMT `Term`, a `SymTuple` (known length), a `SymCollection` or a `Maybe` (optional).
 """
 
 from __future__ import annotations
@@ -45,7 +46,7 @@ def is_string(value: Value) -> bool:
 
 
 def require_data(value: Value, use: str) -> None:
-    """Raise Unsupported if the value contains an object whose operators are unknown. `use` is a participle."""
+    """Raise Unsupported if the value has a part whose operators are unknown. `use` is a word like "hashed"."""
     for part in components(value):
         if not (part is None or isinstance(part, Term | SymTuple | SymCollection | sym.Maybe | str | SymString)):
             raise Unsupported(f"{sym.describe(part)} is {use}", "use numbers, strings, tuples and sets")

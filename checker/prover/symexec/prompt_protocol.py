@@ -1,6 +1,7 @@
 """Translates a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
 
-The proof shows that the protocol is prompt. So no process receives its own copy, and code for that case is skipped.
+The proof shows that the protocol is prompt. So no process receives its own copy, and code for that case is skipped. A
+copy is a message to one destination. ME takes the step; the copy is message NUMBER of SENDER, transmitted by FROM.
 """
 
 from __future__ import annotations

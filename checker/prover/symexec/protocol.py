@@ -1,7 +1,9 @@
 """Translates a model with buffers, relays or signals into formulas.
 
 Any step of such a model may transmit copies (a message to one destination) and signals (control messages), and deliver
-a message. Each method becomes a `Handler`, and each step that it can return becomes a `Move`.
+a message. Each method becomes a `Handler`, and each step that it can return becomes a `Move`. A shape is the inferred
+type of a stored value, and a cell defines one SMT function of it. A `Branch` is a comprehension `item for bound if
+test`. ME takes the step; the copy that it receives is message NUMBER of SENDER.
 """
 
 from __future__ import annotations
@@ -293,6 +295,7 @@ def _with_original_messages(value: Value) -> Value:
 
 
 def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
+    """Convert one branch of a step's packets to a Transmission, and require that its packets are well formed."""
     with run.assuming(branch.test):
         sender, to, *copy = map(run.unwrap, branch.item.items[:-1])
         control, to = branch.item.items[-1], run.process(sym.to_int(to), "the receiver of a packet is a process")

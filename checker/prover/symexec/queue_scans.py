@@ -1,7 +1,8 @@
 """Symbolic execution of a `for` loop that scans a queue once, where an iteration depends on the earlier entries.
 
 An iteration may append to a list, remove entries from another, set a flag, add to a set, and `break`. The value of a
-flag or a set at the start of an iteration is then a formula about the entries ahead of the current one.
+flag or a set at the start of an iteration is then a formula about the entries ahead of the current one. A queue is a
+union of branches, each a comprehension `item for bound if test`. A part is a leaf field of a variable.
 """
 
 from __future__ import annotations

@@ -3,7 +3,9 @@
 Such a function returns some of its arguments, changed, and a tuple of signals. The calling method must store these
 results unchanged, or else have taken the arguments unchanged from its state. Its step then equals the step without the
 call, followed or preceded by some iterations, each of which is the function's work before its inner call. So a proof
-about any number of iterations covers the method, provided that the recursion terminates.
+about any number of iterations covers the method, provided that the recursion terminates. A signal is a control message.
+A `Handler` is a translated method, and a `Move` one step of it. A shape is the inferred type of a value, a cell is one
+SMT function of it, and a `Branch` is a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -105,7 +107,7 @@ def result_symbols(*values: Value) -> set[Symbol]:
 
 
 class CallSite:
-    """An alternative (`bound`, `guard`) whose packets include the signals of one call; it calls if `called`."""
+    """A step (`bound`, `guard`) whose packets include the signals of one recursive call, made if `called` holds."""
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
         found = list(sym.branches(packets))
@@ -333,6 +335,7 @@ class RecursionInterpreter(MethodInterpreter):
     def _build_iteration_handler(
         self, site: CallSite, move: Move, shape: shapes.Shape
     ) -> tuple[Handler, MethodInterpreter]:
+        """Build the handler with one move per iteration, with the function's arguments replaced by state fields."""
         recursion, inner = site.recursion, self._inner[site.recursion]
         after = {x.symbol: x.value for x in shapes.to_cells(shape, move.state, STATE, lambda *_: None)}
         name, fields = RECURSION_AFTER, find_result_fields(site, move, after)

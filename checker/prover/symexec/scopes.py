@@ -36,6 +36,7 @@ class Scope:
     outer: Scope | None = None
     owned: dict[str, int] = field(default_factory=dict)
     captured: frozenset[str] = frozenset()
+    """The names that local functions and lambdas mention. Their collections must not be mutated."""
     iterators_before: int = 0
     fresh_result_depth: int = 99
     """The number of nesting levels at which every result so far is certainly a new collection."""

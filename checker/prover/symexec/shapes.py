@@ -2,7 +2,9 @@
 
 A matrix is one function of two processes. A set of pairs (k, t) is a membership predicate. If entries contain vectors
 or sets, as in ((k, t), Dests), their numbers are the key and the rest is a function of that key. A queue is the set of
-its entries, which must all differ, and a predicate that says which of two entries is ahead.
+its entries, which must all differ, and a predicate that says which of two entries is ahead. A *path* such as
+`state.clock` names the function of one part. A *group* is a set of processes as a single term. A symbolic collection is
+a union of branches, each a comprehension `item for bound if test`.
 """
 
 from __future__ import annotations
@@ -381,6 +383,7 @@ def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> lis
 
 
 def _order_cell(shape: Entries, value: Value, ahead: Symbol) -> Cell:
+    """Define a queue's `ahead` predicate: an earlier branch comes first, and each branch keeps its own order."""
     half = len(ahead.takes) // 2
     firsts, seconds = (_restrict_to_key(shape, value, key) for key in (ahead.axes[:half], ahead.axes[half:]))
     cases = [

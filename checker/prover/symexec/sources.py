@@ -157,6 +157,7 @@ class _Rewriter(ast.NodeTransformer):
 
 
 def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
+    """Yield the statements that replace one of the forms that `desugar` lists; nothing for any other node."""
     name = f"a variable for line {getattr(node, 'lineno', 0)}"
     match node:
         case ast.Match():

@@ -1,4 +1,8 @@
-"""Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged."""
+"""Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged.
+
+Mutation is modelled as assignment, which is sound only without aliases. So an expression has a *fresh depth*, the
+number of nesting levels at which it creates new collections, and `scope.owned` has that number for each variable.
+"""
 
 from __future__ import annotations
 

@@ -1,8 +1,9 @@
 """Symbolic Python values for an unknown number of processes, and the basic operations on them.
 
-A number or a Boolean is a Term. A tuple, list or record of known length is a SymTuple. Any other collection is a
-SymCollection, a union of comprehensions. None, strings, functions, classes and the model stand for themselves.
-A string that varies, such as a mode that is "idle" or "busy", is a SymString: one of a few constants, its *words*.
+A number or a Boolean is an SMT `Term`. A tuple, list or record (named tuple, dataclass) of known length is a SymTuple.
+Any other collection is a SymCollection: a union of *branches*, each a comprehension `item for bound if test`. None,
+strings, functions, classes and the model stand for themselves. A string that varies, such as a mode that is "idle" or
+"busy", is a SymString; its possible values are its *words*. A *group* is a set of processes as a single term.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ class Unsupported(SpecificationError):
 
 
 class EnumWord(str):
-    """A member of an Enum, represented as a word. It equals that member, and no string."""
+    """An Enum member disguised as a string, so that a SymString can take it as a value. It equals only that member."""
 
     member: Enum
 
@@ -80,7 +81,7 @@ class Words(tuple[str, ...]):
 
 
 def possible_words(*strings: str | SymString | Words) -> tuple[str, ...]:
-    """Return the words that any of the strings may be."""
+    """Return the constant strings that any of these symbolic strings may equal, sorted."""
     each = ((x,) if isinstance(x, str) else x.words if isinstance(x, SymString) else x for x in strings)
     return tuple(sorted({word for words in each for word in words}))
 
@@ -135,22 +136,23 @@ class Branch(NamedTuple):
 
 @dataclass(frozen=True)
 class SymCollection:
-    """A collection of unknown size: the items of all branches, unordered. A dict's are pairs with distinct keys.
+    """A collection of unknown size: the items of all branches. `kind` is its class; a dict's items are (key, value).
 
-    A `vector` has one item for each process, in the order of the processes. A set may yield an item twice, unless it is
-    `distinct`. The kind `object` is for collections that can only be searched and iterated, such as a dict's values. In
-    an `ordered` sequence the branches follow each other, and each has at most one item or an `ahead` predicate.
+    The kind `object` is for collections that can only be searched and iterated, such as a dict's values. The branches
+    of a set may yield an item twice, unless it is `distinct`. The order is unknown unless a flag below gives it.
     """
 
     kind: Any
     branches: tuple[Branch, ...]
     vector: bool = False
+    """Whether it has one item for each process, in the order of the processes."""
     distinct: bool = False
     ordered: bool = False
+    """Whether it is a queue: the branches follow each other, and each has at most one item or an `ahead` predicate."""
     ascending: bool = False
-    """Whether it is a result of `sorted`, so that its items alone determine it."""
+    """Whether its items are sorted by value, as by `sorted`, so that they alone determine their order."""
     by_variables: bool = False
-    """Whether it has one branch, whose items come in the ascending order of its variables."""
+    """Whether it has one branch, whose items are sorted by its bound variables, whatever their own values."""
 
     def at(self, process: Term) -> Value:
         """Return the item of a vector that belongs to a process."""

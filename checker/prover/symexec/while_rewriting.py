@@ -1,4 +1,5 @@
-"""Rewrites `while` loops over a buffer to one normal form: test inside, exit by `break`, and return after the loop."""
+"""Rewrites `while` loops over a buffer (a process's undelivered packets) to the normal form that `buffer_loops` needs:
+the test is inside the loop, the exit is a `break`, and the `return` follows the loop."""
 
 from __future__ import annotations
 

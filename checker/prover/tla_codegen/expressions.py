@@ -1,6 +1,9 @@
 """Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
 
-A process is represented by its number, and a value has the same structure as in Python.
+A process is represented by its number, and a value has the same structure as in Python. A shape is the inferred type of
+a stored value, and a path such as `state.clock` names the SMT function of one part. `Entries` is the shape of a set,
+dict or queue, whose entries are identified by their numbers (the key). A `Branch` is a comprehension `item for bound if
+test`; in a queue, its predicate `ahead` says which of two keys comes first.
 """
 
 from __future__ import annotations
@@ -228,6 +231,7 @@ class DefinitionWriter:
         return lay_out(f"[{names[p]} \\in Procs |->", body, tail="]")
 
     def _format_sequence(self, branch: Branch, names: Names) -> str:
+        """Format a branch as a sequence. Items of a stored queue keep their order, by filtering and mapping it."""
         if not branch.bound:
             one = enclose("<<", self._format_value(branch.item, names), ">>")
             if branch.test is smt.TRUE:
@@ -291,6 +295,7 @@ class DefinitionWriter:
         return enclose("(", text, ")") if loose or not (atom or of_junction) else text
 
     def _extract_helper(self, term: Term, names: Names) -> str:
+        """Move a long subterm into a LET operator, with its bound variables as parameters; return the call."""
         bound = (x for x in term.free if x not in self.free_names)
         params = {x: smt.variable(f"p{i}", x.sort) for i, x in enumerate(bound)}
         general = smt.substitute(term, params)

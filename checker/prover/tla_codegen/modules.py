@@ -2,7 +2,8 @@
 
 A direct model (no buffers, relays or signals) extends CausalSystem. Any other extends CausalTransport, and each of its
 methods becomes an operator that returns a set of steps. Under semantic order, each step is also an event that names the
-earlier event on which it depends.
+earlier event on which it depends. A copy is a message to one destination, and a signal is a control message. A shape is
+the inferred type of a value.
 """
 
 from __future__ import annotations
@@ -340,6 +341,7 @@ class TransportModule:
         return sym.SymTuple(RecordType(("state", "packets", "delivered")), (state, move.packets, delivered))
 
     def _format_kind_test(self, kind: int, handler: Handler) -> str:
+        """Format the test that a packet is a signal of this kind, by the constant strings that it contains."""
         texts = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
         shared = [expression for expression in texts[kind] if all(expression in other for other in texts)]
         if sum(all(other[expression] == texts[kind][expression] for expression in shared) for other in texts) > 1:

@@ -1,7 +1,8 @@
 """Intents: descriptions of events that stay valid when shrinking or mutation removes other events from a run.
 
 An event identifies a message by its sequence number, and a packet by its position on a channel. Both change when an
-earlier send is removed. An intent refers to the send itself. A sequence of intents is called a *script*.
+earlier send is removed. An intent refers to the send itself. A sequence of intents is called a *script*. A *signal* is
+a control packet without an application message; a *lasso* is a run whose last part repeats for ever.
 """
 
 from __future__ import annotations

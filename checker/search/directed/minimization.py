@@ -46,7 +46,7 @@ class SmallerRunResult:
 
 @dataclass
 class SmallerRunSearch:
-    """Explores smaller bounds exhaustively, for at most `seconds` each."""
+    """Explores smaller bounds exhaustively for a violation of the property `item`, for at most `seconds` each."""
 
     loaded: LoadedModel
     item: str | UserProperty

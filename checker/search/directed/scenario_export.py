@@ -145,7 +145,7 @@ def format_scenario(trace: Trace, file: str = "FILE") -> str:
 
 
 def reading_arguments(trace: Trace) -> list[str]:
-    """Return the model's readings as values for `--reading`."""
+    """Return the model's readings (chosen interpretations of its paper's ambiguous steps) as `--reading` values."""
     return [f"{id}{letter}" for id, letter in sorted(trace.readings.items())]
 
 

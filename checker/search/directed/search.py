@@ -92,6 +92,7 @@ class GuidedSearch:
         return stats
 
     def _run_once(self, watch: LimitMonitor) -> None:
+        """Execute one random or mutated run, record its violations, and keep it if it has a rare feature."""
         stats = self.statistics
         rng = Random(f"{self.seed} {stats.runs}")
         stats.runs += 1

@@ -129,6 +129,7 @@ def _replace_event(script: Script, index: int, event: Event) -> Script:
 
 
 def _alternative(intent: Intent) -> int:
+    """Return which of the model's nondeterministic alternatives the event takes, counting from 0."""
     return 0 if isinstance(intent.event, FaultEvent) else intent.event.alternative
 
 
@@ -179,6 +180,7 @@ def _map_processes(intent: Intent, mapping: dict[int, int]) -> Intent:
 
 
 def _remove_and_renumber(script: Script, index: int) -> Script:
+    """Remove the event at `index`, and decrement its process's later references to it or to events after it."""
     actors = _actors(script[index].event)
     number = 1 + sum(_actors(intent.event) == actors for intent in script[:index])
     later = []
@@ -208,7 +210,7 @@ class NoViolation(ConfigurationError):
 
 @dataclass
 class Shrinker:
-    """Shrinks runs of one model for one property, until `should_stop` returns true."""
+    """Shrinks runs of one model that violate the property `item`, until `should_stop` returns true."""
 
     loaded: LoadedModel
     item: str | UserProperty

@@ -35,7 +35,10 @@ def are_equivalent(pasts, sends, one, other):
 
 @kernel
 def find_representative(pasts, sends, event):
-    """Return the first event that is equivalent to a new one at this abstraction level; it may be itself."""
+    """Return the first event that is equivalent to a new one at this abstraction level; it may be itself.
+
+    `sends.kinds` is an open-addressing hash table of the representatives, each stored as its number plus 1.
+    """
     if sends.weight[0] == FULL:
         return event
     hash = mix(mix(mix(np.uint64(8), sends.sender[event]), sends.dests[event]), previous_send(pasts, sends, event))

@@ -1,6 +1,9 @@
 """Kernels that batch model calls: they list the calls still needed, cache the results, and prepare the local steps.
 
-`answered` is the cache: it maps a call's arguments to its first alternative in `CallResults`.
+A *local step* is one process's reaction to a send or a packet. `answered` is the cache: it maps a call's arguments to
+its first alternative in `CallResults`. `wanted` lists the calls to make. A *local state* is a model state with its
+causal past; a *copy* is a packet as the model sees it, without that past. All are given as interned numbers.
+`work.hand` is the send event of the message being received.
 """
 
 from __future__ import annotations
@@ -16,7 +19,7 @@ from .tables import CRASHED_ID, find_slot, pair_key
 
 
 INCARNATION_FACTOR = 2048
-"""The factor of the incarnation in `next_number`; larger than any message number."""
+"""The factor of the incarnation (`locals.earlier`, the sends before the last restart); above any message number."""
 
 
 @kernel

@@ -1,6 +1,8 @@
 """Stores the results of model calls as integer arrays, and interns the model's states, packets and messages.
 
-A call returns a list of alternative steps. Results that a worker process computed are renumbered and merged here.
+A call returns a list of alternative steps. `answers` has one entry for each; it points into `copied` for the *copies*
+(packets and control signals) that the step transmits, and into `delivered` for the messages that it delivers. Results
+that a worker process computed are renumbered and merged here.
 """
 
 from __future__ import annotations
@@ -262,6 +264,10 @@ class ResultStore:
         return number
 
     def _store_facts(self, facts: FactMasks, asserted: Iterable[Fact] | None) -> None:
+        """Append the asserted facts "this message must still reach this destination" as one bit mask per destination.
+
+        `strange` flags an entry with a fact outside the bounds.
+        """
         number = int(facts.size[0])
         processes, per_process = self.bounds.processes, self.bounds.per_process
         if number == len(facts.strange):

@@ -1,7 +1,12 @@
 """Kernels that update and intern causal pasts after a send, a delivery or an internal event, and test delivery order.
 
 A set of messages is a mask of 64-bit words. A message's bit (its *slot*) is sender * (sends per process) + number - 1.
-A *timeline* lists the events of one process, for models that declare their own (semantic) dependencies.
+A *timeline* lists the events of one process, for models that declare their own (semantic) dependencies. The tables are
+defined in `tables`:
+- `pasts`: `newest` is each process's latest known send, `own` the owner's deliveries, `known` the messages sent to each
+  destination, and `cover` those of them that precede another message to the same destination.
+- `timelines`: `earlier` is the timeline without its last event, and `behind` the messages that this event depends on.
+- `sends`: `before` masks the messages that a send depends on; `earlier` counts the sends before the last restart.
 """
 
 # mypy: disable-error-code="no-untyped-def"

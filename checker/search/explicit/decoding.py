@@ -1,6 +1,9 @@
 """Decodes the search's integers into Python values: causal pasts, local states, packets, global states and events.
 
-A `row` is a state vector (see `state_vectors`); `successors` describes how an action number encodes a transition.
+A `row` is a state vector (see `state_vectors`). An *action* number is place * MAX_ALTERNATIVES + alternative. For n
+processes the places are, in order: n * width sends, n internal steps, one joint step, n crashes, n restarts, and three
+for each packet in transit (`PACKET_ACTIONS`). A *slot* is a message's bit in a mask, a *timeline* is the list of one
+process's events, and a *signal* is a control packet without an application message.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
-"""Kernels that find the enabled actions of a global state, and list the local steps still to be computed.
+"""Kernels (compiled functions) that find a global state's enabled actions, and list the local steps still to compute.
 
-`row` is the state vector. A *local step* is one process's reaction to a send, a packet or an internal event.
+`row` is the state vector: the number of each process's local state, then the packets in transit. A *local step* is one
+process's reaction to a send, a packet or an internal event; a *joint step* changes all processes at once. A *slot* is a
+message's bit in a mask of 64-bit words. WAITS means that the model cannot receive the packet yet.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -1,4 +1,8 @@
-"""Explains a counterexample in words, given the violated property bit and the run that ends with the violation."""
+"""Explains a counterexample in words, given the violated property bit and the run that ends with the violation.
+
+A *copy* is a message on its way to one destination. A *fact* says that a message must still reach a destination;
+Minimality demands that states and packets hold exactly the facts that causal order requires.
+"""
 
 from __future__ import annotations
 

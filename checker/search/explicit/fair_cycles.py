@@ -140,6 +140,7 @@ def _find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple
 
 
 def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edges:
+    """Return the transitions out of all stored states that have an undelivered message."""
     edges = new_edges(0)
     worker = search.workers[0]
     total = 2 * max(int(half.size[0]) for half in halves)
@@ -186,7 +187,11 @@ def _find_fair_components(component: Array, sources: Array, inside: Array, duty:
 def find_fair_cycle(
     nodes: Array, chosen: Array, sources: Array, inner: Array, targets: Array, inside: Array, edges: Edges
 ) -> Lasso:
-    """Return a short fair cycle within the strongly connected component `chosen`."""
+    """Return a short fair cycle within the strongly connected component whose nodes the mask `chosen` selects.
+
+    `inner` marks the edges that have a target, and `inside` those within one component. If no shortest cycle through an
+    edge of the first node is fair, the result visits every edge of the component.
+    """
     from networkx import MultiDiGraph
 
     graph = MultiDiGraph()

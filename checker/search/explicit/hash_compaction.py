@@ -88,7 +88,11 @@ def _disk_error(error: OSError) -> EnvironmentProblem:
 
 
 class HashCompactionSearch(Search):
-    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h."""
+    """A search that finds shortest counterexamples. State number 2 i + h of a level is entry i of its half h.
+
+    `seen` holds the fingerprints of the level being filled, and `earlier` those of previous levels. `returns` says
+    whether a step led back to a previous level. `pairs` counts the pairs of states whose fingerprints could collide.
+    """
 
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)

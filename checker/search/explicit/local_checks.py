@@ -1,7 +1,9 @@
 """The violation bits of the built-in properties, and kernels that check Minimality and NoNeedlessDelay.
 
-Minimality compares the "facts" (M must still reach d) that a model state or packet asserts with those that its causal
-past requires. NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
+Minimality compares the "facts" (message M must still reach destination d) that a model state or packet asserts with
+those that its causal past requires: M is `known`, is not known to be delivered at d (`own`), and precedes no other
+known message to d (`cover`). These are bit masks (see `tables`); `strange` flags a fact outside the bounds.
+NoNeedlessDelay forbids holding back a message whose predecessors are all delivered.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -1,7 +1,9 @@
 """Kernels that build local steps: they combine the result of a model call with the causal past of the process.
 
-The built-in local properties are checked here, once for each local step, local state or packet. A violation sets a bit
-in `flags`.
+A *local step* is one process's reaction to a send, a packet or an internal event. The built-in local properties are
+checked here, once for each local step, local state or packet. A violation sets a bit in `flags`. The arguments are
+tables of interned objects (see `tables`). `answers` holds the steps that the model returned, `copies` its packets, and
+`held` the messages received but not delivered. A *signal* is a packet without an application message.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -112,7 +114,9 @@ def build_step(
 ):  # fmt: skip
     """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
 
-    `current` is the send event of the message sent or received, or 0.
+    `current` is the send event of the message sent or received, or 0. The function extends the causal past by the
+    step's event, checks and applies each delivery, updates the held messages, then interns the new local state and
+    packets.
     """
     per_process = rules.per_process
     past = locals.past[local]

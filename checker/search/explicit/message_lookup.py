@@ -1,4 +1,9 @@
-"""Kernels that resolve a message returned by the model to its send event; `core.semantics` has the same rule."""
+"""Kernels that resolve a message returned by the model to its send event; `core.semantics` has the same rule.
+
+A restarted process numbers its messages from 1 again, so several sends can match. A send's *incarnation* (`earlier`) is
+the number of sends before its sender's last restart. A message's `tag` is its incarnation, or negative if it has none;
+NAME_ONLY means that the model gave no destinations either. `tables` describes the arrays.
+"""
 
 # mypy: disable-error-code="no-untyped-def, assignment"
 
@@ -29,7 +34,11 @@ def matches_id(sends, event, messages, message):
 
 @kernel
 def find_best_event(pasts, sends, held, items, past, in_step, messages, message, rules, delivers):
-    """Return the best match for `find_event` among the current message, the arrivals and both causal pasts."""
+    """Return the best match for `find_event` among the current message, the arrivals and both causal pasts.
+
+    `mine` walks the sender's sends in `past`, and `carried` those in the past of the current message. The lowest rank
+    wins, then the newest send. For a delivery, undelivered messages get a lower rank, and the oldest of them wins.
+    """
     sender = messages.sender[message]
     if not 0 <= sender < pasts.newest.shape[1]:
         return 0

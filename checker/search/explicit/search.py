@@ -1,7 +1,8 @@
 """The base class of all explicit-state searches: buffers, threads, first violations, and computing missing local steps.
 
-A `row` is a state vector (see `state_vectors`). Kernels expand states from cached local steps. If a step is not cached,
-the search calls the Python model and expands the state again.
+A `row` is a state vector (see `state_vectors`), and an *action* is a transition's number (see `successors`). Kernels
+(compiled functions) expand states from cached *local steps*, the reactions of single processes. If a step is not
+cached, the search calls the Python model and expands the state again. A *scenario* (`script`) prescribes the sends.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """The state space: it holds all interned objects, and calls the model for the local steps that the kernels lack.
 
-A step takes two phases: a `call_*` method caches the model's result, then a `build_*` method adds the causal past.
+A *local step* is one process's reaction to a send, a packet or an internal event. Computing it takes two phases: a
+`call_*` method caches the model's result, then a `build_*` method adds the causal past. A *local state* is a model
+state with its causal past, and a *copy* is a packet as the model sees it. *Kernels* are compiled functions.
 """
 
 from __future__ import annotations
@@ -283,6 +285,7 @@ class StateSpace(Storage):
         self.reserve_steps(steps, self.model.max_delivered, self.model.max_transmitted, held)
 
     def _compute_joint_steps(self, wanted: Array) -> None:
+        """Compute the steps that all processes take together, for each combination of local states in `wanted`."""
         distinct = np.unique(wanted, axis=0) if len(wanted) else wanted
         self.joints = reserve_hashed(self.joints, len(distinct))
         numbers: list[int] = []

@@ -1,8 +1,11 @@
-"""Kernels that compute the successors of a global state, given as a state vector (`row`, see `state_vectors`).
+"""Kernels (compiled functions) that compute the successors of a state vector (`row`, see `state_vectors`).
 
 An action is the number index * MAX_ALTERNATIVES + alternative. The send of process p to its c-th destination set has
 the index p * width + c (see `SystemConfig`). Then follow n indices for internal steps, one for joint steps, n for
 crashes and n for restarts. Last come three indices for each packet in transit: receive, duplicate, lose.
+
+`script` is the scenario, if any; `missing` collects the steps of single processes that are not computed yet, and
+`found` the violations. A *rendezvous* is a send and its receipts as one step. `tables` describes the other arguments.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -127,7 +127,7 @@ def hash_objects(slots_per_process, renamings, pasts, sends, locals, packets, ha
 
 @kernel
 def hash_orbit(images):
-    """Return the hash of an object's orbit, and the number of permutations that leave the object unchanged.
+    """Return the hash of an object's orbit (the set of its permutations), and how many permutations leave it unchanged.
 
     `images` has the object's hash under each permutation. They are summed, since their minimum would not be uniform.
     """

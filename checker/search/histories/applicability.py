@@ -1,7 +1,9 @@
 """Decides whether the histories engine applies to a problem, which closure it needs, and which reductions are sound.
 
-Besides symmetry and abstracted pasts there is one reduction for *semantic* models, in which each step chooses the
-earlier event that it depends on: alternatives that differ only in that event are merged (README.md, "Semantic order").
+The engine builds no global states. It computes a *closure*: all reachable local states of single processes, and all
+packets. A model is *direct* if it has no buffers, relays or control packets. Besides symmetry and abstracted pasts
+there is one reduction for *semantic* models, in which each step chooses the earlier event that it depends on:
+alternatives that differ only in that event are merged (README.md, "Semantic order").
 """
 
 from __future__ import annotations
@@ -91,6 +93,7 @@ class MergingSpace(StateSpace):
 
 
 def _merge_steps(steps: Sequence[Step]) -> Sequence[Step]:
+    """Merge steps that differ only in `depends_on` into one step, whose `depends_on` is a bit mask of those events."""
     if len(steps) < 2:
         return steps
     masks: dict[object, tuple[Step, int]] = {}

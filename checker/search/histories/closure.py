@@ -1,7 +1,8 @@
 """Computes the closure: all local states and packets that sends and compatible receipts reach from the initial states.
 
 A local state and a packet are *compatible* if their causal pasts can occur in one run. A *frontier* is a process with
-the newest send that it knows of each process; the index (`tables`) groups local states by frontier.
+the newest send that it knows of each process; the index (`tables`) groups local states by frontier. An *orbit* is a set
+of frontiers that differ only by a permutation of the processes.
 """
 
 from __future__ import annotations
@@ -214,6 +215,7 @@ class Closure:
         build()
 
     def _build_receipts(self, pairs: Array) -> None:
+        """Build the receive steps of these (local state, packet) pairs, and record their violations."""
         space = self.space
         first_new, first_step = int(space.locals.size[0]), int(space.steps.size[0])
         pairs = self._filter_by_channel(pairs)

@@ -2,7 +2,8 @@
 
 The sends of one process in a causal past form a *chain*, from the newest back to the first. Two pasts *agree* on a
 process if one chain is a prefix of the other. `previous` links each send event to the one before it, and `numbers`
-gives its position in the chain, from 1. Event 0 means none.
+gives its position in the chain, from 1. Event 0 means none. A *frontier* is a process (`owners`) with the newest send
+that it knows of each process (`newest`).
 """
 
 # mypy: disable-error-code="no-untyped-def"

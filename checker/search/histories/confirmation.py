@@ -1,6 +1,7 @@
 """Confirms the violations and the label coverage of a closure by real runs, since the closure may over-approximate.
 
-A *candidate* is a violating step of the closure. Its *script* lists, for each process, the sends in the step's causal
+The *closure* is the set of local states and packets that the histories engine reached without building global states. A
+*candidate* is a violating step of the closure. Its *script* lists, for each process, the sends in the step's causal
 past. The explicit-state engine explores every run with exactly these sends, shortest first. If a candidate does not
 determine the length of its run, `shorten_counterexamples` then looks for a shorter run with other sends.
 
@@ -65,6 +66,7 @@ def extract_pair_script(space: StateSpace, local: int, packet: int) -> SendScrip
 
 
 def _extract_node_script(closure: TransmissionClosure, node: int, parcel: int) -> SendScript:
+    """Like `extract_pair_script`, for a local state (`node`) and a packet (`parcel`) of a `TransmissionClosure`."""
     space, net = closure.space, closure.net
     chains = []
     for process in range(space.processes):

@@ -1,8 +1,11 @@
-"""Kernels that search a closure by transmissions for ways in which a message stays undelivered.
+"""Kernels (compiled functions) that search for ways in which a message stays undelivered.
 
-A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
-*deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a parcel
-that the others have transmitted, and a message is undelivered at a process that has not crashed.
+They work on the tables `net` of all reachable nodes and parcels (`transmission_tables`). A *transmission* is a step
+that sends packets. A *node* (`net.parts`) is a local state with the transmissions that it knows of, and a *parcel* is a
+packet with its transmission. A node's *frontier* is the newest transmission that it knows of each process.
+
+A *deadlock* is one node for each process such that all can coexist, none has an internal step, none can receive a
+parcel that the others have transmitted, and a message is undelivered at a process that has not crashed.
 """
 
 # mypy: disable-error-code="no-untyped-def"

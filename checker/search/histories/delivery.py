@@ -1,6 +1,7 @@
 """Decides the liveness property Delivery from a closure, by sufficient conditions (README.md, "Delivery").
 
-The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".
+Delivery says that every message is eventually delivered. The *closure* holds all reachable local states and packets,
+but no global states. The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".
 """
 
 from __future__ import annotations
@@ -39,6 +40,11 @@ def check_delivery(closure: Closure | TransmissionClosure) -> PropertyResult:
 
 
 def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
+    """Decide Delivery for a model with buffers or relays, or under faults.
+
+    It holds if every message arrives and none is held back needlessly. Otherwise, if all runs end, search for a
+    deadlock.
+    """
     space, system = closure.space, closure.space.system
     if system.channel == FIFO_DELIVERY and system.duplicates:
         return _undecided_result("a duplicate may block its channel")
@@ -59,6 +65,7 @@ def _check_by_transmissions(closure: TransmissionClosure) -> PropertyResult:
 
 
 def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
+    """Return "holds" if no combination of local states is stuck with an undelivered message; else "incomplete"."""
     if not closure.complete:
         return PropertyResult("Delivery", "incomplete")
     space, net = closure.space, closure.net

@@ -1,7 +1,8 @@
 """Runs one check with the histories engine: computes a closure, confirms its violations, and builds the result.
 
-The *closure* holds all local states and packets that compatible receipts reach. It covers every run, and is *exact* if
-everything in it also occurs in a run. Cheaper abstraction levels of causal pasts are tried first.
+The engine builds no global states. Its *closure* holds all local states and packets that are reached when each local
+state receives every packet with a compatible causal past. It covers every run, and is *exact* if everything in it also
+occurs in a run. *Light* pasts, which keep fewer details, are cheaper than *full* ones and are tried first.
 """
 
 from __future__ import annotations

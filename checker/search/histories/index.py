@@ -1,6 +1,8 @@
 """Kernels that index local states and packets by frontier, and link the frontiers that can coexist in a global state.
 
-A *frontier* is a process with the newest send that it knows of each process. `tables` describes the arrays.
+A *frontier* is a process with the newest send that it knows of each process. Lists are linked through `cells`; `told`
+lists the frontiers that know an event. Sends that abstracted pasts cannot tell apart share one *representative*
+(`known_as`). `tables` describes the arrays.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -1,9 +1,12 @@
 """Kernels that list each compatible (local state, packet) pair once, in time proportional to the number of pairs.
 
+A pair is *compatible* if both can occur in one run. A *frontier* is a process with the newest send that it knows of
+each process. *Light* pasts replace similar sends by one *representative*. `tables` describes the arrays.
+
 If the receiver already knows of the message, the packet is found through its send event. Usually that packet was
 indexed no later than the local state. With light pasts, or several states for one past, it may be indexed later (a
-*late* packet). If the receiver does not know of the message, its frontier (see `tables`) must be able to coexist with
-the sender's frontier just before the send.
+*late* packet). If the receiver does not know of the message, its frontier must be able to coexist with the sender's
+frontier just before the send.
 
 On FIFO channels, `drop_blocked` then removes pairs with a packet *ahead*: an earlier, undelivered one of the same
 channel. The packet's past lists the sends, and the receiver's past the deliveries, so this needs no global state.

@@ -1,9 +1,10 @@
 """Kernels for symmetry reduction in the histories engine, and for testing that the model treats all processes alike.
 
-An *orbit* is a set of frontiers (see `tables`) that differ only by a permutation (`renaming`) of processes. Each send
-event gets a hash (`codes`) under each permutation. The representative of an orbit belongs to process 1 and has the
-other processes sorted by the number of their known sends; the smallest hash breaks ties. This makes representatives
-similar to each other, so they share many model calls.
+A *frontier* is a process (its owner) with the newest send that it knows of each process. An *orbit* is a set of
+frontiers that differ only by a permutation (`renaming`; its index is `which`) of processes. Each send event gets a hash
+(`codes`) under each permutation. The representative of an orbit belongs to process 1 and has the other processes sorted
+by the number of their known sends; the smallest hash breaks ties. This makes representatives similar to each other, so
+they share many model calls.
 
 Only frontiers that know as many sends as the bound allows are reduced. They cannot send, and can receive only messages
 that they know of, so no other frontier needs them as partners.

@@ -1,4 +1,8 @@
-"""Kernels that apply channel order and faults to the closure by transmissions (terms: `transmission_tables`).
+"""Kernels that apply channel order and faults when the histories engine pairs local states with packets.
+
+A *transmission* is a step that sends packets. A process's *knowledge* is the transmissions that it knows of, the
+packets that it has received, and its faults. A *node* (`net.parts`) is a local state with its knowledge, and a *parcel*
+is a packet with its transmission. `transmission_tables` describes the tables `net`.
 
 Each fault is charged to one process: a crash or restart to its process, a duplicate or loss to the packet's receiver. A
 transmission records the faults of its process so far, so the faults in a past can be added up like its sends.

@@ -1,7 +1,10 @@
-"""Kernels that index nodes and parcels by frontier, and list each compatible pair once.
+"""Kernels that index nodes and parcels by frontier, and list once each pair of them that can meet in a run.
 
-A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`). A
-parcel is indexed no later than any node that knows of its transmission. So a new parcel needs pairing only with older
+A *transmission* is a step that sends packets. A *node* (`net.parts`) is a local state with the transmissions that it
+knows of, and a *parcel* is a packet with its transmission. A *frontier* is a process with the newest transmission that
+it knows of each process. `cells` store linked lists; `transmission_tables` describes the tables `net`.
+
+A parcel is indexed no later than any node that knows of its transmission. So a new parcel needs pairing only with older
 nodes that do not know of it.
 """
 

@@ -1,6 +1,8 @@
-"""Kernels that apply local steps in the closure by transmissions: they update knowledge, and create nodes and parcels.
+"""Kernels that apply one process's steps in the histories engine: they update knowledge, and create nodes and parcels.
 
-A *node* is a local state with its knowledge, and a *parcel* a packet with its transmission (`transmission_tables`).
+A *transmission* is a step that sends packets. A process's *knowledge* is the newest transmission that it knows of each
+process (its *frontier*), the packets that it has received, and its faults. A *node* (`net.parts`) is a local state with
+its knowledge, and a *parcel* is a packet with its transmission. `transmission_tables` describes the tables `net`.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -1,8 +1,8 @@
-"""The tables (structs of arrays) of the closure by transmissions, and its terms.
+"""The tables (structs of arrays) with which the histories engine finds all reachable local states and packets.
 
 - A *transmission* is a step that sends a message or transmits any packet.
-- The *knowledge* of a process is the newest transmission that it knows of each process, the packets that it has
-  received, and the numbers of its own faults.
+- The *knowledge* of a process is the newest transmission that it knows of each process (its *frontier*), the packets
+  that it has received, and the numbers of its own faults.
 - A *node* (field `parts`) is a local state together with its process's knowledge.
 - A *parcel* is a packet together with the transmission that produced it.
 """

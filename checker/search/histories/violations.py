@@ -1,9 +1,9 @@
-"""Kernels that record the violating steps of the closure, and the step that first led to each local state.
+"""Kernels that record the violating steps of single processes, and the step that first led to each local state.
 
 Each violation has a *cost*, and the cheapest ones are stored for each property bit. With full pasts the cost is the
 number of sends and deliveries in the causal past. That is the length of the shortest run to the violation, unless the
 model has internal events or a sender takes its own copy within the send. With abstracted pasts the cost is the number
-of sends.
+of sends. A packet *waits* if the model cannot receive it yet. `explicit.tables` describes the arrays.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -115,6 +115,7 @@ class SelectTranslator:
         return Scope(columns, subquery)
 
     def _translate_body(self, node: Any, outermost: bool) -> Relation:
+        """Translate a SELECT without its WITH clause. HAVING and ORDER BY see both input and output columns."""
         clauses = ("distinct", "where", "group", "having", "order", "limit")
         distinct, where, group, having, order, limit = map(node.args.get, clauses)
         source, columns = self._translate_from(node)

@@ -1,4 +1,9 @@
-"""The entry point of `precede explore`: run one exploration on Spark, from the verification problem to its `Result`."""
+"""The entry point of `precede explore`: run one exploration on Spark, from the verification problem to its `Result`.
+
+An *exploration* is a breadth-first search that stores each *level* (the states at one depth) in a folder. A *lasso* is
+a path that ends in a cycle. A state space is *graded* if every transition leads to the next level, so that it has no
+cycles.
+"""
 
 from __future__ import annotations
 

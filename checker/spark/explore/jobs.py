@@ -127,6 +127,8 @@ class Jobs:
         raise failed[0]
 
     def _monitor_job(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
+        """Until `over` is set, report progress or a lack of workers. On a limit or Ctrl-C, note it in `stopped` and
+        cancel."""
         context = self.session.sparkContext
         seconds_without_worker = 0.0
         while not over.wait(POLL_SECONDS):

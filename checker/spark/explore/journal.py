@@ -1,7 +1,8 @@
 """The journal of an exploration (the table `asked`) records which local steps were computed, and in which order.
 
 A resumed exploration repeats these model calls. This gives every local state and packet its old number, without
-trusting the other tables in the folder.
+trusting the other tables in the folder. A *local step* is a step of one process, and a *joint* step is one of all
+processes together. A *level* holds the states at one depth of the breadth-first search.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Write the tables of local states, model states, packets and local steps. The driver interns and writes these."""
+"""Write the tables of local states, model states, packets and local steps. The driver interns and writes these.
+
+To *intern* an object is to give it a number. A *local step* is a step of one process, and the *journal* records which
+were computed. A *level* is one depth of the breadth-first search. *Facts* are the (message, destination) pairs that a
+state or packet holds.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 

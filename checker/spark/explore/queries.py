@@ -1,4 +1,8 @@
-"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session, and format the result."""
+"""Run read-only SQL queries on an exploration, whose tables become views in a Spark session, and format the result.
+
+An *exploration* is the folder of Parquet tables in which `precede explore` stores a model's state space, by
+breadth-first *level*.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
 """Replicate the driver's local objects (local states, packets and local steps) to the workers in incremental updates.
 
 Only the driver interns local objects; workers look them up. An update holds the new entries of every array and the
-entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet.
+entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet. To
+*intern* an object is to give it a number. A *local step* is a step of one process. The *expansion kernels* are the
+compiled functions that compute successor states.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -3,7 +3,8 @@
 Local states and packets are few, so the driver interns them and sends them to the workers (`replication`). A level
 takes two jobs. The first *surveys* it for missing local steps, which the driver then computes. The second expands it
 and removes duplicates (`shuffle`). It surveys the level too, and is repeated in the rare case that more steps are
-missing.
+missing. A *local step* is a step of one process, and the *journal* records which were computed. A *fingerprint* is a
+state's 128-bit hash.
 """
 
 from __future__ import annotations
@@ -68,6 +69,7 @@ class SparkSearch(Search):
         self.local_tables = LocalTableWriter(space, self.fingerprints, bits)
         self.updates = UpdateBuilder(space, self.fingerprints)
         self.found_at: dict[int, tuple[Fingerprint, int, int]] = {}
+        """For each violated property bit, the fingerprint and level of the state, and the violating action or -1."""
         self.sizes: list[int] = []
         self.resumed_from: int | None = None
         self._states_before = self._last_transitions = 0

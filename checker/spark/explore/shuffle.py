@@ -5,7 +5,9 @@ state vector without its trailing zeros. A negative length marks a state of an e
 again.
 
 States that share their newest local state (the one with the highest number) share much of their history. They are
-stored side by side, so that the next expansion finds their local steps in the processor's cache.
+stored side by side, so that the next expansion finds their local steps in the processor's cache. A *level* holds the
+states at one depth of the breadth-first search. A *survey* reports its violations and the steps that the driver has yet
+to compute.
 """
 
 # mypy: disable-error-code="no-untyped-def"

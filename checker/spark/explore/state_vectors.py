@@ -1,4 +1,8 @@
-"""Convert global states between Arrow batches and the kernels' state vectors (`explicit.state_vectors`)."""
+"""Convert global states between Arrow batches and the kernels' state vectors (`explicit.state_vectors`).
+
+A state vector holds each process's local state number, then any fault counts, and from index `head` on the numbers of
+the packets in transit, padded with zeros.
+"""
 
 # mypy: disable-error-code="no-untyped-def"
 

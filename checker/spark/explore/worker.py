@@ -2,7 +2,9 @@
 
 A *survey* reports a level's missing local steps, violations and newly reached local objects. A worker process caches
 its replica of the local objects (`replication`) between tasks; a new process first applies all updates. A task has no
-effect besides its output rows, so Spark may safely repeat it.
+effect besides its output rows, so Spark may safely repeat it. A *level* holds the states at one depth of the
+breadth-first search. *Local objects* are local states, packets and steps of single processes. A *fingerprint* is a
+state's 128-bit hash (high, low).
 """
 
 from __future__ import annotations

@@ -4,6 +4,9 @@ Each document is one JSON object that starts with `format` and `version`. A fiel
 is the field `label` of every entry of the list `steps`, and `properties.*.note` the field `note` of every value in
 `properties`. Adding a field keeps the version; removing one, or changing its meaning, raises it. Traces of older
 versions can still be read.
+
+A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *label* is the paper's number
+for a statement of the model. The engine *histories* explores process states with their causal pasts, not global states.
 """
 
 from __future__ import annotations

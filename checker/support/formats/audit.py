@@ -1,6 +1,7 @@
 """The schema of the JSON report of `precede audit`, which checks logs for violations of FIFO and causal order.
 
-A *crown* is a cycle of crossing messages, which shows that an execution is not synchronous.
+Each entry maps the path of a field to its description; `[]` stands for every item of a list, and `*` for every key. A
+*crown* is a cycle of crossing messages, which shows that an execution is not synchronous.
 """
 
 from __future__ import annotations

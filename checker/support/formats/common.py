@@ -1,4 +1,7 @@
-"""The class `Format`, and groups of field descriptions that several JSON schemas share."""
+"""The class `Format`, and groups of field descriptions that several JSON schemas share.
+
+A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter. A *signal* is a control message.
+"""
 
 from __future__ import annotations
 

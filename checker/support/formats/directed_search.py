@@ -1,4 +1,7 @@
-"""The schemas of the JSON results of shrinking a counterexample (`SHRUNK`) and of guided random search (`SEEK`)."""
+"""The schemas of the JSON results of shrinking a counterexample (`SHRUNK`) and of guided random search (`SEEK`).
+
+Each maps a field's path to its description. A *reading* is an interpretation of an ambiguous step of a paper.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""The schemas of the JSON results of the Z3-based commands.
+"""The schemas of the JSON results of the Z3-based commands. Each maps the path of a field to its description.
 
 `PROOFS`: the written proofs of the papers' claims. `BOUNDED`: bounded model checking. `MINIMAL`: smallest sets of
-control information. `THEOREM`: the automatic proof of a model.
+control information. `THEOREM`: the automatic proof of a model. A *reading* is an interpretation of an ambiguous step of
+a paper. A *copy* is a message on its way to one destination, and a *fact* says "process d must still get message m".
 """
 
 from __future__ import annotations

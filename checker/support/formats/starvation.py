@@ -1,6 +1,7 @@
 """The schema of the JSON result of `precede check --silence`, which measures sender starvation.
 
-A *silence* is a period in which a process wants to send, but the algorithm does not let it.
+A *silence* is a period in which a process wants to send, but the algorithm does not let it. A *reading* is an
+interpretation of an ambiguous step of a paper, selected by a letter.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The JSON schemas of simulations. A *study* repeats a paper's experiment; a *point* is one setting of it."""
+"""The JSON schemas of simulations. Each maps the path of a field to its description.
+
+A *study* repeats a paper's experiment, and is named by its authors; a *point* is one setting of it. A *copy* is a
+message to one destination. A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""The schemas of the JSON results of cross-checks with TLC: of one model, of one trace, and of the manifest's runs."""
+"""The schemas of the JSON results of cross-checks with the model checker TLC: of one model, one trace, or many runs.
+
+Each maps the path of a field to its description. The *manifest* lists the project's TLC runs with their expected
+results. A *reading* is an interpretation of an ambiguous step of a paper, selected by a letter.
+"""
 
 from __future__ import annotations
 

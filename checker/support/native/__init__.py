@@ -1,1 +1,1 @@
-"""Loader of compiled kernels. `kernels` is its interface to the rest of precede."""
+"""Loader of kernels, the Python functions that Numba compiles. `kernels` is its interface to the rest of precede."""

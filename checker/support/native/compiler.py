@@ -1,4 +1,4 @@
-"""Compiles kernels with Numba to self-contained native code, which runs without Numba.
+"""Compiles kernels (functions marked `@kernel`) with Numba to self-contained native code, which runs without Numba.
 
 Each kernel gets a generated entry function that unpacks its arguments from 64-bit words (see `runtime`).
 """

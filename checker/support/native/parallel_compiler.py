@@ -1,6 +1,7 @@
-"""Compiles several kernels before their first call, in one subprocess for each processor.
+"""Compiles several kernels (Python functions that run as native code) ahead of use, in one subprocess per processor.
 
 The package's `*.kernels` files list every kernel with its argument types, so no real call is needed to compile one.
+They also give its *workload*: the sample command that first used it. Kernels of one workload are needed together.
 """
 
 from __future__ import annotations

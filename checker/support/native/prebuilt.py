@@ -1,7 +1,7 @@
-"""Reads and writes the precompiled kernels that ship with the package: one `*.kernels` file for each folder.
+"""Reads and writes the kernels (compiled Python functions) that ship with the package, in one file for each folder.
 
-The first line is JSON. It gives each kernel's name (`build_symbol_name`), result and argument types, build workload,
-and the length and digest of its code. The native code of all kernels follows in the same order.
+The first line of a `*.kernels` file is JSON. It gives each kernel's name (`build_symbol_name`), result and argument
+types, build workload, and the length and digest of its code. The native code of all kernels follows in the same order.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Implements `prefetch` for Numba as an LLVM instruction. It changes no result, so no kernel's digest covers it."""
+"""Implements `prefetch`, a hint to load an array element into the processor's cache, for Numba as an LLVM instruction.
+
+It changes no result, so the source digests that identify compiled code do not cover this file.
+"""
 
 # mypy: disable-error-code="no-untyped-call, no-untyped-def"
 

@@ -1,4 +1,4 @@
-"""A digest of a kernel's sources, which shows whether its cached native code is current.
+"""A digest of the sources of a kernel (a compiled Python function), which shows whether its cached code is current.
 
 The digest covers the text of the function and of all kernels that it calls, the constants that they use, the fields of
 their tuple arguments, and `compiler.py`. It leaves out docstrings, comments and blank lines.

@@ -5,7 +5,9 @@ It is safe and live, its clocks are exact, and weaker delivery tests violate cau
 The transition system covers any number of processes, with the model's default readings (interpretations of ambiguous
 steps) BSS-1a, BSS-2a and BSS-5a. Step d2 is the delivery itself, and the sender's own copy takes no separate step.
 Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
-`S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+`S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its way to one
+destination. It is *due* once its causal predecessors are delivered there. Ghost state exists only in the proof. The
+argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations
@@ -92,7 +94,8 @@ def rcv(s: BSS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def facts(s: BSS) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts that relate the clocks to the causal pasts."""
+    """Return the invariant conjuncts: V(p, a) is the number of broadcasts of a in the causal past of p, and T(x, a) the
+    number in the past of x, including x. A process has delivered every message to it in its past."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
     return [
         *s.senders.facts(sent),
@@ -125,7 +128,16 @@ ASSUMPTIONS = (
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, which is part of the invariant, and for liveness.
+
+    Liveness: let M be due at j. For any process a, let `count` be the number of its broadcasts that precede M.
+    - The last of them, M1, has been sent. It precedes M, so it is in the past of j.
+    - V counts that past, so j's clock has reached `count`.
+    - M itself is undelivered, so j's clock for the sender is below M's timestamp, and hence exactly one below.
+    - These bounds are the delivery condition d1, so j can deliver M.
+
+    Two more conditions say that no copy is delivered twice and that a send is never blocked.
+    """
     yield delivered_in_order("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*HYPOTHESES, due)
@@ -168,6 +180,7 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step
 
 
 SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
+"""The citation. Of the refuted readings below, BSS-5b tests only the sender's component, and BSS-5c only the others."""
 THEOREMS = (
     Theorem("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safety_and_liveness,
             assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,

@@ -6,7 +6,9 @@ The transition system covers any number of processes and groups, with the defaul
 goes to the other members of its group; `place(m)` is its index among its sender's messages there. Step d2 is the
 delivery itself, and the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in
 models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
-invariant in that state.
+invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
+delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
+mutation tests disable a labelled step.
 """
 
 from __future__ import annotations
@@ -165,7 +167,12 @@ ASSUMPTIONS = (
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered.
+
+    Liveness: let M be due at j. For a group g of j and a process a, M1 is the last message of a in g that precedes M.
+    It is in the past of j, so j's clock has reached it. M itself is undelivered, so it is exactly its sender's next
+    message. Together these give d1. Also, no copy is delivered twice, and a send is never blocked.
+    """
     past = S.pasts.past
     yield delivered_in_order("BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)

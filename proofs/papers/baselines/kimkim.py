@@ -4,7 +4,9 @@ The number of processes is arbitrary. DP is the set of direct predecessors of a 
 maps each message of the past to a message of DP that equals or follows it. Step d2 is the delivery with its count, and
 the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/README.md.
 `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state.
+state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
+A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
+disable a labelled step.
 """
 
 from __future__ import annotations
@@ -166,7 +168,11 @@ ASSUMPTIONS = (RELIABLE, "one group: every message goes to all other processes; 
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered.
+
+    Liveness: if M is due at j, its predecessors are in the past of j, so V counts them. They include the messages of
+    DPM and the sender's previous message, while M itself is not counted. Together these give d1.
+    """
     past = S.pasts.past
     yield delivered_in_order("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)

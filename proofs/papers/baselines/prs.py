@@ -5,7 +5,10 @@ It is safe and live, and direct dependencies suffice, but its causal barrier CB 
 The transition system uses the default readings PRS-1a to PRS-4a and X-5a. The causal barrier CB[d] holds at most one
 (sender, number) pair per process, so it is modelled as a vector with 0 for no pair. Step d2 has two parts: the delivery
 and its count. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols
-(`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+(`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its
+way to one destination. It is *due* once its causal predecessors are delivered there. A reading is one interpretation of
+an ambiguous step (see models/papers/). A fact "m must still reach d" is required until the delivery is known or a later
+send to d covers m. The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations
@@ -195,7 +198,11 @@ ASSUMPTIONS = (RELIABLE, "no process sends to itself (PRS-1a)")
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered.
+
+    Liveness: each pair that M carries for j names a predecessor M1 to j. If M is due, j has delivered M1, so DELIV has
+    reached the pair, which is d1. Also, no copy is delivered twice, and a send is never blocked.
+    """
     yield delivered_in_order("PRS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     here = (*HYPOTHESES, due)

@@ -3,7 +3,9 @@
 With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
 participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
 or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A leaf is a message that no other in the view
+follows. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered
+there. The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

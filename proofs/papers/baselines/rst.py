@@ -5,7 +5,9 @@ It is safe and live, and its counters are exact. Three other readings of its ste
 The transition system uses the default readings RST-1a to RST-6a, GK-19b and X-5a; `rcv` takes other readings of RST-1
 and RST-2 as arguments. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in
 models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
-invariant in that state.
+invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
+delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
+mutation tests disable a labelled step.
 """
 
 from __future__ import annotations
@@ -95,7 +97,8 @@ def ready(s: RST, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 def rcv(
     s: RST, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, recorded: str = "a", order: str = "a"
 ) -> Action:
-    """Return the action in which j delivers M. `recorded` and `order` are the letters of RST-1 and RST-2."""
+    """Return the action in which j delivers M. `recorded` (RST-1) says which copies of M it counts: (a) all, or (b) its
+    own. `order` (RST-2) increments (a) ST or (b) SENT before taking their maximum, or (c) the maximum afterwards."""
     i = sender(M)
 
     def counted(matrix: Number, a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
@@ -172,7 +175,11 @@ COUNTER_FACTS = (
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered.
+
+    Liveness: the last message M1 from a to j that M's matrix counts precedes M. If M is due, j has delivered M1, so
+    DELIV has reached that count, which is d1. Also, no copy is delivered twice, no send blocks, and channels are FIFO.
+    """
     delivered = S.pasts.delivered
     yield delivered_in_order("RST: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)

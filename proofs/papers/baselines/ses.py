@@ -6,7 +6,9 @@ The transition system uses the default readings SES-1a to SES-3a. V is a set of 
 modelled as a relation and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m
 is in the past. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md.
 `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state.
+state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
+A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
+disable a labelled step.
 """
 
 from __future__ import annotations
@@ -194,7 +196,11 @@ ASSUMPTIONS = (RELIABLE, "no process sends to itself")
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered."""
+    """Yield the conditions for causal order, and that a copy passes d1 once its predecessors are delivered.
+
+    Liveness: let M be due at j, and M1 the last message of a that M's vector for j counts. M1 went to j or precedes a
+    message to j, so it is in the past of j. Hence j's clock has reached the vector, which is d1.
+    """
     known = S.pasts.past
     yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)

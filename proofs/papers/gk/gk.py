@@ -8,7 +8,11 @@ and MCV. The number of processes is arbitrary. A `Variant` selects the channel a
 - GK-7: an internal event does nothing, or (b) runs E1 to E5.
 - GK-12: E1 follows Definition 5, or (b) is true at every send.
 
-Multicasts follow GK-3b, deliveries may have any dependencies (GK-9b), and no process sends to itself (GK-13a).
+Multicasts follow GK-3b, deliveries may have any dependencies (GK-9b), and no process sends to itself (GK-13a). PREV
+counts, per channel, the messages that the receivers of a send must wait for, and CONC the rest of the causal past. SP
+and SC are their values on a copy (a message to one destination). ECV covers the causal past, and MCV a prefix MC with
+all that an event depends on. When the test E1 is true, MCV advances and CONC moves into PREV. A reading is one
+interpretation of an ambiguous step (see models/papers/).
 """
 
 from __future__ import annotations

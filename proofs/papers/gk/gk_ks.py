@@ -7,7 +7,9 @@ A log is modelled by the messages that it knows (those up to their sender's newe
 lists for them. A comparison with the counter SR becomes a test whether a message is delivered, since each channel
 delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as d1 are steps of
 the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and
-`HYPOTHESES` is the invariant in that state.
+`HYPOTHESES` is the invariant in that state. Each process has two logs: LOG for its causal past, and PREV for the part
+that receivers must wait for. A copy (a message to one destination) carries them as SL and SP. The test g1 says whether
+a send depends on an event outside PREV; if so, PREV becomes LOG. MCV is the last send at which that happened.
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
 Among its causal predecessors to the same destination, a message waits only for those of its own sender and those that
 its matrix SP counts, as decided by the test E1. The paper states no liveness. It holds because the counts that the
-delivery condition R1 waits for never exceed the messages in the past.
+delivery condition R1 waits for never exceed the messages in the past. E1 asks whether a send depends on an event after
+the vector clock MCV. If so, the sender moves its counts of other messages (CONC, sent as SC) into those that receivers
+wait for (PREV, sent as SP). Ids such as GK-2b name readings (interpretations) of ambiguous steps; see models/papers/.
 """
 
 from __future__ import annotations

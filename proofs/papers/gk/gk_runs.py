@@ -1,6 +1,7 @@
 """Scripted runs of the Gambhire-Kshemkalyani algorithm over a few named events, for refutations and non-vacuity checks.
 
-Quantifiers are expanded over the named elements, and each step gets fresh state symbols.
+Quantifiers are expanded over the named elements, and each step gets fresh state symbols. A `Variant` selects the
+channel and an interpretation of the algorithm's ambiguous steps.
 """
 
 from __future__ import annotations

@@ -3,6 +3,11 @@
 Theorem 1 (semantic causal order) holds for Figure 3 as printed only if each channel delivers in order (X-4c, X-4d).
 There are two reasons: step E7 leaves a message in CONC although it lies within MCV (GK-1a), and R1 compares only counts
 (GK-2a). The first also makes Lemmas 3 and 4 false. `gk` defines the transition system and its variants.
+
+PREV counts, per channel, the messages that the receivers of a send must wait for, and CONC the rest of the causal past;
+SP and SC are their values on a copy (a message to one destination). The vector clock ECV covers the causal past, and
+MCV a prefix with all that an event depends on. Ids such as GK-2b name readings (interpretations) of ambiguous steps,
+and C-GK-T1 a claim; models/papers/ lists both.
 """
 
 from __future__ import annotations

@@ -6,7 +6,8 @@ e. These never change and are unconstrained for future events, so a step picks a
 
 ECV is the usual vector clock, which counts the causal past. MCV (Definition 5; readings GK-10a, GK-9b) bounds a prefix
 MC of it that contains the semantic past; deliveries may depend on any events of their process. The ghost `source(p, q)`
-is an event within MCV of p whose ECV attains component q.
+is an event within MCV of p whose ECV attains component q. A reading is one interpretation of an ambiguous step (see
+models/papers/). Ghost state exists only in the proof. The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

@@ -4,7 +4,9 @@ It covers any number of processes, with the default readings (J-3b, and letter a
 information CI has a tuple (t, D) per message, where D lists the destinations that the message must still reach.
 Timestamps are the order of a sender's messages, so S1, which counts them, needs no formula. DLV[k] is the last
 delivered message of k, if any. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`,
-`required`).
+`required`). A copy (a message to one destination) carries the sender's tuples as CI_m, and in DC the messages to wait
+for. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
+disable a labelled step.
 """
 
 from __future__ import annotations

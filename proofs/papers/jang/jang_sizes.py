@@ -1,7 +1,10 @@
 """Size bounds for the control information CI of Jang et al. (Section 6.1), the role of R6, and equivalence with KS.
 
 The bounds use an injection from a sender's tuples to processes: `place(p, m)` is a destination still in the tuple's D,
-or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal.
+or any destination of m if D is empty. `jang` defines the transition system; KS is Kshemkalyani-Singhal. CI has a tuple
+per message, whose set D lists the destinations that it must still reach. A copy carries tuples in CI_m, and the
+messages to wait for in DC. The receive step R6 intersects the sets D of CI and CI_m. LOG and O_M are the counterparts
+in KS. models/papers/jang.md lists the claims by id, such as C-J-B1.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 All follow from one invariant of the system in `jang`: for every known message, CI lists exactly the destinations that
 the Propagation Constraints of Kshemkalyani and Singhal require. A copy carries those about its own destination in DC
 and the rest in CI_m. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+
+The control information CI has a tuple per message, whose set D lists the destinations that it must still reach; each
+such pair is a fact. DLV[k] is the last delivered message of k. S1 to S5 (send) and R1 to R9 (receive) are the paper's
+steps. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
 """
 
 from __future__ import annotations

@@ -4,7 +4,8 @@ The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the read
 process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
 acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes
 messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
-shared symbols (`hb`, `dest`).
+shared symbols (`hb`, `dest`). A reading is one interpretation of an ambiguous step; models/papers/ lists the readings
+and claims by id. The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

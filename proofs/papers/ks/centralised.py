@@ -2,7 +2,9 @@
 
 Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
 Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
-shared symbols (`hb`, `dest`).
+shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one interpretation of an
+ambiguous step; models/papers/ lists the readings and claims by id. The argument `steps` lets mutation tests disable a
+labelled step.
 """
 
 from __future__ import annotations

@@ -7,7 +7,8 @@ information. `pasts` defines the shared symbols (`hb`, `dest`).
 
 The only assumption about the algorithm among representatives is that each delivers a message once it has delivered its
 causal predecessors among them. The KS algorithm satisfies this (C-KS-T4, C-KS-T5). `S` is an arbitrary state, and
-`HYPOTHESES` is the invariant in that state.
+`HYPOTHESES` is the invariant in that state. A reading is one interpretation of an ambiguous step; models/papers/ lists
+the readings and claims by id. The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

@@ -6,7 +6,9 @@ are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `requi
 
 Clocks are the order of a sender's messages, so the test of SR in RCV(1) becomes a test that the listed messages are
 delivered. The initial entries (s, 0, {}) are omitted: they are empty and older than every message, so no test
-distinguishes them from absent entries.
+distinguishes them from absent entries. A copy is a message on its way to one destination. A reading is one
+interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a labelled
+step.
 """
 
 from __future__ import annotations
@@ -146,7 +148,8 @@ def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
 
 
 def facts(s: KS) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts that LOG and O_M hold exactly the required facts."""
+    """Return the invariant conjuncts that LOG and O_M hold exactly the required facts. The fact "m must still reach d"
+    is required while the causal past has m, but neither its delivery at d nor a later send to d."""
     newest, newest_x = s.pasts.newest(p, sender(m)), newest_before(x, sender(m))
     return [
         ("LOG has entries of known messages", ForAll([p, m], Implies(s.entry(p, m), s.pasts.past(p, m)))),

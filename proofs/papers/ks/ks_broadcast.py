@@ -1,7 +1,10 @@
 """Proof that Kshemkalyani-Singhal (KS) for broadcasts is safe, live and equivalent to Birman-Schiper-Stephenson (BSS).
 
 In this special case (Section 7.1; reading KS-24a) LOG and O_M hold one clock per sender. The number of processes is
-arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`).
+arbitrary. Step labels are those of the paper. `pasts` defines the shared symbols (`hb`, `dest`, `required`). LOG is
+stored, O_M travels on a copy (a message to one destination), and SR holds the last delivered clock of each sender. A
+reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
+disable a labelled step.
 """
 
 from __future__ import annotations
@@ -120,7 +123,11 @@ HYPOTHESES = INDUCTION.hypotheses
 
 
 def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for causal order, and that RCV(1) holds once a copy's predecessors are delivered."""
+    """Yield the conditions for causal order, and that RCV(1) holds once a copy's predecessors are delivered.
+
+    Liveness: each clock in O_M numbers a predecessor M1 of M. Once M is due, that is, j has delivered all its
+    predecessors, SR has reached that clock.
+    """
     delivered = S.pasts.delivered
     yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
@@ -141,7 +148,8 @@ BSS_CLOCK_FACTS = select_facts(
 
 
 def same_as_bss(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself."""
+    """Yield the conditions that LOG is the vector clock of BSS, and O_M its timestamp without the send itself. Both
+    count the same causal past, so each counts the last message that the other counts, and neither exceeds the other."""
     vector = If(a == sender(M), bss.S.T(M, a) - 1, bss.S.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", bss.S.V(p, a))]
     for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:

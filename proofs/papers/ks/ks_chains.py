@@ -5,7 +5,8 @@ When all are sent, x alone delivers them and sends `link` to y, which delivers i
 message from y to d then ends a chain of three: first(m) to x, link to y, and y to d. The participants and destinations
 are unconstrained, so the proofs cover every choice, and any set of facts "first(m) must reach d" can be required at
 once. Different sets of facts force different control information on `link`. The module also bounds how many facts can
-be required at once.
+be required at once. A copy is a message on its way to one destination, and LOG is the stored control information of KS.
+Theorem 2 (`ks_constraints`) says that omitting a required fact allows a violation of causal order (CO).
 """
 
 from __future__ import annotations
@@ -233,7 +234,11 @@ def facts_not_recovered(steps: Steps) -> Iterable[Condition]:
 
 
 def theorem_8(steps: Steps) -> Iterable[Condition]:
-    """Yield Theorem 8: each set of facts needs different contents of the link, even on FIFO channels."""
+    """Yield Theorem 8: each set of facts needs different contents of the link, even on FIFO channels.
+
+    Every set of facts arises in some run, and y's later copies must list exactly that set. Process y learns it from the
+    link alone, so the map from sets to link contents is injective. There are (n-2)(n-3) independent facts.
+    """
     yield from runs_exist(steps)
     yield from theorem_2(steps)
     yield from copy_names_facts(steps)

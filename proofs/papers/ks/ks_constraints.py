@@ -3,7 +3,8 @@
 The Propagation Constraints say which facts "m must still reach e" a copy has to carry, and the Delivery Condition makes
 it wait for those messages. A protocol is modelled only by `carries(x, e, m)`: the copy of x to e carries that fact. All
 other control information and state is left open. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state.
+state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
+A fact is required until the causal past has the delivery of m at e or a later send to e.
 """
 
 from __future__ import annotations
@@ -104,7 +105,11 @@ AFTER = Protocol(S.pasts.after_send(j, M))
 
 
 def theorem_2(steps: Steps) -> Iterable[Condition]:
-    """Yield Theorem 2 (necessity): d delivers all that j knows of except M1, and then j's next message M."""
+    """Yield Theorem 2 (necessity) by constructing a violation when the required fact about M1 is omitted.
+
+    No other message to d that j knows of follows M1, so d can deliver them all while M1 is delayed. Then j sends M to
+    d. If the copy lacks the fact, or d does not wait for it, d delivers M before its predecessor M1.
+    """
     before = (*PAST[:-1], MISSING)
     other = And(S.pasts.past(j, m), dest(m, d), m != M1)
     yield Condition("T2: none of the others needs M1 first", (*before, other), Not(hb(M1, m)))

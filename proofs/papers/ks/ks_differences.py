@@ -5,7 +5,10 @@ lists the removed ones. The receiver reconstructs O_M in order of arrival. The p
 processes, so all theorems about `ks` carry over.
 
 Reading KS-8a is refuted. There a copy omits the entries that the last copy carried, and the receiver treats the rest as
-the whole O_M, so an omitted entry looks like one that is no longer needed.
+the whole O_M, so an omitted entry looks like one that is no longer needed. O_M has an entry per earlier message, whose
+set D lists the destinations that it must still reach. A copy is a message on its way to one destination. A reading is
+one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a
+labelled step.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Section 3.2 and Corollary 1 of Kshemkalyani-Singhal (KS): the fixed points of the fact "m must still reach d".
 
 The fact travels until a fixed point: the delivery of m at d (FP1), or a first later send to d (FP2). `S` is an
-arbitrary state of the system in `ks`.
+arbitrary state of the system in `ks`. A process stores facts in its LOG. A past covers m for d if it has a later send
+to d. In the formulas, j sends or delivers M, and x and y are any messages. models/papers/ lists the claims by id.
 """
 
 from __future__ import annotations

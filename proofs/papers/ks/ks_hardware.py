@@ -2,7 +2,9 @@
 
 All destinations get the same packet with the sender's whole LOG. At the start of RCV(3), each reduces it as SND(2)
 otherwise would. `ks` defines the original steps. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
-state.
+state. LOG (stored) and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still
+reach. SND and RCV are the paper's procedures. A copy is a message on its way to one destination. It is *due* once its
+causal predecessors are delivered there.
 """
 
 from __future__ import annotations

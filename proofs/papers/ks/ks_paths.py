@@ -2,7 +2,9 @@
 
 A fact says "m must still reach d". A path is a sequence of edges of the computation graph, so each statement is proved
 for the edges into and out of one event. Local edges are labelled with LOG. Message edges are labelled with O_M and, on
-arrival, the message's own entry. `S` is an arbitrary state of the system in `ks`.
+arrival, the message's own entry. `S` is an arbitrary state of the system in `ks`. LOG is a process's stored set of
+facts, and O_M the set on a copy (a message to one destination). A later send to d *covers* m. A fact's fixed points,
+where it ends, are the delivery of m at d and the first covering sends (FP2).
 """
 
 from __future__ import annotations
@@ -131,8 +133,11 @@ def is_guaranteed(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
 
 
 def theorem_3(steps: Steps) -> Iterable[Condition]:
-    """Yield Theorem 3 after each event: the first send to d after m carried the fact, unless its sender knew of the
-    delivery."""
+    """Yield Theorem 3: an event drops a fact only if its past has the delivery, or a send that carried the fact to d.
+
+    LOG is exact, so a dropped fact is delivered or covered. If it is covered, let c be the first covering send. Either
+    c's sender knew of the delivery, and then so does j, or the fact was still required and c carried it.
+    """
     snd, rcv = cover_actions(COVERS, steps)
     given = (*HYPOTHESES, *(formula for _, formula in cover_facts(COVERS)))
     for action in (snd, rcv):

@@ -2,6 +2,11 @@
 
 Each refutation scripts a counterexample of the Python model. Z3 confirms that the run is possible in the system of `ks`
 and that the claim fails after it.
+
+A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id. LOG (stored)
+and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. Each such
+pair is a fact. SND and RCV are the paper's procedures. Lookahead merges O_M into LOG on arrival, before the delivery.
+In the scripts, numbers are processes and letters are messages.
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 All follow from the invariant `ks.facts`. For every known message, LOG and each copy's O_M list exactly the destinations
 that the Propagation Constraints require. The newest message of every known sender has an entry, so an older message
 without one needs none. `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state.
+
+LOG is a process's stored control information, and O_M that on a copy (a message to one destination). An entry's set D
+lists the destinations that its message must still reach; each such pair is a fact. A copy is *due* once its causal
+predecessors are delivered at its destination. RCV(1) is the paper's delivery condition.
 """
 
 from __future__ import annotations

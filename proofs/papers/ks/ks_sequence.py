@@ -1,7 +1,9 @@
 """Sequence numbers on non-FIFO channels (Kshemkalyani and Singhal 1998, Section 7.1; readings KS-31b and KS-31c).
 
 The proofs show, for any number of processes, that the numbers make channels FIFO, and that the KS algorithm does not
-need them. `pasts` defines the shared symbols (`hb`, `dest`).
+need them. `pasts` defines the shared symbols (`hb`, `dest`). Under KS-31b a copy (a message to one destination) arrives
+only as the next in sequence; under KS-31c that test is part of RCV(1), the delivery condition of KS. The argument
+`steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

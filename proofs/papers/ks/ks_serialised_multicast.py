@@ -2,7 +2,9 @@
 
 Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
 (reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
-in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one
+destination. `time` numbers all sends of the system. A reading is one interpretation of an ambiguous step (see
+models/papers/). The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

@@ -6,7 +6,9 @@ The transition system covers any number of processes, with the default readings 
 chain leads from Send(m) to the delivery of x if the sender of x had sent m, or had delivered m or a later message of
 m's sender. `known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as the
 message that it numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy (a message to one destination) carries two
+lists: (1) the sender's latest message to each process, and (2) each process's latest known message to the receiver. A
+reading is one interpretation of an ambiguous step (see models/papers/).
 """
 
 from __future__ import annotations
@@ -41,7 +43,9 @@ had = Function("had", Message, Message, Bool)
 
 @dataclass(frozen=True)
 class Reading:
-    """A choice of readings of the lemma's proof: KS-23send, KS-23own and KS-23."""
+    """A choice of readings of the lemma's proof. `counts_itself` (KS-23send): list (1) includes the message that
+    carries it. `names_own` (KS-23own): list (2) includes the sender's messages. `records_column` (KS-23): the receiver
+    also stores list (2)."""
 
     counts_itself: bool = True
     names_own: bool = True

@@ -1,7 +1,10 @@
 """Size bounds of Kshemkalyani-Singhal (KS), Section 6.2: entries per sender in LOG and O_M, and complement encoding.
 
 The bounds use an injection from a sender's entries to processes: `place` maps an entry to a destination that it still
-lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`.
+lists, or to any destination of its message if it is empty. `S` is an arbitrary state of the system in `ks`. LOG
+(stored) and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. The
+paper's nd_i is the number of destinations in the entries of sender i. Complement encoding sends the complement of D if
+that is smaller.
 """
 
 from __future__ import annotations

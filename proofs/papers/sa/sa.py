@@ -7,7 +7,9 @@ Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defi
 
 User and extra messages share one sort, and `index(m, d)` is the position of m in its channel to d. An extra message is
 in its sender's past, but its delivery adds nothing to the receiver's past (SA-12a). The ghost `holder` maps a known,
-possibly undelivered message m to d to a message that equals or follows m and that column d counts.
+possibly undelivered message m to d to a message that equals or follows m and that column d counts. M[a][b] is the
+number of messages from a that b must deliver first. A reading is one interpretation of an ambiguous step (see
+models/papers/). The argument `steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations

@@ -4,7 +4,10 @@ Processes are numbered 1 to n. `entries(t, d)` counts the non-zero entries in th
 `total(t)` those in the first t columns. Statements about these sums are proved by induction on t.
 
 One pass of the threshold (steps x1, x2) replaces the fullest column, other than the process's own, by one entry.
-Reading SA-3b repeats this while there are more than K entries and some column has two; SA-3a does not repeat it.
+Reading SA-3b repeats this while there are more than K entries and some column has two; SA-3a does not repeat it. A
+reading is one interpretation of an ambiguous step. M[a][b] is the number of messages from a that b must deliver first,
+and Mm is the matrix on a message. An extra message is the control message that replaces a column. In the names of
+conditions, SZ is the size bound and PIG the pigeonhole argument.
 """
 
 from __future__ import annotations
@@ -124,7 +127,11 @@ def over_threshold(steps: Steps) -> z3.BoolRef:
 
 def size_bound(steps: Steps) -> Iterator[Condition]:
     """Yield the conditions that the repetition ends with at most K entries if K >= n - 1, that a step leaves the
-    matrices of other processes unchanged, and that copies carry the stored matrix."""
+    matrices of other processes unchanged, and that copies carry the stored matrix.
+
+    Replacing a column of two or more entries lowers the total, so the repetition terminates. It stops either within K,
+    or when each column has at most one entry and the own column has none, which makes at most n - 1.
+    """
     yield from column_sizes(steps)
     yield from pigeonhole_but_own(steps)
     after = after_extra(steps)

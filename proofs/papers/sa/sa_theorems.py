@@ -4,6 +4,10 @@ A matrix is a set of constraints that the deliveries of a later state may satisf
 causal future" are read as "in every later state". A later state satisfies the invariant, has at least the same sends,
 deliveries and DELIV, and the same sent copies; `steps_are_later` shows that every step leads to one. `S` is an
 arbitrary state, and `HYPOTHESES` is the invariant in that state.
+
+An entry M[a][b] is the constraint that b first delivers that many messages of a; DELIV counts these deliveries, and Mm
+is the matrix on a message. User messages come from the application. An extra message is a control message that lets its
+sender reset a column. Ids such as SA-6a name interpretations of ambiguous steps (see models/papers/).
 """
 
 from __future__ import annotations

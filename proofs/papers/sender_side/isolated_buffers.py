@@ -1,8 +1,12 @@
 """Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
 
+The rules are FIFO delivery, and that a message leaves its sender only when the earlier messages of the processes that
+it has heard from are delivered. A permit is a control message by which a sender confirms that its earlier messages to
+other processes are acknowledged.
+
 The number of processes is arbitrary, and channels are FIFO. A process that is not `honest` may acknowledge any message
 sent to it at any time, and any process may withhold control messages. Forged permits and flags are not modelled. Labels
-such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+such as i2 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations

@@ -3,6 +3,10 @@
 The number of processes is arbitrary. Both follow the pseudo-code in models/README.md, and differ here only in the
 permits that a transmission waits for. A packet may be received at any later time, any number of times, or never. This
 covers reordering, loss, duplication, retransmission and forgotten permits.
+
+A message is flagged as needing a permit if earlier messages of its sender are unacknowledged. The permit is a control
+message that says that they now are; until it arrives, the receiver holds back its own messages. The two rules are FIFO
+delivery, and that a message leaves only when the earlier messages of those its sender heard from are delivered.
 """
 
 from __future__ import annotations

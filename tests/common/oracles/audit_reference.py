@@ -74,9 +74,11 @@ class Reference:
         }  # fmt: skip
 
     def early(self):
+        """Return the deliveries (message, process) that violate causal order."""
         return {(m, p) for m, p in self.delivery if self.late(m, p)}
 
     def early_in_channel(self):
+        """Return the deliveries that overtake a message of the same sender, and so violate FIFO order."""
         sender = {m: self.events[i][0] for m, i in self.send.items()}
         return {(m, p) for m, p in self.delivery if any(sender[x] == sender[m] for x in self.late(m, p))}
 
@@ -100,6 +102,10 @@ class Reference:
         return any(self.precedes(self.send[m], i) for (x, _), i in self.delivery.items() if x == other)
 
     def shortest_crown(self):
+        """Return the length of a shortest crown, or None if there is none of at most four messages.
+
+        A crown is a cycle of messages in which each is sent before a delivery of the next.
+        """
         graph = nx.DiGraph()
         for m, other in itertools.permutations(self.send, 2):
             if self.reaches_delivery(m, other):
@@ -120,4 +126,5 @@ class Reference:
         return nx.dijkstra_path_length(graph, a, b)
 
     def fewest_hops(self):
+        """Return the fewest messages on a causal chain from an overtaken message to one that overtakes it."""
         return min(self.hops(self.send[x], self.send[m]) for m, p in self.early() for x in self.late(m, p))

@@ -1,7 +1,11 @@
 """Runs a program in CPython and in the symbolic executor, and compares both on arbitrary inputs.
 
-The executor may refuse a program. Otherwise, wherever its obligations hold, CPython must raise no error and must return
-the value of the formulas, with the same types and in each order that the formulas assert.
+The executor may refuse a program. Otherwise it gives formulas for the result, and obligations: formulas that exclude
+exceptions. Wherever these hold, CPython must raise no error and must return the value of the formulas, with the same
+types and in each order that the formulas assert.
+
+A `sample` is a finite interpretation on which formulas are evaluated, and `at` assigns values to bound variables. A
+symbolic collection is a union of branches, each like a comprehension: an item, bound variables and a test.
 """
 
 import ast
@@ -46,6 +50,7 @@ class TooCostly(Exception):
 
 
 class MeteredTables(dict):
+    """Tables of an interpretation that raise TooCostly after `MAX_READS` reads."""
     reads = 0
 
     def get(self, *args):
@@ -149,6 +154,8 @@ def matches(value, real, sample, at, typed=True):
 
 
 def collection_matches(value, real, sample, at, typed):
+    """Return whether a symbolic collection has the items of the Python one, in the same order if it asserts an
+    order."""
     ours = [one for branch in value.branches for one in instances(branch, sample, at)]
     theirs = list(real.items() if isinstance(real, dict) else real)
 

@@ -1,4 +1,8 @@
-"""Cross-checks every engine against the reference explorer on a random problem."""
+"""Cross-checks every engine against the reference explorer, a naive search in plain Python, on a random problem.
+
+The "states" engine enumerates global states. The "histories" engine computes only the reachable process states and
+packets. The three `usual` functions are arbitrary user properties that fail at random, depending on the model's seed.
+"""
 
 from __future__ import annotations
 
@@ -120,6 +124,7 @@ class Comparison:
                     yield f"{name}: {error!r} ({Path(frame.filename).name}:{frame.lineno})"
 
     def _expect(self, name: str) -> Expected:
+        """Return the reference's verdict and shortest counterexample length for a built-in or user property."""
         if name in BUILT_IN_PROPERTIES:
             return self.verdicts.expect(name)
         length = self.verdicts.distance(lambda state: not self.satisfies(name, state))
@@ -145,6 +150,7 @@ class Comparison:
         return ModelCalls(self.loaded, self.bounds)
 
     def check_search(self, name: str) -> None:
+        """Check one of `SEARCHES`, including its report on blocked senders."""
         search = SEARCHES[name]
         properties = self.properties if search.engine == "states" else self.local
         if search.symmetry:
@@ -191,6 +197,8 @@ class Comparison:
             assert shortest is not None and len(discovery.schedule) >= shortest, (name, discovery, shortest)
 
     def check_result(self, result: Result, may_be_undecided: tuple[str, ...]) -> None:
+        """Check an engine's counts, verdicts and counterexamples. Properties in `may_be_undecided` may be
+        "incomplete"."""
         # with the order of deliveries the engine splits states further: each message remembers its sender's order
         if result.complete and result.engine != "histories" and not self.explorer.initial.orders:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
@@ -209,6 +217,7 @@ class Comparison:
                 self.check_replay(item)
 
     def check_length(self, item: PropertyResult, expected: Expected, is_shortest: bool) -> None:
+        """Check that a counterexample is not impossibly short, and is a shortest one if the engine says so."""
         steps, loop = item.trace_length, item.witness.loop
         found, least = (steps, expected.length) if loop is None else (loop, expected.stem)
         assert least is not None and found >= least, (item.name, steps, loop, expected)

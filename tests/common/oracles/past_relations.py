@@ -1,7 +1,9 @@
 """Concrete values, in a real run, of the causal-past relations and ghost variables of the manual proofs.
 
-Some ghosts are choice functions (`newest`, `latest`, the n-th message) with several valid values. Before a step the
-conformance tests supply one valid value; after it they accept any valid value.
+Ghost variables exist only in a proof. Some are choice functions (`newest`, `latest`, the n-th message) with several
+valid values. Before a step the conformance tests supply one valid value; after it they accept any valid value.
+
+A message id is (sender, number). m, n and x are messages; p, q, a and d are processes; `hb` is happened-before.
 """
 
 from __future__ import annotations
@@ -51,7 +53,7 @@ def known(past: Past) -> frozenset[Id]:
 
 @cache
 def covered(past: Past) -> frozenset[tuple[Id, int]]:
-    """(m, d): the past has a send to d that follows that of m."""
+    """Return the pairs (m, d) for which the past has a message to d that causally follows m."""
     return frozenset((m, d) for s in past.sent for m in known(s.past) for d in s.message.dests)
 
 
@@ -69,7 +71,7 @@ def latest(past: Past, m: Id, d: int) -> Id:
 
 
 def pasts(history: History) -> dict[str, Value]:
-    """The relations of pasts.py."""
+    """Return, by name, Python functions for the relations over causal pasts that the proofs declare in pasts.py."""
     here, sends, sent = history.pasts, history.sends, set(history.sent)
     return {
         "sender": lambda m: m[0],

@@ -1,6 +1,8 @@
 """A naive explorer, written from checker/README.md and models/README.md: the oracle for all engines.
 
-It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`.
+It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`. A signal is a control
+message. A `Sent` is a message with the causal past of its send. A fact says that a message must still reach a
+destination. Variables named `wrong` hold the names of violated properties.
 """
 
 from __future__ import annotations
@@ -175,6 +177,7 @@ class ReferenceExplorer:
             yield action, after._replace(faults=replaced(state.faults, fault + 1, state.faults[fault] + 1)), frozenset()
 
     def fault_steps(self, state: ReferenceState) -> Iterator[tuple[tuple[Any, ...], int, ReferenceState]]:
+        """Yield (action, fault type, next state) for each duplication, loss, crash or restart that the bounds allow."""
         left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
             if left[DUPLICATES]:
@@ -205,6 +208,7 @@ class ReferenceExplorer:
                 yield from ((p, dests) for dests in self.bounds.destination_sets(p))
 
     def send_steps(self, state: ReferenceState, p: int, dests: frozenset[int]) -> Iterator[Transition]:
+        """Yield the transitions in which `p` sends to `dests`. With rendezvous, the receipts are part of the step."""
         for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
             met = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
             met.sort(key=lambda transit: transit.packet.to)
@@ -251,6 +255,7 @@ class ReferenceExplorer:
         return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
 
     def offered(self, state: ReferenceState, transit: Transit) -> list[Effect]:
+        """Return the possible effects of giving a packet to its receiver; none if the packet must wait."""
         return self.receive(state.locals[transit.packet.to - 1], transit)
 
     # Steps of one process
@@ -334,6 +339,7 @@ class ReferenceExplorer:
         return list({t for _, queue in network for t in queue}) if self.queued else [t for t, _ in network]
 
     def without(self, network: Network, transit: Transit, copy: int = 0) -> Network:
+        """Return the network without one occurrence of `transit`. In a queue, `copy` selects among equal packets."""
         content = dict(network)
         if self.queued:
             queue = content[transit.channel]
@@ -344,6 +350,7 @@ class ReferenceExplorer:
         return frozenset(item for item in content.items() if item[1])
 
     def with_all(self, network: Network, new: Iterable[Transit]) -> Network:
+        """Return the network with the `new` packets added."""
         if not new:
             return network
         content = dict(network)
@@ -376,6 +383,7 @@ class ReferenceExplorer:
                 yield from self.wrong_facts(transit)
 
     def _wrong_facts(self, item: Local | Transit) -> list[str]:
+        """Return the minimality properties that a state or packet violates by missing or redundant facts."""
         try:
             if isinstance(item, Local):
                 where, facts, required = "InState", self.model.state_facts(item.state), item.past.required()

@@ -1,4 +1,8 @@
-"""The oracle for verdicts: evaluates the built-in properties, including liveness, on a reference explorer's graph."""
+"""The oracle for verdicts: evaluates the built-in properties, including liveness, on a reference explorer's graph.
+
+Progress steps are those to which weak fairness applies: receipts, internal and joint steps, and a scenario's sends. A
+liveness property fails if something stays pending in a state without progress steps, or throughout a fair cycle.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ class Expected(NamedTuple):
 
 
 class Cycle(NamedTuple):
-    """States that progress steps connect strongly. `is_closed`: no enabled progress step leaves them."""
+    """A strongly connected component of progress steps. `is_closed` says that no enabled progress step leaves it."""
 
     states: set[ReferenceState]
     is_fair: bool
@@ -36,7 +40,7 @@ class Verdicts:
         self.cycles = list(self.find_cycles())
 
     def expect(self, name: str) -> Expected:
-        """Return the right result for a built-in property."""
+        """Return the correct result for a built-in property. It is "incomplete" if no run exercises the property."""
         length, looping = self.found.violated.get(name), set()
         pending = {
             "Delivery": self.explorer.undelivered,
@@ -62,14 +66,17 @@ class Verdicts:
         return next((depth for depth, level in enumerate(self.found.levels) if any(map(test, level))), None)
 
     def can_finish(self) -> bool:
+        """Return whether some run delivers all messages of the scenario; True without a scenario."""
         script = self.explorer.script
         copies = {(message[:2], p) for message in script.messages for p in message.dests} if script else set()
         return any(copies <= all_delivered(state) for state in self.found.states)
 
     def partly_delivered(self, state: ReferenceState) -> set[Any]:
+        """Return the messages that are delivered at some of their destinations but not at all live ones."""
         return self.explorer.undelivered(state) & {message for message, _ in all_delivered(state)}
 
     def refused(self, state: ReferenceState) -> set[Any]:
+        """Return the sends that the bounds allow but the model does not take."""
         taken = {action[1:3] for action, _ in self.found.edges[state] if action[0] == "send"}
         return set(self.explorer.allowed_sends(state)) - taken
 
@@ -96,6 +103,7 @@ def all_delivered(state: ReferenceState) -> frozenset[Any]:
 
 
 def shares_two(state: ReferenceState) -> bool:
+    """Return whether two processes have delivered two messages in common."""
     return any(len(set(a) & set(b)) > 1 for a, b in combinations(state.orders, 2))
 
 

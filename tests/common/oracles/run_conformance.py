@@ -1,7 +1,11 @@
 """Conformance testing of a manual proof's transition system against its Python model, over whole runs.
 
 The system runs in lockstep with the model and computes its state by its own actions alone. Its enabled actions and
-fields must match the model's. This suits models with internal steps, signals, relays, or several actions per step.
+fields must match the model's. This suits models with internal steps, signals (control messages), relays, or several
+actions per step.
+
+Throughout, `tie` is the `RunMapping` between the two, and `of` is the name of a field. A copy is a message on its way
+to one destination.
 """
 
 from __future__ import annotations
@@ -40,13 +44,16 @@ SEND_SNAPSHOTS = {"hb": "past", **{f"{of}_before": of for of in ("delivered", "c
 class RunMapping:
     """The correspondence between a proof's transition system and a Python model.
 
-    - observed, carried: each field's value in a run, as a function of (follower, ...) or (follower, control, ...).
-      Fields in `per_copy` have the destination as second argument. where[field]: the arguments to compare.
+    - observed: the value of each field of a process in a run, as a function of (follower, ...).
+    - carried: the value of each field of a packet, as a function of (follower, control, ...).
+    - per_copy: the packet fields that have the destination as second argument.
+    - where[field]: a test that selects the arguments at which the field is compared.
     - actions[name]: the argument sorts and the action. sends: the actions that send their last argument.
     - meaning: maps a step of the model to a sequence of actions.
     - enabled: for some actions, the arguments with which the model can take them. senders: who can send.
     - given: relations on messages. constants: named processes. starts: initial values.
     - fixed[action]: the function values that the action fixes; tests for enabledness drop conjuncts about them.
+    - readings: the interpretations of the paper's ambiguous steps with which the model is loaded.
     """
 
     model: str
@@ -98,7 +105,7 @@ class Follower:
 
     @property
     def value(self) -> State:
-        """The symbolic state."""
+        """The present values of all symbols, as a finite interpretation on which formulas can be evaluated."""
         known: dict[str, Callable[..., Any]] = {
             "sender": lambda m: m[0],
             "dest": lambda m, d: d in self.dests.get(m, ()),
@@ -181,6 +188,7 @@ class Follower:
         return next((f"guard of {name}" for name, expected in enabled if self.possible(name) != expected), None)
 
     def _differs(self, state: State, of: str, first: tuple[Any, ...], value: Callable[..., Any]) -> bool:
+        """Return whether the field `of` differs from the function `value` at some arguments that begin with `first`."""
         function = self.system.functions[of][1]
         where = self.tie.where.get(of, lambda follower, *args: True)
         rest = product(*(state.elements[function.domain(k).name()] for k in range(len(first), function.arity())))
@@ -188,6 +196,7 @@ class Follower:
         return any(state.relations[of](*at) != value(*at) for at in compared)
 
     def _holds(self, formula: Callable[[State], Any], state: State, args: Any, places: Any = ()) -> Any:
+        """Evaluate a compiled formula with the action's arguments `args` and the field's arguments `places`."""
         state.constants = {f"a{k}": arg for k, arg in enumerate(args)} | dict(self.tie.constants) | dict(places)
         return formula(state)
 
@@ -202,6 +211,7 @@ class Follower:
         return lambda *args: table.get(args, default)
 
     def _with(self, value: Callable[..., Any]) -> Callable[..., Any]:
+        """Return the function `value` with this follower bound as its first argument."""
         return lambda *args: value(self, *args)
 
 
@@ -239,6 +249,6 @@ def with_direct_actions(tie: RunMapping, send: Callable[..., Action], receive: C
 
 
 def receivable(run: Run) -> set[tuple[int, Id]]:
-    """(p, m): p can take the copy of m now."""
+    """Return the pairs (p, m) such that process p can receive message m now."""
     copies = [t for t in run.in_transit.values() if not isinstance(t.packet, Signal)]
     return {(t.packet.to, t.message) for t in copies if run.receivable(t)}

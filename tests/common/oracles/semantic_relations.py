@@ -1,6 +1,8 @@
 """Concrete values, in a real run, of the relations that the manual proofs use for semantic order.
 
-An event is (process, number). As in the GK paper, ECV is an event's vector clock and MCV is given by Definition 5.
+Under semantic order each event declares the earlier event on which it depends. An event is (process, number); e, f and
+g are events, and x is a send. As in the paper of Gambhire and Kshemkalyani (GK), ECV is an event's vector clock. MCV
+(their Definition 5) is a second vector, which bounds the events whose messages a new message must wait for.
 """
 
 from __future__ import annotations
@@ -34,7 +36,7 @@ class Events:
         return {(p, k): event for p in self.processes for k, event in enumerate(self.history.later[p].events, 1)}
 
     def of(self, f: Event) -> Event:
-        """The send of the message that is delivered at f."""
+        """Return the send event of the message that is delivered at f, or `NONE` if f is not a delivery."""
         event = self.all[f]
         return send_of(event.sent) if event.kind == "delivery" and event.sent else NONE
 
@@ -45,7 +47,7 @@ class Events:
 
     @cached_property
     def before(self) -> dict[Event, frozenset[Event]]:
-        """The events that happened before each."""
+        """For each event, the events that happened before it."""
         return self._closed(lambda f: {g for g in ((f[0], f[1] - 1), self.of(f)) if g in self.all})
 
     def direct(self, f: Event) -> set[Event]:
@@ -54,10 +56,11 @@ class Events:
 
     @cached_property
     def semantic(self) -> dict[Event, frozenset[Event]]:
-        """The events on which each depends."""
+        """For each event, the events on which it depends, directly or transitively."""
         return self._closed(self.direct)
 
     def _closed(self, direct: Callable[[Event], set[Event]]) -> dict[Event, frozenset[Event]]:
+        """Return the transitive closure of the relation `direct`, as a set for each event."""
         found: dict[Event, frozenset[Event]] = {}
 
         def closure(f: Event) -> frozenset[Event]:
@@ -81,7 +84,11 @@ class Events:
 
     @cached_property
     def mcv(self) -> dict[Event, Vector]:
-        """Definition 5: a local event that depends on one after MCV brings it to ECV, a delivery to the maximum."""
+        """For each event, MCV just after it.
+
+        A send or internal event that depends on an event beyond MCV sets MCV to its ECV. A delivery takes the
+        componentwise maximum with the MCV of the message's send.
+        """
         found: dict[Event, Vector] = {(p, 0): (0,) * len(self.processes) for p in self.processes}
 
         def after(f: Event) -> Vector:
@@ -98,7 +105,7 @@ class Events:
         return found
 
     def sources(self, f: Event, q: int) -> list[Event]:
-        """The events within MCV just after f whose ECV has its component of q."""
+        """Return the events within the MCV after f whose ECV agrees with that MCV in the component of process q."""
         last, of_q = self.mcv[f], self.processes.index(q)
         within = [e for e in self.past(f) if e[1] <= last[self.processes.index(e[0])]]
         return sorted(e for e in within if self.ecv[e][of_q] == last[of_q])

@@ -2,6 +2,9 @@
 
 For each step of a real run, the Z3 action is evaluated on the concrete state before it. Its guard, fields, causal pasts
 and ghost variables (proof-only state) must match the run.
+
+Throughout, `tie` is the `StepMapping` between the two, `of` is the name of a field, and process j sends or receives
+message M. A copy is a message on its way to one destination.
 """
 
 from __future__ import annotations
@@ -184,7 +187,8 @@ class CompiledSystem:
     def values(
         self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...] = ()
     ) -> Iterator[tuple[tuple[Any, ...], Callable[[], Any]]]:
-        """Each list of arguments that starts with `first`, and the value of the field for it after the step."""
+        """Yield each argument list of the field that starts with `first`, with a function for its value after the
+        step."""
         after, names = self.after[name, of], [f"x{k}" for k in range(len(self.domains[of]))]
         domains = [state.elements[sort] for sort in self.domains[of][len(first) :]]
         state.constants = {"j": j, "M": M}
@@ -215,8 +219,8 @@ class CompiledSystem:
 def first_difference(
     tie: StepMapping, moves: Iterable[Move], steps: Steps = ALL_STEPS
 ) -> tuple[str | None, Counter[str]]:
-    """The first guard or field in which a step differs from that of the symbolic system, and how many sends, receives
-    and waits were compared."""
+    """Return the first guard or field in which a step differs from the proof's system (or None), and the numbers of
+    sends, receives and waiting packets that were compared."""
     symbolic = CompiledSystem(tie, steps)
     seen: Counter[str] = Counter()
     for move in moves:
@@ -262,7 +266,7 @@ def difference_in(symbolic: CompiledSystem, move: Move, seen: Counter[str]) -> s
 
 
 def actions_of(tie: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:
-    """The send and the receive of M at j."""
+    """Return the symbolic actions in which process j sends or receives message M."""
     j, M = z3.Const("j", Process), z3.Const("M", tie.sort)
     return {"send": tie.send(tie.state, j, M, steps), "receive": tie.receive(tie.state, j, M, steps)}
 

@@ -1,6 +1,8 @@
 """Finds the part of a manual proof that a mutant of its transition system breaks.
 
-Z3 checks only the verification conditions whose formulas differ from those of the original module.
+A mutant is a proof module with one small edit. A proof has verification conditions, which must be valid; refutations of
+claims as printed in a paper, which must have a counterexample; and non-vacuity checks (witnesses), which must be
+satisfiable. Z3 checks only those whose formulas differ from the original module's.
 """
 
 from __future__ import annotations
@@ -44,6 +46,7 @@ class Obligations:
 
     conditions: dict[str, Condition]
     printed: Callable[[], dict[str, list[Condition]]]
+    """Returns, by claim id, the conditions that refute the claim as the paper prints it."""
     witnesses: Callable[[], dict[str, tuple[z3.BoolRef, ...]]]
 
 

@@ -1,4 +1,8 @@
-"""Evaluates the papers' claims on every state, packet and step that the reference explorer reached."""
+"""Evaluates the papers' claims on every state, packet and step that the reference explorer reached.
+
+A claim is a statement of a paper, listed by id in `CLAIMS`. Its `judge` is a Python predicate whose parameter names say
+whether it is about a process state, a packet or a step.
+"""
 
 from __future__ import annotations
 
@@ -65,7 +69,7 @@ def levels(found: StateGraph) -> Iterator[list[ReferenceState]]:
 def claim_arguments(
     needs: set[str], level: list[ReferenceState], found: StateGraph
 ) -> Iterator[tuple[int, dict[str, Any]]]:
-    """Yield the arguments for a claim with parameters `needs`: with 0 for a state or packet, 1 for a step."""
+    """Yield (extra steps, arguments) for a claim with parameters `needs`. A claim about a step takes one extra step."""
     for state in level:
         if needs & {"before", "event", "after"}:
             yield from ((1, step) for action, after in found.edges[state] for step in _steps(state, action, after))

@@ -1,4 +1,4 @@
-"""Canned output for a fake TLC: numbered messages in the format of its `-tool` option."""
+"""Canned output for a fake TLC (the TLA+ model checker): (code, severity, text) messages in its `-tool` format."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ from precede.proofs.framework.conditions import Condition
 ATTEMPTS = ((2, 500_000), (3, 3_000_000), (3, 50_000_000), (2, 50_000_000))
 """The number of elements of each sort, and Z3's resource limit. Most counterexamples need only the first."""
 SET_SORTS = ("Messages", "Copies")
-"""The sorts of sets in `histories`, which need an element for each subset."""
+"""The sorts whose elements are sets (in the proof module `histories`). They need an element for each subset."""
 MAX_INSTANCES = 300
 """A quantifier with more instances is left to Z3."""
 _expanded: dict[tuple[int, int], tuple[z3.ExprRef, z3.ExprRef]] = {}
@@ -39,6 +39,7 @@ def _elements(sort: str, size: int) -> list[str]:
 
 
 def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -> bool:
+    """Return whether the formulas are satisfiable with each uninterpreted sort replaced by a finite enumeration."""
     def enumeration(sort: re.Match[str]) -> str:
         return f"(declare-datatypes (({sort[1]} 0)) (({' '.join(f'({name})' for name in _elements(sort[1], size))})))"
 
@@ -64,6 +65,7 @@ def _expand(formula: z3.ExprRef, size: int) -> z3.ExprRef:
 
 
 def _expand_quantifier(formula: z3.QuantifierRef, size: int) -> z3.BoolRef:
+    """Replace a quantifier over finite sorts by the conjunction or disjunction of its instances."""
     variables = [z3.FreshConst(formula.var_sort(k), "bound") for k in range(formula.num_vars())]
     finite = [(one, _elements(one.sort().name(), size)) for one in variables if not z3.is_int(one)]
     integers = [one for one in variables if z3.is_int(one)]

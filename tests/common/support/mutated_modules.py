@@ -140,6 +140,8 @@ def _mutate_expression(node: ast.expr, names: frozenset[str], fields: set[str]) 
 
 
 def _mutate_call(node: ast.Call) -> Iterator[ast.expr]:
+    """Yield every variant of a call with one mutation: another connective, or a dropped, negated or swapped
+    argument."""
     name = node.func.id if isinstance(node.func, ast.Name) else ""
     args = node.args
     if any(isinstance(arg, ast.Starred) for arg in args):

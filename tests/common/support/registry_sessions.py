@@ -1,4 +1,8 @@
-"""A factory of sessions that decide the registry's claims and parse their evidence as the command line does."""
+"""A factory of `Session` objects for tests, configured as the command line configures them.
+
+The registry lists the papers' claims, each with its evidence: commands whose results support or refute it. A session
+decides claims by running that evidence, which `build_task` parses.
+"""
 
 from functools import partial
 

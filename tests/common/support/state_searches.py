@@ -1,4 +1,8 @@
-"""Helpers to compare searches that store full state vectors, fingerprints, or one state per symmetry orbit."""
+"""Helpers to compare searches that store full state vectors, fingerprints, or one state per symmetry orbit.
+
+These storage modes (`keep`) are called "rows", "fingerprints" and "orbits". Readings select interpretations of the
+ambiguous steps of a model's paper.
+"""
 
 from __future__ import annotations
 

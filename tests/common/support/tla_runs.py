@@ -1,4 +1,8 @@
-"""Cached runs of TLC and of the explicit-state engine on the same problem, for tests that compare the two."""
+"""Cached runs of TLC and of the explicit-state engine on the same problem, for tests that compare the two.
+
+Readings (interpretations of a paper's ambiguous steps, such as KS-2a), settings and properties are passed as
+space-separated strings. No properties means those that the model claims.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Tests of space-time diagrams in SVG: every step is drawn, labels do not overlap, and input strings are escaped."""
+"""Tests of space-time diagrams in SVG: every step is drawn, labels do not overlap, and input strings are escaped.
+
+Message 1.2 is the second message of process P1, and a copy is a message on its way to one destination. A wait bar marks
+the time during which the receiver's delivery condition refuses a packet. In the schedule `TRIANGLE`, P1 sends to P3 and
+then to P2, which delivers that message and sends to P3.
+"""
 
 from __future__ import annotations
 
@@ -79,7 +84,8 @@ def test_a_packet_waits_from_where_its_condition_first_failed_until_its_delivery
 
 
 def test_a_label_moves_out_of_the_way_of_an_arrow(tmp_path):
-    """1.1 is in transit to 2 all the time and comes down over the last sends of 2: their names go below the line."""
+    """P1's message stays in transit to P2, so its arrow passes over P2's last sends. The labels of those sends move
+    below P2's line."""
     bounds = Bounds(2, 9)
     schedule = (SendEvent(1, frozenset({2})), *[SendEvent(2, frozenset({1}))] * 8)
     trace = record_trace(calls_of(write_user_model(tmp_path), bounds), bounds, schedule)
@@ -101,6 +107,8 @@ def test_the_violated_pair_differs_in_colour_and_in_line_style(tmp_path):
 
 
 def test_a_wrong_fact_marks_every_copy_of_the_message_that_it_is_about():
+    """A fact is an item of control information about an earlier message. For a violation of Minimality, the diagram
+    highlights that earlier message."""
     bounds = Bounds(3, 3)
     witness = Counterexample(TRIANGLE, "the copy of 2.1 to 3 carries a wrong fact", 2, (1, 1))
     trace = record_trace(calls_of("ks", bounds), bounds, TRIANGLE, property="Minimality", witness=witness)

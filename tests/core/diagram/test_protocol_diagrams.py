@@ -1,4 +1,9 @@
-"""Tests of how diagrams show signals (control messages), buffered messages, faults, rendezvous and lassos."""
+"""Tests of how diagrams show signals (control messages), buffered messages, faults, rendezvous and lassos.
+
+A lasso is a run that ends in a loop. Message 1.2, or `(1, 2)`, is the second message of process P1. `send(1, 2)` is a
+send from P1 to P2. The arguments of `ReceiveEvent` are the receiver, the message (None for a signal), the model's
+alternative, the sender, and the index in the channel.
+"""
 
 from __future__ import annotations
 

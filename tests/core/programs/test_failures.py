@@ -1,5 +1,9 @@
 """Tests of checking an external program that hangs, exits, prints invalid output or is nondeterministic. Each failure
-gives a one-line error and a file of inputs that reproduces it."""
+gives a one-line error and a file of inputs that reproduces it.
+
+`node(...)` writes the example vector-clock program with the given (old, new) text replacements, and returns its
+command. `on_receive(statement)` is a replacement that runs the statement on each received packet.
+"""
 
 import json
 import shlex

@@ -18,6 +18,7 @@ from precede.checker.core.trace.replay import replay
 
 @pytest.fixture
 def command():
+    """The command of a buggy example program, whose counterexample has been saved as run.json."""
     command = node(BUGS["drained once"])
     assert check(program=command, sends=2, trace="run.json").trace == read_trace(Path("run.json"))
     return command

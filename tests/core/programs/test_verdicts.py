@@ -1,5 +1,10 @@
 """Tests of checking external programs: the correct example nodes hold, and each planted bug is found with a shortest
-counterexample."""
+counterexample.
+
+`node(...)` writes an example program (by default, causal broadcast with vector clocks) with the given (old, new) text
+replacements, and returns its command. The engine "states" searches global states; "histories" searches the local
+histories of single processes. Exit code 3 means that the check is incomplete.
+"""
 
 import shutil
 import subprocess

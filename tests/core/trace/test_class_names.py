@@ -1,4 +1,5 @@
-"""Traces name the classes that would otherwise look alike, and no others."""
+"""Tests that a trace stores the class name of a value only if values of different classes would otherwise look alike,
+such as `Ack(1)` and `Nack(1)`."""
 
 from __future__ import annotations
 

@@ -1,5 +1,5 @@
 """Tests that a trace stores the names of processes and messages from its scenario or log, and shows them in text and
-diagrams."""
+diagrams. Without a name, a message is shown by its id: 1.2 is the second message of process 1."""
 
 from dataclasses import replace
 

@@ -1,5 +1,10 @@
 """Tests of trace files with signals, buffers, joint steps and faults: round trip, replay, files of older versions, and
-rejection of inconsistent steps."""
+rejection of inconsistent steps.
+
+A signal is a control message, and a joint step is a step of all processes together. Message 1.2 is the second message
+of process P1, and `send(1, 2)` is a send from P1 to P2. In the JSON, "met" marks a packet received in the step that
+sent it, and "held" lists buffered messages. A replay reports the violation as "there" if it occurs again.
+"""
 
 from __future__ import annotations
 
@@ -93,8 +98,8 @@ def test_a_trace_of_version_1_is_still_read_and_replays_the_same(name):
 
 @pytest.mark.parametrize("file", sorted((Path(__file__).parent / "version2").glob("*.json")), ids=lambda f: f.stem)
 def test_a_trace_written_by_precede_0_1_round_trips_and_replays(file):
-    """What is written again is the same but for what was added since: a digest of the model, and at which step a run
-    that goes on is violated."""
+    """Writing the trace again gives the same JSON, except for two newer fields: the model's digest and the step of the
+    violation."""
     found = json.loads(file.read_text())
     trace = read_trace(file)
     again = json.loads(serialize_trace(trace))

@@ -1,5 +1,10 @@
 """Tests that replay checks a trace's recorded violation again, for lassos (with their fairness), buffered messages,
-faults and double deliveries."""
+faults and double deliveries.
+
+A lasso is a run whose steps after step `loop` repeat for ever. A replay reports the violation as "there" (it occurs
+again), "gone" or "not judged" (not checked). Message 1.1 is the first message of process P1, and `send(1, 2)` is a send
+from P1 to P2.
+"""
 
 from __future__ import annotations
 
@@ -54,7 +59,8 @@ class Meeting(Both):
 
 
 def make_lasso(model, loop=3, more=()):
-    """1.1 is sent, and the token goes round once after it has come to 2; behind the packet where that stays."""
+    """Return a trace in which P1 sends a message to P2 and passes it the token, which then goes once round the ring.
+    The message stays in transit, so the token is second in the channel from P1 to P2."""
     turn = [(InternalEvent(p), ReceiveEvent(p % 3 + 1, None, 0, p, int(p == 1))) for p in (1, 2, 3, 1)]
     schedule = (send(1, 2), *[event for pair in turn for event in pair], *more)
     witness = Counterexample(schedule, "1.1 is never delivered", 2, (1, 1), None, loop)

@@ -1,5 +1,9 @@
 """Tests of the text form of a trace: numbered steps, states with the paper's variable names, the filters for
-differences and for one process, and escaping."""
+differences and for one process, and escaping.
+
+Message 2.1 is the first message of process P2. SENT and DELIV are the counters of sent and delivered messages in the
+model "rst"; LOG is the dependency log of the model "ks".
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,8 @@ BOUNDS = Bounds(3, 3)
 
 
 def triangle(model: str):
+    """Return the trace in which P1 sends to P3 and then to P2, P2 delivers and sends to P3, and P3 delivers both
+    messages in causal order."""
     schedule = (*TRIANGLE, ReceiveEvent(3, (1, 1)), ReceiveEvent(3, (2, 1)))
     return record_trace(calls_of(model, BOUNDS), BOUNDS, schedule)
 

@@ -1,4 +1,8 @@
-"""Tests of trace files: they are complete and deterministic, written atomically, and validated as untrusted input."""
+"""Tests of trace files: they are complete and deterministic, written atomically, and validated as untrusted input.
+
+Message 1.2 is the second message of process P1. In the schedule `TRIANGLE`, P1 sends to P3 and then to P2, which
+delivers that message and sends to P3. In `triangle_trace`, P3 then delivers P2's message too early.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ from schedules import TRIANGLE, calls_of, random_trace, start_scenario, triangle
 
 @pytest.fixture
 def good(tmp_path):
-    """A trace file's JSON, to be spoiled by a test."""
+    """The JSON of a valid trace file, which a test may corrupt."""
     path = tmp_path / "good.json"
     write_trace(triangle_trace(tmp_path), path)
     return json.loads(path.read_text())

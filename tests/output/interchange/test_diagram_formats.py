@@ -1,4 +1,7 @@
-"""Tests of export to ShiViz, Mermaid and DOT: the whole run is present, and strings from the trace are escaped."""
+"""Tests of export to ShiViz, Mermaid and DOT: the whole run is present, and strings from the trace are escaped.
+
+`refutation_trace(id)` loads a stored counterexample from proofs/refutations.
+"""
 
 from __future__ import annotations
 

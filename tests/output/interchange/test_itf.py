@@ -1,6 +1,7 @@
 """Tests of export to and import from ITF, the Informal Trace Format of Apalache and Quint.
 
 The package `itf_py` must read every export, a round trip must give the same trace, and imports are validated.
+`refutation_trace(id)` loads a stored counterexample from proofs/refutations.
 """
 
 from __future__ import annotations
@@ -59,14 +60,15 @@ def test_a_round_trip_gives_the_same_trace(kind, tmp_path):
 
 
 def test_every_committed_trace_round_trips(tmp_path):
-    """But for what wrote it, and of which version of the model."""
+    """A round trip preserves everything except the name of the writing tool and the model's digest."""
     for file in REFUTATIONS:
         trace = read_trace(file)
         assert replace(round_trip(trace, tmp_path), tool=trace.tool, digest=trace.digest) == trace, file.stem
 
 
 def test_the_file_size_is_linear_in_the_number_of_steps(tmp_path):
-    """What all earlier steps did stands in the files of short runs only, and no file needs it to be read back."""
+    """Only the files of short runs have the cumulative variables, which grow with every step. Import does not need
+    them."""
 
     def told(sends):
         bounds = Bounds(3, sends, dests="unicast")
@@ -80,7 +82,8 @@ def test_the_file_size_is_linear_in_the_number_of_steps(tmp_path):
 
 
 def test_an_itf_file_of_precede_0_1_is_read_back():
-    """It has `transit` and `delivered`, and not what a step transmits and delivers."""
+    """Files of version 0.1 have the cumulative variables `transit` and `delivered`, but no record of what each step
+    transmits and delivers."""
     found = read_itf(Path(__file__).parent / "precede-0.1.itf.json")
     assert "delivers" not in found["vars"]
     trace = refutation_trace("C-B-1-RST-1b")

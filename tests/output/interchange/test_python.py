@@ -42,7 +42,7 @@ def test_the_program_takes_the_same_steps(kind):
 
 @pytest.mark.parametrize("file", REFUTATIONS, ids=lambda file: file.stem)
 def test_the_program_of_every_committed_trace_asserts_its_violation(file):
-    """The program checks that itself; the next test shows that it fails where the run is right."""
+    """The exported program contains the assertion. The next test shows that the assertion fails for a correct run."""
     trace = read_trace(file)
     program = to_python(trace)
     assert "\nassert " in program
@@ -71,7 +71,7 @@ def test_a_program_never_names_a_model_that_only_a_file_names(tmp_path):
 
 @pytest.mark.parametrize("name", ["ks@evil.py:Model", "evil.py", "ks@", "ks@none", "evil"])
 def test_a_name_that_resembles_a_built_in_model_is_not_loaded(name, tmp_path, monkeypatch):
-    """precede would run such a file."""
+    """A trace must not make precede run a file, even if the file's name begins like that of a built-in model."""
     monkeypatch.chdir(tmp_path)
     for file in ("ks@evil.py", "evil.py"):
         (tmp_path / file).write_text("raise SystemExit('run')")

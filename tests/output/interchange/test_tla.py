@@ -1,5 +1,9 @@
 """Tests of exporting a trace as a TLA+ module, which TLC must follow to its end, and of importing TLC's
-counterexamples."""
+counterexamples.
+
+Names such as KS-6c identify stored counterexamples in proofs/refutations. An image is a state written as the values of
+the TLA+ variables. "Kept" is the name that these tests give to the exported module.
+"""
 
 from __future__ import annotations
 
@@ -125,7 +129,7 @@ def test_tlc_follows_the_module_to_its_end(name, tmp_path):
 
 
 def long_run(sends: int, kind: str = "ks"):
-    """One process sends to both others again and again, and one of them delivers half of it."""
+    """Return a trace in which P1 multicasts `sends` messages to P2 and P3, and P2 delivers the first half."""
     calls = calls_of(kind, Bounds(3, sends))
     schedule = [SendEvent(1, frozenset({2, 3}))] * sends + [ReceiveEvent(2, (1, n + 1)) for n in range(sends // 2)]
     return record_trace(calls, calls.bounds, tuple(schedule))

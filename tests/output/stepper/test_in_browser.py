@@ -1,5 +1,9 @@
 """Browser tests of `precede step`, the interactive stepper: taking, undoing and branching steps, saving the run, and
-restoring it from the URL."""
+restoring it from the URL.
+
+The model is "rst" under the reading (interpretation of the paper) RST-1b, which violates causal order. Message 2.1 is
+the first message of process 2.
+"""
 
 from __future__ import annotations
 
@@ -28,6 +32,7 @@ def server():
 
 @pytest.fixture
 def opened(browser, server):
+    """The browser, showing the stepper's page. The page must not write to the console."""
     browser.get("about:blank")
     browser.get(server.address)
     yield browser

@@ -1,5 +1,9 @@
 """Tests of the HTTP server of `precede step`. A path, a list of indices into the enabled steps, identifies a run. The
-server listens on the loopback interface and answers only its own page."""
+server listens on the loopback interface and answers only its own page.
+
+Message 2.1 is the first message of process 2. The model "null", and "rst" under the reading (interpretation of the
+paper) RST-1b, violate causal order. A replay reports a violation as "there" if it occurs again.
+"""
 
 from __future__ import annotations
 
@@ -68,7 +72,7 @@ def test_a_violating_step_is_recorded_as_the_violation_of_the_run():
 
 
 def test_a_violation_is_kept_when_the_run_continues(tmp_path):
-    """Its step is kept, in the file too; the run is replayed, printed and scripted with it."""
+    """The trace file records the step of the violation. Replay, the text form and the exports all use that step."""
     calls = calls_of("null", BOUNDS)
     path = labels_to_path(calls, (*VIOLATING_STEPS, "receive 1.1 at 3", "send 3.1 to 1"))
     trace = parse_trace(_parse_json(Stepper(calls, BOUNDS).trace(path).encode()))

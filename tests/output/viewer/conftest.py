@@ -12,6 +12,7 @@ from precede.checker.output.viewer import build_document, render_page
 
 @pytest.fixture(scope="session")
 def rst_1b():
+    """A stored counterexample to causal order, for the model "rst" under the reading (interpretation) RST-1b."""
     return read_trace(Path(__file__).parents[3] / "proofs" / "refutations" / "C-B-1-RST-1b.json")
 
 

@@ -1,4 +1,8 @@
-"""The experiments that explain a waiting packet leave no trace in a model's caches."""
+"""Tests that `find_blockers` leaves no instrumented values in a model's caches.
+
+To explain why a packet waits, the trace viewer runs the model's delivery condition on instrumented numbers. A blocker
+names the part of the packet and the part of the state that prevent the delivery.
+"""
 
 from functools import cache
 

@@ -1,5 +1,10 @@
 """Tests of the data that the trace viewer gets for a run: its steps, the executed statements, the value of each
-property after each step, and the explanation of the violation."""
+property after each step, and the explanation of the violation.
+
+Labels such as s1 and d4 name the steps of a paper's pseudo-code. Message 1.2 is the second message of process 1. In a
+document, "notExecuted" says why the model was not run, and "ring" is the [step, process] at which the diagram marks the
+violation. `RST_1B` is a stored counterexample to causal order.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Tests of the gallery, an HTML index of many traces, and of showing traces and results in Jupyter notebooks."""
+"""Tests of the gallery, an HTML index of many traces, and of showing traces and results in Jupyter notebooks.
+
+An exhibit is one trace in the gallery. Stored traces are named after rows of the registry (checker/papers/registry): a
+claim of a paper such as C-GK-L1, or a reading (one interpretation of an ambiguous step) such as RST-1b.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,9 @@
 """Tests of how the trace viewer classifies each item of control information (required, redundant, missing). The oracle
-is the set of facts that the causal past requires."""
+is the set of facts that the causal past requires.
+
+A fact is a record that a message must still reach a destination. Message 2.1 is the first message of process P2. In the
+schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and sends to P3.
+"""
 
 from __future__ import annotations
 
@@ -44,6 +48,7 @@ def test_a_minimal_algorithm_has_required_items_only(model):
 
 
 def test_the_wrong_guard_of_ks_leaves_an_item_that_is_redundant():
+    """KS-2a.json is the stored counterexample to Minimality for the guard as the paper prints it."""
     told = replay_trace(read_trace(REFUTATIONS / "KS-2a.json"))
     assert count_statuses(told)["redundant"] == 1 and "missing" not in count_statuses(told)
 

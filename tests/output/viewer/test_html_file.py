@@ -48,6 +48,7 @@ def test_the_policy_allows_just_this_script_and_this_style_and_no_request(tmp_pa
 
 @pytest.mark.parametrize("ahead", [100, pytest.param(40_000, marks=pytest.mark.sweep)])
 def test_a_page_of_200_events_is_smaller_than_a_megabyte(ahead):
+    """`ahead` limits the number of states that the page precomputes for alternative steps."""
     trace = random_trace("ks", Bounds(5, 70), 200)
     assert len(trace.steps) == 200
     assert len(render_page([build_document(trace, ahead=ahead)]).encode()) < 10**6

@@ -1,5 +1,9 @@
 """Browser tests of the trace viewer: stepping, keys, URL fragments, highlighting of the causal past, escaping, export
-and long runs."""
+and long runs.
+
+The fixtures are in conftest.py: `opened` loads a page of traces, and `rst_1b` is a four-step counterexample to causal
+order. Message 3.1 is the first message of process 3.
+"""
 
 from __future__ import annotations
 

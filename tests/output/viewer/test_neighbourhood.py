@@ -1,7 +1,9 @@
 """Tests of the neighbourhood, the part of the state graph that a page embeds so that the reader can branch off the run,
 and of blockers, the values that make a packet wait.
 
-The oracles are the engine's counts, reachability by NetworkX, and the delivery conditions of RST and BSS.
+The outlook of a state says whether a violation is reachable from it (`LATER`, `NEVER` or `UNKNOWN`). In a node of the
+graph, item 2 is the outlook and item 3 the list of steps. The oracles are the engine's counts, reachability by
+NetworkX, and the delivery conditions (step d1) of the models RST and BSS.
 """
 
 from dataclasses import replace
@@ -61,6 +63,8 @@ def collect_waits(model, dests):
 
 
 def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
+    """A blocker pairs a counter in the packet with the receiver's counter that lags behind it: DELIV (deliveries by
+    sender) in RST, and the vector clock V in BSS."""
     for model, state, packet in collect_waits("rst", "multicast"):
         j = state.j - 1
         behind = [k for k in range(3) if packet.control[k][j] > state.DELIV[k]]

@@ -1,5 +1,9 @@
 """Browser tests of the trace viewer's playback: narration, explanations of waits, branching off a run, two runs side by
-side, and phone screens."""
+side, and phone screens.
+
+The fixtures are in conftest.py: `opened` loads a page of traces, and `rst_1b` is a four-step counterexample to causal
+order. Message 3.1 is the first message of process 3. A packet waits while its receiver's delivery condition refuses it.
+"""
 
 import random
 import sys
@@ -25,6 +29,7 @@ from schedules import TRIANGLE, calls_of, random_trace, start_scenario
 
 
 def triangle_run(model):
+    """Return the trace in which P1 sends m1 to P3 and m2 to P2, and P2 delivers m2 and sends m3 to P3."""
     scenario, bounds, system = start_scenario("triangle", model)
     return record_trace(system.calls, bounds, TRIANGLE, scenario=scenario)
 

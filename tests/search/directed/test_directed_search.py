@@ -1,5 +1,9 @@
 """Tests of guided random search (`precede seek`): it finds planted and known bugs with up to five processes, and the
-same seed gives the same runs."""
+same seed gives the same runs.
+
+A walk is one random run. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
+paper; each model lists its own. A replay reports "there" if the violation is reproduced.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +65,7 @@ def run_search(
 def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
     name: str, property: str, said: str, tmp_path: Path
 ) -> None:
-    """The toy `Deaf` takes no message; nothing is due there before a message is sent."""
+    """`Deaf` never receives, so its runs say nothing about causal order, and the report must say so."""
     file = tmp_path / "deaf.py"
     file.write_text(
         "from precede.models import Model, Packet, Step\n\n"
@@ -88,7 +92,7 @@ def test_runs_without_a_delivery_are_no_evidence_for_an_order_of_deliveries(
     ],
 )
 def test_a_planted_bug_is_found_and_shrunk(name: str, processes: int, sends: int, after: set[tuple[int, int]]) -> None:
-    """All runs of three processes and three sends are right."""
+    """The bug does not show with three processes and three sends. `after` has the allowed shrunk (processes, sends)."""
     model = f"{PLANTED}:{name}"
     small = make_bounds(model, 3, 3)
     calls = ModelCalls(load_model(model), small)
@@ -159,7 +163,7 @@ def test_a_loss_leaves_a_message_undelivered() -> None:
     ],
 )
 def test_cached_and_uncached_model_calls_give_the_same_walks(model: str) -> None:
-    """The same walks as with a model that is called each time."""
+    """Caching the model's return values changes neither the schedule of a walk nor its violations."""
     loaded, properties = load_model(model), ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay")
     bounds = make_bounds(model, 4, 5)
     remembered = CachedCalls(loaded, bounds)
@@ -209,7 +213,7 @@ COMMAND = "import sys; from precede.checker.cli import run; sys.exit(run(sys.arg
 
 @pytest.mark.sweep
 def test_a_seed_gives_the_same_runs_everywhere(tmp_path: Path) -> None:
-    """Sets of strings have another order in another process."""
+    """The results are equal under two hash seeds, although these change the iteration order of sets of strings."""
     answers = []
     for hashing in ("1", "2"):
         done = subprocess.run(

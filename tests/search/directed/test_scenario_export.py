@@ -1,5 +1,9 @@
-"""Tests of `precede trace scenario`, which turns a trace into a scenario file. The recorded run must follow that
-scenario, and exploring the scenario must find the trace's violation again."""
+"""Tests of `precede trace scenario`, which turns a trace into a scenario file.
+
+A scenario fixes which messages are sent, after which deliveries, and in which order they arrive. The recorded run must
+follow it, and exploring it must find the trace's violation again. The refutation files are stored counterexamples,
+named by claim id. Exit codes 11 to 13 report violations, and 2 a usage error.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +43,7 @@ def explore_scenario(trace: Trace, text: str) -> Result:
 
 
 def assert_follows(trace: Trace, model: str | None = None) -> None:
-    """The recorded run is one of those that follow its scenario."""
+    """Assert that the scenario exported from the trace allows the trace's run."""
     scenario = parse_scenario(format_scenario(trace), "of-the-trace")
     bounds = scripted_bounds(scenario, trace.bounds)
     following = Run(ModelCalls(load_trace_model(trace, model), bounds), bounds, scenario)
@@ -160,7 +164,7 @@ def test_the_command_shows_the_violation_of_every_model_channel_and_fault(
 
 
 def test_a_message_that_was_lost_orders_no_arrivals() -> None:
-    """On FIFO channels 1.2 is received although 1.1, lost, never arrives before it."""
+    """P1's first message is lost and its second is received. The scenario must not wait for the lost one to arrive."""
     events = (send(1, 2), send(1, 2), FaultEvent("lose", 2, 1, 0), ReceiveEvent(2, (1, 2)))
     trace = trace_of(toys.Anywhere(), *events, channel="fifo", losses=1)
     assert [line for line in format_scenario(trace).splitlines() if line.startswith("arrive")] == []
@@ -168,7 +172,7 @@ def test_a_message_that_was_lost_orders_no_arrivals() -> None:
 
 
 def test_a_violation_of_a_changed_model_has_no_scenario(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """`precede ablate` takes a step out; a scenario runs the whole model."""
+    """A trace from `precede ablate` omits a step of the algorithm, so no scenario for the full model reproduces it."""
     trace = read_trace(next(file for file in REFUTATION_FILES if file.stem == "C-B-1-RST-1b"))
     whole = replace(trace, readings={**trace.readings, "RST-1": "a"}, source="precede ablate, without d4")
     write_trace(whole, tmp_path / "x.json")

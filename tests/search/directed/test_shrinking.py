@@ -1,6 +1,8 @@
 """Tests of counterexample shrinking: the smaller run still violates the property and is locally or provably minimal.
 
-A size is a tuple (processes, sends, steps, destinations).
+A size is a tuple (processes, sends, steps, destinations). 2.1 is the first message of process 2. Ids such as C-J-B1
+name the stored counterexamples in proofs/refutations. A reading such as KS-2a is one interpretation (variant a) of an
+ambiguous step (KS-2) of a paper; each model lists its own. A replay reports "there" if the violation is reproduced.
 """
 
 from __future__ import annotations
@@ -50,6 +52,7 @@ def find_violation(model: str, reading: str, property: str, processes: int, send
 
 
 def follow_schedule(loaded, bounds, schedule, property):
+    """Convert a schedule to the shrinker's script and replay it, asserting that this gives the same events."""
     calls = ModelCalls(loaded, bounds)
     run = replay_script(calls, bounds, build_script(calls, bounds, schedule), Monitor((property,)), property)
     assert run is not None and run.schedule == schedule[: len(run.schedule)], "intents mean the events they are made of"
@@ -167,7 +170,7 @@ def shrink_toy_trace(trace: Trace) -> ShrinkResult:
 
 
 def test_a_run_that_goes_on_for_ever_keeps_its_loop() -> None:
-    """The token goes round before and in the loop, and more is sent than is needed."""
+    """An infinite counterexample with a circulating token loses its needless process and send, but keeps its cycle."""
     turn = [(InternalEvent(p), receive(p % 3 + 1, None, p, 2 if p == 1 else 0)) for p in (1, 2, 3, 1)]
     events = [send(1, 2), send(1, 2, 3), *[event for pair in turn for event in pair]]
     witness = Counterexample(tuple(events), "", 2, (1, 1), None, 4)
@@ -190,7 +193,7 @@ def test_a_double_delivery_shrinks_to_one_message_and_one_fault() -> None:
 
 
 def test_irrelevant_signals_are_removed_and_later_packets_reindexed() -> None:
-    """Each copy is acknowledged by a signal; 3 delivers 2.2 before 1.1."""
+    """P3 delivers P2's second message before P1's first. P2's first message and its acknowledgement are irrelevant."""
     events = (
         send(2, 1), receive(1, (2, 1)), receive(2, None, 1), send(1, 2, 3), receive(2, (1, 1)), send(2, 3),
         receive(3, (2, 2)),
@@ -203,7 +206,7 @@ def test_irrelevant_signals_are_removed_and_later_packets_reindexed() -> None:
 
 
 def test_semantic_dependencies_survive_the_removal_of_earlier_events() -> None:
-    """GK: the number of an event changes when one before it goes."""
+    """In the model `gk` an event names its dependency by number, which changes when an earlier event is removed."""
     (file,) = [file for file in REFUTATION_FILES if file.stem == "C-GK-T1-unordered"]
     trace = read_trace(file)
     bounds = replace(trace.bounds, sends=8)
@@ -217,7 +220,7 @@ def test_semantic_dependencies_survive_the_removal_of_earlier_events() -> None:
 
 
 def renumber_event(event):
-    """The event after one more send of 1 that 2 has received: both number their events from two on."""
+    """Return the event as it is numbered after an extra initial message from P1 to P2."""
     if isinstance(event, ReceiveEvent) and event.message is not None and event.message[0] == 1:
         event = event._replace(message=(1, event.message[1] + 1))
     later = event.alternative + (event.process in (1, 2) if event.alternative else 0)

@@ -1,4 +1,8 @@
-"""Tests that the compiled engine finds the same states, counts and counterexample lengths as the reference explorer."""
+"""Tests that the compiled engine finds the same states, counts and counterexample lengths as the reference explorer.
+
+The reference explorer is a naive search in plain Python. A reading such as KS-2a is one interpretation (variant a) of
+an ambiguous step (KS-2) of a paper; each model lists its own. `BROKEN` lists faulty ones.
+"""
 
 from __future__ import annotations
 

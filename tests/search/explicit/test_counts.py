@@ -1,4 +1,9 @@
-"""Tests of the exact state counts and counterexample lengths of RST, KS and Jang. TLC finds the same numbers."""
+"""Tests of the exact state counts and counterexample lengths of the algorithms RST, KS and Jang. TLC finds the same
+numbers.
+
+A model's claims are the properties that it is meant to satisfy. A reading such as KS-2a is one interpretation (variant
+a) of an ambiguous step (KS-2) of a paper; each model lists its own.
+"""
 
 from __future__ import annotations
 
@@ -84,6 +89,7 @@ def test_a_broken_reading_is_found_with_a_shortest_run(
 
 @pytest.mark.sweep
 def test_in_place_deletion_in_jang_r5_violates_minimality_from_five_sends_on() -> None:
+    """Under reading J-3a, step R5 of Jang's algorithm deletes entries in place, which leaves redundant information."""
     assert check_claims("jang", Bounds(processes=3, sends=4), "J-3a").verdict == "holds"
     calls = ModelCalls(load_model("jang", ["J-3a"]), Bounds(processes=3, sends=5))
     result = explore(calls, calls.bounds, ("Minimality",))

@@ -1,6 +1,7 @@
-"""Tests of the search that stores only 64-bit fingerprints, against the search that stores full state vectors.
+"""Tests of the search that stores only 64-bit fingerprints, against the search that stores full state vectors ("rows").
 
-The results must be equal. A hash collision can omit a state, so the search also reports that probability.
+The results must be equal. A hash collision can omit a state, so the search also reports that probability. Ids such as
+KS-2a select readings, the interpretations of a paper's ambiguous steps.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Tests of state, time and memory limits and of interrupts: a stopped search is incomplete and keeps its counts.
 
-Also tests that results depend neither on the hash seed nor on the kernel cache.
+Also tests that results depend neither on the hash seed nor on the cache of kernels (functions compiled by Numba).
+RST-1b selects a variant of the model `rst` that violates causal order.
 """
 
 from __future__ import annotations

@@ -29,7 +29,10 @@ PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 def run_check(
     model: str, many: int, monkeypatch: pytest.MonkeyPatch
 ) -> tuple[dict[str, object], list[object], list[int]]:
-    """Return the result, the model states in order of discovery, and the size of each batch for the worker."""
+    """Return the result, the model states in order of discovery, and the size of each batch for the worker.
+
+    `many` is the smallest batch of calls for which the worker is used.
+    """
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model), bounds)
     batches: list[int] = []
@@ -72,6 +75,7 @@ WORK_SPLITS = {
     "some is done twice": (all_but_two, lambda _, block: block >= 1),
     "some is left": (lambda _, block: block < 1, lambda queue, block: not all_but_two(queue, block)),
 }
+"""Forced divisions of the blocks: whether the main process ("here") and the worker ("there") take a block."""
 
 
 @pytest.mark.sweep(

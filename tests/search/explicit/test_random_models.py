@@ -25,7 +25,7 @@ from precede.checker.core.model_calls import ModelCalls
 from random_problems import draw_problem
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
-"""Seeds that exposed mistakes: a packet to a crashed process, rendezvous, a duplicate in a scenario, an own copy."""
+"""Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
 SEEDS = (*range(1, 8), 16, *REGRESSIONS)
 
 
@@ -54,6 +54,7 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
 
 
 def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The layer through which all engines call a model is patched to drop alternatives. The reference must disagree."""
     receive = ModelCalls.receive
     monkeypatch.setattr(ModelCalls, "receive", lambda *arguments: receive(*arguments)[:1])
     branching = (seed for seed in SEEDS if draw_problem(seed).model.has("branch receive"))

@@ -1,4 +1,8 @@
-"""Tests that a user's property of process states is also checked after a restart and after a joint step."""
+"""Tests that a user's property of process states is also checked after a restart and after a joint step.
+
+A joint step changes all processes at once. Both kinds of step reset a state to "new" but keep its causal past, which
+violates `new_only_without_past`.
+"""
 
 from __future__ import annotations
 

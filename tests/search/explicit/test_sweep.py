@@ -1,6 +1,7 @@
 """Differential test of the engine against the reference explorer and TLC, on random configurations of built-in models.
 
-Slow: `pytest -m sweep tests/search/explicit/test_sweep.py`.
+A configuration has small bounds and, for each ambiguous step of the model's paper, one interpretation (a reading,
+written as the step's id and a variant letter). Slow: `pytest -m sweep tests/search/explicit/test_sweep.py`.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ def random_configuration(seed: int, models: tuple[str, ...]) -> ModelCalls:
     """Return the first random combination of model, readings and small bounds that is valid."""
     choose = random.Random(seed)
     while True:
-        with suppress(UsageError):  # a reading forbids own copies
+        with suppress(UsageError):  # some readings forbid self-addressed messages
             return draw_configuration(choose, models)
 
 

@@ -1,7 +1,9 @@
-"""Tests of symmetry reduction in the explicit-state engine, against the search of all states.
+"""Tests of symmetry reduction in the explicit-state engine, against the search of all states (storage mode "rows").
 
 An orbit is a set of states that differ only by a renaming of processes. The search stores one state per orbit, must
-report the same counts and verdicts, and must refuse asymmetric models.
+report the same counts and verdicts, and must refuse asymmetric models. To detect those, it first explores about `tried`
+states without reduction, and also makes random walks. A reading such as KS-2a is one interpretation (variant a) of an
+ambiguous step (KS-2) of a paper; each model lists its own.
 """
 
 from __future__ import annotations
@@ -77,6 +79,7 @@ def test_the_orbits_add_up_to_the_counts_of_the_full_search(
     model: str, tried: int, bounds: Bounds, kept: int, states: int, transitions: int, local_states: int, packets: int,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:  # fmt: skip
+    """The search stores `kept` orbits, and their sizes sum to the counts of the unreduced search."""
     monkeypatch.setattr(process_symmetry, "UNREDUCED_STATES", tried)
     result = explore_model(model, bounds, "orbits")
     assert (result.verdict, result.complete, result.orbits) == ("holds", True, kept)
@@ -202,7 +205,7 @@ def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypa
     with pytest.raises(UsageError, match="process numbers matter"):
         explore_orbits(Deaf(), bounds)
     monkeypatch.setattr(process_symmetry.UnreducedWalks, "walks", 0)
-    assert explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13  # wrong: process 1 stands for no other
+    assert explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13  # too few: P1 cannot represent the others
 
 
 @pytest.mark.parametrize("stopped", ["interrupted", "the time limit of 600 s was reached"])

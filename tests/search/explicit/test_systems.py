@@ -1,5 +1,8 @@
-"""Tests the engine against the reference explorer on signals, buffers, relays, joint steps, semantic order and
-faults."""
+"""Tests the engine against the reference explorer on signals, buffers, relays, joint steps, semantic order and faults.
+
+The reference explorer is a naive search in plain Python. A signal is a control message, and a joint step changes all
+processes at once. Under semantic order each event declares the earlier event on which it depends.
+"""
 
 from __future__ import annotations
 

@@ -20,7 +20,7 @@ BOUNDS = Bounds(processes=3, sends=3)
 
 
 def check_property(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[PropertyResult, int]:
-    """Check a property on KS; return its result and the number of times that it was called."""
+    """Check the predicate `judge`, with parameters `needs`, on the model `ks`. Return its result and call count."""
     asked: list[Any] = []
 
     def counted(**values: Any) -> bool:

@@ -1,7 +1,9 @@
 """Tests the histories engine against the explicit-state engine: verdicts, trace lengths, local states and packets.
 
-The histories engine explores process states and packets instead of global states, and pairs them by their causal pasts.
-Full pasts keep all detail; light pasts are a coarser abstraction.
+The histories engine computes the reachable process states and packets without building global states, and pairs them by
+their causal pasts. Full pasts keep all detail; light pasts are a coarser abstraction, and `weight` selects between
+them. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists
+its own.
 """
 
 from __future__ import annotations
@@ -115,7 +117,7 @@ def test_the_verdicts_of_histories_are_sound_for_random_models(model: Direct, bo
 
 
 class EitherWay(Model):
-    """Delivers at once, or once more sends are known: the state is not a function of the past."""
+    """A delivery leads to either of two states, so the state is not a function of the causal past."""
 
     def start(self, me, processes):
         return 0

@@ -1,4 +1,9 @@
-"""Tests of when the histories engine applies, how it explains a refusal, and how it reports undecided results."""
+"""Tests of when the histories engine applies, how it explains a refusal, and how it reports undecided results.
+
+The histories engine computes the reachable process states and packets without building global states, and pairs them by
+their causal pasts. The "states" engine enumerates global states. RST-1b and RST-5b select faulty variants of the model
+`rst`: the first violates causal order, and under the second a message waits for ever.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""Tests the histories engine against the explicit-state engine on FIFO channels and with faults."""
+"""Tests the histories engine against the explicit-state engine on FIFO channels and with faults.
+
+The histories engine computes the reachable process states and packets without building global states, and pairs them by
+their causal pasts. It may over-approximate, and then says so in a note. A reading such as GK-1a is one interpretation
+of an ambiguous step of a paper.
+"""
 
 from __future__ import annotations
 
@@ -98,6 +103,7 @@ GK_READINGS = [name + letter for name, (_, reading) in CATALOG["gk"].readings().
     ],
 )
 def test_merged_dependencies_keep_verdicts_and_lengths(reading, channel, sends, monkeypatch):
+    """In the model `gk` events choose their dependencies. Merging these choices saves states and changes no result."""
     problem = build_problem("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
     monkeypatch.setattr(applicability, "MIN_SENDS_TO_MERGE", sends + 1)
     apart = explore_histories(problem.calls, problem.bounds, problem.properties)

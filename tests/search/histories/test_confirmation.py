@@ -1,7 +1,10 @@
 """Tests of how the histories engine handles over-approximation.
 
-Its fixed point (the closure) can contain states that no run reaches. So it must confirm each violation, model error and
-labelled step with a real run, and may call a counterexample shortest only if that is known.
+The histories engine computes the reachable process states and packets without building global states, and pairs them by
+their causal pasts. Its fixed point (the closure) can contain states that no run reaches, above all with light pasts, a
+coarser abstraction than full ones. So it must confirm each violation, model error and labelled step with a real run,
+and may call a counterexample shortest only if that is known. A labelled step is a line of a model with a comment such
+as `# W1`, whose executions are counted.
 """
 
 from __future__ import annotations
@@ -81,6 +84,11 @@ class TwoWays(Model):
 def never_wrong(state):
     return state[1] != "wrong"
 '''
+"""The source of models with a state "wrong" that the closure contains but no run reaches.
+
+P1's message has two variants, A and B. P2 accepts only A. P3 goes wrong if it receives B after hearing that P2 has
+received the message, which cannot happen in one run.
+"""
 
 SURE_OF_KS = """
 from precede.models.ks import KS

@@ -1,6 +1,8 @@
 """Tests the soundness argument of the histories engine on small bounds, against explicit-state search.
 
-Its fixed point (the closure) must pair a process state with a packet exactly if a reachable global state has both.
+That engine computes the reachable process states and packets without building global states. Its fixed point (the
+closure) must pair a process state with a packet exactly if a reachable global state has both. `weight` selects full
+causal pasts or light ones, a coarser abstraction. KS-6c is a faulty variant of the model `ks`.
 """
 
 from __future__ import annotations

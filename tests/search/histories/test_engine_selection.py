@@ -1,4 +1,8 @@
-"""Tests of which engine `--engine auto` selects for FIFO channels, faults, scenarios and relayed packets."""
+"""Tests of which engine `--engine auto` selects for FIFO channels, faults, scenarios and relayed packets.
+
+The "states" engine enumerates global states. The "histories" engine computes only the reachable process states and
+packets. A scenario is a script that fixes which messages are sent.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
 """Tests how much the histories engine over-approximates with light pasts, its coarse abstraction of causal pasts.
 
-The oracle is the set of local states under full pasts, projected to the light abstraction.
+That engine computes a fixed point (the closure) of process states and packets, without global states. `weight` selects
+light or full pasts. The oracle is the set of local states under full pasts, projected to the light abstraction.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ def projected_local_states(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
     ids=str,
 )
 def test_light_pasts_cover_full_pasts_and_add_few_states(bounds: Bounds, light: int, full: int, excess: int) -> None:
-    """With four processes, 24 of 26,660 local states combine pasts that agree only in the light abstraction."""
+    """Light pasts yield every reachable state, and `excess` spurious ones: at most 24 of 26,660 in these cases."""
     (light_count, met), (full_count, reached) = (
         projected_local_states(bounds, LIGHT),
         projected_local_states(bounds, FULL),

@@ -1,4 +1,8 @@
-"""Tests that the histories engine detects a model that treats processes differently, and refuses symmetry reduction."""
+"""Tests that the histories engine detects a model that treats processes differently, and refuses symmetry reduction.
+
+That engine computes the reachable pairs of a process state and a packet without building global states. It checks
+symmetry on all pairs or, beyond `MAX_FULL_CHECK_PAIRS`, on a sample.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +20,7 @@ from precede.models.rst import RST, RSTState
 
 
 class ForgetsAtLast(RST):
-    """RST, but what process 3 sends knows only of its own messages to these destinations. That takes three sends."""
+    """RST, but P3's packets omit its earlier sends to other destinations. The bug needs three sends to show."""
 
     def send(self, state: RSTState, message: Message) -> Any:
         step = super().send(state, message)
@@ -28,7 +32,7 @@ class ForgetsAtLast(RST):
 
 
 class RefusesTheThird(Model):
-    """Process 3 never takes what would be the third message that it knows; all carry what their senders know."""
+    """Packets carry all messages that their sender knows. P3 refuses a packet after which it would know three."""
 
     def start(self, me: int, processes: int) -> Any:
         return (me, frozenset())

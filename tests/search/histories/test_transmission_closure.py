@@ -1,6 +1,10 @@
-"""Tests the histories engine against explicit-state search on models with buffers, relays or control messages.
+"""Tests the histories engine against explicit-state search on models with buffers, relays or control messages
+(signals).
 
-Its fixed point (the closure) must contain exactly the reachable process states and packets, or stay undecided.
+That engine builds no global states. Its fixed point (the closure) must contain exactly the reachable process states and
+packets, or stay undecided. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
+paper; each model lists its own. A name such as `rst@any` selects a version of the model with a receive buffer. A joint
+step changes all processes at once.
 """
 
 from __future__ import annotations
@@ -86,7 +90,8 @@ LOCAL_MODELS = [name for name, model in CATALOG.items() if not model.direct and 
 )
 @pytest.mark.parametrize("name", LOCAL_MODELS)
 def test_every_built_in_model_is_explored_exactly_or_left_undecided(name: str) -> None:
-    """Undecided are the models whose token circulates for ever, and one that acknowledges every retransmission."""
+    """Only models that can transmit for ever stay undecided: by a circulating token, or by acknowledging every
+    retry."""
     for bounds in (Bounds(3, 2, dests=CATALOG[name].load), Bounds(2, 3, dests=CATALOG[name].load)):
         calls = calls_of(name, bounds)
         if explain_unsupported(calls, bounds) is not None:
@@ -169,7 +174,7 @@ def test_delivery_follows_where_each_send_goes_to_every_destination() -> None:
 
 
 class Twins(Model):
-    """Each delivery is acknowledged twice by equal signals, of which the sender counts all."""
+    """Each delivery is acknowledged by two equal signals, and the sender counts both."""
 
     direct = False
 
@@ -215,7 +220,7 @@ def test_an_endless_exchange_of_signals_is_left_undecided() -> None:
 
 
 class Thinks(Model):
-    """A message that has arrived may be delivered by a step of its process, which may also go on thinking."""
+    """A process with a buffered message may deliver it, or take idle "think" steps for ever."""
 
     direct = False
 

@@ -3,7 +3,8 @@
 The theory describes a run up to its first violation of causal order. Until then a process has delivered exactly the
 messages to it that are in its past, so one counter per sender determines the past. To make every k.t exist, each
 process is assumed to keep sending for ever afterwards. test_clocks_derived.py has Z3 derive every axiom from pasts as
-sets, and test_clocks.py cross-checks the axioms against real runs.
+sets, and test_clocks.py cross-checks the axioms against real runs. ME is the process that takes the step. A copy is a
+message to one destination: here, message NUMBER of SENDER.
 """
 
 from __future__ import annotations

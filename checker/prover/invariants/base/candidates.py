@@ -1,6 +1,7 @@
 """Generates candidate conjuncts of the invariant: templates that hold in the sampled runs, minus redundant ones.
 
-A slot is one function of a process's state or of a copy's metadata, such as a matrix or a set.
+A slot is one function of a process's state or of a copy's metadata, such as a matrix or a set. A copy is a message to
+one destination. A template is a term that a slot may equal or be bounded by.
 """
 
 from __future__ import annotations
@@ -106,6 +107,7 @@ class CandidateGenerator:
         return list(self._restrict_to_cases(holds, template.term, f"{self.slot.text} {template.text}"))
 
     def _derive_bounds(self, template: Template) -> Iterator[Bound]:
+        """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
         (term, words, when), x, name = template, self.slot.value, self.slot.text
         column, top = self._evaluate_at_points(term), np.inf
         forms: list[tuple[Term, str, Any, Any]] = []

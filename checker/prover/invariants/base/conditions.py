@@ -1,7 +1,8 @@
 """Verification conditions of an inductive proof. Each is about one step of one process and at most one copy.
 
 The induction runs over the steps of a run up to its first violation of causal order. So only deliveries in causal order
-must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries.
+must preserve a conjunct of the invariant, and the first goal shows that there are no other deliveries. ME takes the
+step. A copy is a message to one destination; a direct model has no buffers, relays or control messages.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """The proof strategy for a direct model whose clock advances at deliveries as well as at sends.
 
 The proof pretends that each delivery is followed by the send of a message to nobody. A message's number then equals the
-clock at its send, so the base axioms and templates apply unchanged. The model must not read `message.number`.
+clock at its send, so the base axioms and templates apply unchanged. The model must not read `message.number`. A direct
+model has no buffers, relays or control messages. ME takes the step; a copy is a message to one destination.
 """
 
 from __future__ import annotations

@@ -95,6 +95,7 @@ class InvariantSearch:
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
     ) -> tuple[Conjunct, ...] | None:
+        """Return the conjuncts that prove the condition, or None. Try without the doubtful candidates first."""
         usable = tuple(conjunct for conjunct in candidates if conjunct.holder in condition.holders)
         for conjuncts, attempts in ((tuple(x for x in usable if not x.doubtful), limits[:3]), (usable, limits)):
             for seed, limit in enumerate(attempts):

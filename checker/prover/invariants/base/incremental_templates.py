@@ -1,6 +1,7 @@
 """Invariant templates for a model whose copies omit what the sender knew at its last message to the same receiver.
 
-A measure is a quantity that such a model tracks for each process, such as the count of its known messages.
+A measure is a quantity that such a model tracks for each process, such as the count of its known messages. A copy is a
+message to one destination. A slot is one stored variable, such as a matrix, of a state or of a copy.
 """
 
 from __future__ import annotations

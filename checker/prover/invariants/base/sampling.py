@@ -1,6 +1,7 @@
 """Random runs of a direct Python model. They test its translation into formulas, and sample states and copies.
 
-Each sample is a finite interpretation: concrete tables for the functions of the theory, used to filter candidates.
+Each sample is a finite interpretation: concrete tables for the functions of the theory, used to filter candidates. A
+direct model has no buffers, relays or control messages. A copy is a message to one destination.
 """
 
 from __future__ import annotations

@@ -1,4 +1,6 @@
-"""The interface of a proof strategy: the operations that each theory supplies to `theorem.prove_model`."""
+"""The interface of a proof strategy: the operations that each theory supplies to `theorem.prove_model`. A copy is a
+message to one destination, and a slot is one stored variable of a state or a copy. A template is a candidate meaning of
+a slot; a hint is a candidate conjunct that the user supplies."""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
 """Invariant templates of the base theory: what a stored number or set entry may say about the causal past.
 
 An example is "V[k] is the count of known messages of k". Templates are instantiated for each `Slot`: one function of a
-process's state or of a copy's control information. k.t is message t of process k.
+process's state or of a copy's control information. k.t is message t of process k. A copy is a message to one
+destination. A message is *required* for d until its delivery at d, or a later message to d, is in the past. Capitals
+such as K and D are the printed names of the variables k and d.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
 """Translates statements written in Python into conjuncts: a user's properties and hints, and a model's Minimality.
 
-A *fact* ((k, t), d) is a piece of control information which says that message t of k must still reach d.
+A *fact* ((k, t), d) is a piece of control information which says that message t of k must still reach d. Minimality
+says that each *holder* (a state, or a copy of a message to one destination) has just the required facts.
 """
 
 from __future__ import annotations

@@ -2,7 +2,9 @@
 
 They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
 message's position among all messages sent. Like the base theory, this one describes a run up to its first violation of
-causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs.
+causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs. A packet is a copy (a
+message to one destination) or a signal (a control message). ME takes the step, the packet that it is offered comes from
+SENDER, and k.t is message t of process k.
 """
 
 from __future__ import annotations

@@ -6,6 +6,8 @@ counters, so the steps of the other processes must preserve it too.
 
 In a token-passing model a process may send only while it holds the token, and signals pass the token on. If there is at
 most one token, no message is sent while it travels. So the data on the token can describe all messages of the system.
+Ghost counters are global counts that exist only in the proof. A packet is a copy (a message to one destination) or a
+signal (a control message). ME takes the step. A `Handler` is a translated method, and a `Move` is one step of it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Runs the Python model while maintaining the ghost counters, to sample states and to recheck a proved invariant."""
+"""Runs the Python model while maintaining the ghost counters, to sample states and to recheck a proved invariant.
+
+Ghost counters are global counts of packets and messages that exist only in the proof. A packet is a copy (a message to
+one destination) or a signal (a control message). A sample is an interpretation: tables of the theory's functions.
+"""
 
 from __future__ import annotations
 

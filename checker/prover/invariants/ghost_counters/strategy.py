@@ -1,6 +1,7 @@
 """The proof strategy with ghost counters, for models whose signals wait, carry vectors or pass a token.
 
-Signals are control messages. Ghost counters exist only in the proof, and count packets and messages globally.
+Signals are control messages. Ghost counters exist only in the proof, and count packets and messages globally. A copy is
+a message to one destination. In a *prompt* model, copies leave in their send and are delivered on receipt.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Invariant templates that relate a number in a state, a copy or a signal to the ghost counters.
 
-Ghost counters exist only in the proof. They count, for example, the packets on a channel or all messages sent so far.
+Ghost counters exist only in the proof. They count, for example, the packets on a channel or all messages sent so far. A
+packet is a copy (a message to one destination) or a signal (a control message). A slot is one stored variable of a
+state or a packet, its *holder*. ME is the process, k.t is message t of k, and capitals are printed variable names.
 """
 
 from __future__ import annotations
@@ -71,6 +73,7 @@ class GhostCandidateGenerator:
         return list({(conjunct.holder, conjunct.formula): conjunct for conjunct in reversed(found)}.values())[::-1]
 
     def _slot_candidates(self, holder: str, slot: Slot, dropped: Container[Term | None]) -> Iterator[Conjunct]:
+        """Yield the first exact value that fits the samples, for the slot or its cases, and weaker facts if needed."""
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))

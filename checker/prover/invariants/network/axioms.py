@@ -2,7 +2,8 @@
 
 Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
 Like the base theory, this one describes a run up to its first violation of causal order. A copy is transmitted at most
-once, so a message and a receiver identify it. test_network_axioms.py checks the transitions in real runs.
+once, so a message and a receiver identify it. test_network_axioms.py checks the transitions in real runs. A copy is a
+message to one destination, and a signal is a control message. ME takes the step, which is a `Move`.
 """
 
 from __future__ import annotations

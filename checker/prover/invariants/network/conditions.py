@@ -1,6 +1,7 @@
 """Verification conditions for a model with buffers, relays or signals. Each is about one step of the global state.
 
-ME takes the step, THIS is the copy that it receives or delivers, and k.t is message t of process k.
+A copy is a message to one destination, and a signal is a control message. A `Handler` is a translated method, and a
+`Move` is one step of it. ME takes the step, THIS is the copy that it receives or delivers, and k.t is message t of k.
 
 If loop iterations are separate steps, the invariant must hold between any two of them, so it cannot express what holds
 only between calls of the model. For Delivery, separate inductions then show that:
@@ -87,7 +88,7 @@ class NetworkConditions(Theory):
     def _step_condition(
         self, step: Transition, assumed: Sequence[Term], goal: Term, text: str, due: bool = True
     ) -> Condition:
-        """Build a condition about a step that is taken. It may assume the side conditions and the channel's order."""
+        """Build a condition about a step that is taken. Unless `due` is false, a delivery respects causal order."""
         given = [*(x for x in self.step_hypotheses(step) if due or x is not network.DELIVERABLE), *assumed]
         solution, _ = smt.solve(step.move.bound, step.case)
         given = [smt.substitute(one, solution) for one in given]
@@ -125,6 +126,7 @@ class NetworkConditions(Theory):
                     yield self._call_condition(handler, [move.guard, one.test], goal, text)
 
     def _causal_order_conditions(self) -> Iterator[Condition]:
+        """Yield for each delivering step the condition that it is impossible while a causal predecessor is missing."""
         for step in (step for step in self.steps if step.delivers):
             q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
             read = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
@@ -358,6 +360,7 @@ def termination_conditions(protocol: SymbolicProtocol) -> Iterator[CallCondition
 
 
 def _shrinks(loop: Handler, move: Move, path: str) -> bool:
+    """Return whether the move provably removes an entry from the collection at `path`, and adds none."""
     cell = next(cell for cell in move.cells if cell.symbol.name == path)
     axes, old, new = cell.symbol.axes, cell.symbol(*cell.symbol.axes), cell.value
     fewer = and_(forall(axes, implies(new, old)), exists(axes, and_(old, not_(new))))

@@ -1,6 +1,7 @@
 """Invariant templates for a model that transmits only differences from its previous message on a channel.
 
-They relate the sender's variables to the full value that each receiver has decoded ("rebuilt") from the differences.
+They relate the sender's variables to the full value that each receiver has decoded ("rebuilt") from the differences. A
+copy is a message to one destination, TO; the sender is ME. A slot is one stored variable, such as a matrix.
 """
 
 from __future__ import annotations

@@ -2,7 +2,8 @@
 
 The candidates are the shortest clauses of each template family that no sample contradicts. There are thousands, too
 many for Z3. So each condition is first checked for a few processes and messages (a small scope), and each
-counterexample adds the simplest clauses that exclude it. Z3 then gets only the few clauses that matter.
+counterexample adds the simplest clauses that exclude it. Z3 then gets only the few clauses that matter. A family is a
+list of atomic formulas from which clauses are built. A copy is a message to one destination.
 """
 
 from __future__ import annotations
@@ -187,6 +188,7 @@ class NetworkSearch(InvariantSearch):
         return [x for x in used if x not in self.dropped and x.holder in condition.holders]
 
     def _prove_with_clauses(self, condition: Condition, local: Sequence[Conjunct]) -> tuple[Conjunct, ...] | None:
+        """Select conjuncts in each small scope in turn; return them once Z3 proves the condition from them."""
         for size, scope in enumerate(self._scopes):
             scope.clear_assertions()
             try:

@@ -1,7 +1,8 @@
 """Finds state fields that only duplicate data of a message: its destinations, or the metadata of its copy.
 
-The proof replaces such a field by the original, so every conjunct about a copy in transit also covers a buffered one.
-Likewise it replaces a counter by 0 if the chosen readings of the model never change it.
+A copy is a message to one destination. The proof replaces such a field by the original, so every conjunct about a copy
+in transit also covers a buffered one. Likewise it replaces a counter by 0 if the model never changes it. A shape is the
+inferred type of a stored value; a slot is one SMT function of it, and that function's arguments are its axes.
 """
 
 from __future__ import annotations
@@ -51,6 +52,7 @@ def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
 
 
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
+    """Yield each field with the terms that it may always equal: 0, its message's destinations, or copy metadata."""
     for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
         if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
             yield slot.symbol, [smt.ZERO]

@@ -1,7 +1,9 @@
 """Runs a model with buffers, relays or signals, to sample global states and to test its translation into formulas.
 
 The formulas of each call are evaluated on concrete values and compared with the steps that the Python model returns. In
-a model with loops, each Python step must equal one move of the formulas followed by loop iterations.
+a model with loops, each Python step must equal one move of the formulas followed by loop iterations. A `Handler` is a
+translated method, and a move is one step of it. A copy is a message to one destination, and a signal is a control
+message. An interpretation gives each function of the formulas a table of concrete values.
 """
 
 from __future__ import annotations
@@ -208,7 +210,7 @@ class Observer:
         return found
 
     def interpret_call(self, p: int, about: Transit | Message | None, results: Any = ()) -> Interpretation:
-        """Build the interpretation of one call at process p; `about` is the offered packet or the message to send.
+        """Build the interpretation of one call at process p; `arg` is the offered packet or the message to send.
 
         Quantifiers also range over the numbers in `results`.
         """
@@ -399,7 +401,7 @@ class IteratingObserver(Observer):
     def _decompose(
         self, handler: Handler, p: int, about: Any, wanted: StepEffect, samples: Samples, seen: set[Any]
     ) -> Iterator[list[StepEffect]]:
-        """Yield the ways in which a call of the handler and the iterations after it produce the `wanted` step."""
+        """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
         final, packets, messages = wanted
         sample = self.interpret_call(p, about, wanted)
         for move in handler.moves:

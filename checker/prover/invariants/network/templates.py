@@ -4,8 +4,9 @@ Candidates about the global state are short clauses over the atoms of one `Famil
 processes, and t and u are message numbers; k.t is message t of process k, and a copy is a message to one destination.
 
 Queues whose entries store flags, numbers, vectors or sets beside their message have their own templates. These relate a
-*mention* of a message (a queue entry, a signal or a copy) to earlier messages, as in "if an entry of U has
-needs = False, then all earlier messages of its sender are delivered".
+*mention* of a message (a queue entry, a signal or a copy) to earlier messages, as in "if an entry of U has needs =
+False, then all earlier messages of its sender are delivered". A signal is a control message, and a slot is one stored
+variable. An atom's `cost` ranks it: cheaper is tried first.
 """
 
 from __future__ import annotations

@@ -5,7 +5,8 @@ delivered. It adds the events of semantic order, each of which names the event i
 
 A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
 of a known barrier are "awaited". Barriers are auxiliary: the axioms hold whichever events are chosen.
-test_weak_order_axioms.py cross-checks every axiom and every step against random runs.
+test_weak_order_axioms.py cross-checks every axiom and every step against random runs. ME takes the step. A copy is a
+message to one destination: here, message NUMBER of SENDER.
 """
 
 from __future__ import annotations

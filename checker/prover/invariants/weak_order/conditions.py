@@ -1,6 +1,8 @@
 """Verification conditions for a direct model that guarantees an order weaker than causal order.
 
-The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k.
+The proof follows a `Plan`, which says for which messages a copy waits. ME takes the step; k.t is message t of k. A copy
+is a message to one destination; a direct model has no buffers, relays or control messages. Under semantic order a copy
+waits only for what it depends on. A barrier is an event that makes its whole causal past "awaited".
 """
 
 from __future__ import annotations

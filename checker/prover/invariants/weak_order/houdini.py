@@ -1,6 +1,8 @@
 """The invariant search that does not assume causal order: under semantic order, or for a weaker property.
 
-It first picks a proof plan, which says for which messages a copy waits, and then runs the usual Houdini search.
+It first picks a proof plan, which says for which messages a copy waits, and then runs the usual Houdini search. Houdini
+drops candidate conjuncts until the rest is inductive. A copy is a message to one destination, a slot is one stored
+variable, and a barrier is an event after which messages wait for its whole causal past.
 """
 
 from __future__ import annotations

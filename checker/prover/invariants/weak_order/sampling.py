@@ -1,7 +1,8 @@
 """Samples random runs of a model with an order weaker than causal order, and finds the proof plans that fit them.
 
 A plan says for which messages a copy waits, and which events are barriers (later messages await their whole past).
-Candidates are evaluated in finite interpretations: tables of the theory's functions, computed from the runs' pasts.
+Candidates are evaluated in finite interpretations: tables of the theory's functions, computed from the runs' pasts. A
+copy is a message to one destination. Under semantic order each event names the earlier event that it depends on.
 """
 
 from __future__ import annotations
@@ -143,6 +144,7 @@ class InterpretationBuilder:
         return self._tables_after(node.timeline[-2]).after_barrier(self.is_barrier(node))
 
     def _compute_tables(self, node: EventNode) -> ViewTables:
+        """Compute the counters (known, seen, covered) after an event, as `View.after_send` and `after_delivery` do."""
         if node.before is None:
             return ViewTables(*[(Counts(),) * 3] * 2)
         if node.sent is None:

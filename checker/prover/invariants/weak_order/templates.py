@@ -1,7 +1,8 @@
 """Invariant templates for an algorithm that guarantees an order weaker than causal order.
 
 Each template proposes what a stored number or set entry (a slot) represents. A barrier is an event after which messages
-wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k.
+wait for its whole causal past; the messages in that past are "awaited". k.t is message t of process k. A copy is a
+message to one destination. Capitals such as K and D are the printed names of the variables k and d.
 """
 
 from __future__ import annotations

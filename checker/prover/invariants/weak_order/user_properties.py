@@ -1,4 +1,5 @@
-"""Symbolic execution of the `past` argument of a user's property or hint, in proofs that do not assume causal order."""
+"""Symbolic execution of the `past` argument of a user's property or hint, in proofs that do not assume causal order. A
+set is a comprehension (`Branch`), a `vector` has one item per process, and (k, t) is message t of process k."""
 
 from __future__ import annotations
 
