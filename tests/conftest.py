@@ -47,10 +47,10 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     named = [argument for argument in config.args if "::" in argument]
     if named and config.option.markexpr == DEFAULT_MARK_EXPRESSION:
         folder = config.invocation_params.dir
-        left_out = [item for item in items if item.get_closest_marker("sweep") and not _is_named(item, named, folder)]
+        deselected = [item for item in items if item.get_closest_marker("sweep") and not _is_named(item, named, folder)]
         config.option.markexpr = ""
-        config.hook.pytest_deselected(items=left_out)
-        items[:] = [item for item in items if item not in left_out]
+        config.hook.pytest_deselected(items=deselected)
+        items[:] = [item for item in items if item not in deselected]
 
 
 def pytest_make_parametrize_id(val: object) -> str | None:
@@ -58,8 +58,8 @@ def pytest_make_parametrize_id(val: object) -> str | None:
     if not isinstance(val, Bounds):
         return None
     values = {field.name: (getattr(val, field.name), field.default) for field in fields(val)}
-    told = {name: value for name, (value, default) in values.items() if value != default or name in SIZE_FIELDS}
-    return ", ".join(f"{name}={value}" for name, value in told.items())
+    id_fields = {name: value for name, (value, default) in values.items() if value != default or name in SIZE_FIELDS}
+    return ", ".join(f"{name}={value}" for name, value in id_fields.items())
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> shared_spark.Scheduling:
@@ -105,9 +105,9 @@ def _restrict_marks_to_cases(items: Iterable[pytest.Item]) -> None:
             marks.setdefault(test, set()).update(mark.args)
             if case[:-1] not in mark.args:
                 item.own_markers.remove(mark)
-    strange = sorted(f"{test}[{case}]" for test, named in marks.items() for case in named - cases[test])
-    if strange and all(len(cases[test]) > 1 for test in marks):
-        raise pytest.UsageError(f"marks name cases that are not there: {', '.join(strange)}")
+    unknown_ids = sorted(f"{test}[{case}]" for test, named in marks.items() for case in named - cases[test])
+    if unknown_ids and all(len(cases[test]) > 1 for test in marks):
+        raise pytest.UsageError(f"marks name cases that are not there: {', '.join(unknown_ids)}")
 
 
 def _is_named(item: pytest.Item, named: Iterable[str], folder: Path) -> bool:

@@ -92,7 +92,7 @@ def test_commands_do_what_the_manuals_say(
         before.append(command)
 
 
-def test_every_block_is_run_or_is_no_code() -> None:
+def test_every_code_block_is_run_or_is_plain_text() -> None:
     """Every file that a page shows must be used by one of its commands. Each block is a console session, plain text, or
     a Python file with a header; only the top README may have other blocks."""
     for page, text in PAGES.items():
@@ -161,10 +161,10 @@ def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
     folders: dict[str, Path], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(folders["README.md"])
-    asked = [command for block in CONSOLE["README.md"] for command in parse_commands(block)]
-    (drawing,) = [place for place, command in enumerate(asked) if "answer-first.svg" in command.outputs]
-    create_inputs(asked[drawing], asked[:drawing], capsys)
-    run_and_compare(asked[drawing], capsys)
+    commands = [command for block in CONSOLE["README.md"] for command in parse_commands(block)]
+    (drawing,) = [place for place, command in enumerate(commands) if "answer-first.svg" in command.outputs]
+    create_inputs(commands[drawing], commands[:drawing], capsys)
+    run_and_compare(commands[drawing], capsys)
     assert Path("answer-first.svg").read_text("utf-8") == (ROOT / "models" / "answer-first.svg").read_text("utf-8")
 
 

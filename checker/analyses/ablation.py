@@ -321,12 +321,12 @@ def add_joint_purposes(
         others = [step for step in steps if step is not result.step]
         put_back = ablation.ablate(merge_steps(others), on_progress)
         restored = tuple(purpose for purpose in without_all.needed_for if _restores(purpose, put_back, without_all))
-        more = tuple(purpose for purpose in restored if purpose not in (result.needed_for or ()))
-        if more:
+        extra = tuple(purpose for purpose in restored if purpose not in (result.needed_for or ()))
+        if extra:
             labels = tuple(step.label for step in others)
             size = f": packets then have {without_all.size.text}" if without_all.size else ""
             note = f"matters only if {format_names(labels)} {'is' if len(labels) == 1 else 'are'} taken out too{size}"
-            purposes, note = (*(result.needed_for or ()), *more), _join_notes(result.note, note)
+            purposes, note = (*(result.needed_for or ()), *extra), _join_notes(result.note, note)
             completed[i] = replace(result, needed_for=purposes, note=note, together_with=labels)
     return completed
 
@@ -395,20 +395,20 @@ class AblationReport:
         baseline, model = self.baseline, self.ablation.model
         readings = f", readings {format_readings(baseline)}" if baseline.readings else ""
         verdicts = ", ".join(f"{p.name} {p.verdict}" for p in baseline.properties)
-        sizes = [size.text if size else "" for size in (self.ablation.size, *(one.size for one in self.removals))]
+        sizes = [size.text if size else "" for size in (self.ablation.size, *(item.size for item in self.removals))]
         rows = [("without", "needed for", "shortest counterexample", "global states", "mean packet", "statement")]
         rows.append(("nothing", "", "", f"{baseline.distinct_states:,}" if baseline.complete else "", sizes[0], ""))
-        for one, size in zip(self.removals, sizes[1:], strict=True):
-            lengths = [f"{p.name} {p.trace_length}" for p in one.properties if p.trace_length is not None]
-            states = "" if one.distinct_states is None else f"{one.distinct_states:,}"
-            texts = "; ".join(dict.fromkeys(one.step.texts))
-            rows.append((one.step.label, describe_purpose(one), ", ".join(lengths), states, size, texts))
+        for item, size in zip(self.removals, sizes[1:], strict=True):
+            lengths = [f"{p.name} {p.trace_length}" for p in item.properties if p.trace_length is not None]
+            states = "" if item.distinct_states is None else f"{item.distinct_states:,}"
+            texts = "; ".join(dict.fromkeys(item.step.texts))
+            rows.append((item.step.label, describe_purpose(item), ", ".join(lengths), states, size, texts))
         return [
             Text(f"{baseline.model}: {model.title or type(model).__name__}{readings}"),
             Text(f"{describe_bounds(baseline.bounds)}; with all steps: {verdicts}"),
             Text(),
             *format_table(rows if any(sizes) else [(*row[:4], row[5]) for row in rows], right=[3]),
-            *(Text(f"  {one.step.label}: {one.note}") for one in self.removals if one.note),
+            *(Text(f"  {item.step.label}: {item.note}") for item in self.removals if item.note),
             *([Text()] if self.notes else []),
             *(Text(f"note: {note}") for note in self.notes),
         ]
@@ -446,11 +446,11 @@ class AblationReport:
             yield p.name, str(file)
 
 
-def describe_purpose(one: AblationResult) -> str:
+def describe_purpose(row: AblationResult) -> str:
     """Say what a step is needed for."""
-    if one.needed_for is None:
-        return "cannot be taken out" if one.complete else "not known"
-    if not one.complete and not one.needed_for:
+    if row.needed_for is None:
+        return "cannot be taken out" if row.complete else "not known"
+    if not row.complete and not row.needed_for:
         return "nothing alone"
-    so_far = "" if one.complete else " at least"
-    return f"{', '.join(one.needed_for)}{so_far}" if one.needed_for else "nothing at this bound"
+    so_far = "" if row.complete else " at least"
+    return f"{', '.join(row.needed_for)}{so_far}" if row.needed_for else "nothing at this bound"

@@ -179,8 +179,8 @@ def _parse_cell(entry: Mapping[str, Any]) -> Cell:
 def build_cell_bounds(model: Model, switch: str, sends: int | None = None) -> Bounds:
     """Return the bounds of a cell. `sends` overrides the default for the model and the switch."""
     changed = SWITCHES[switch]
-    few = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
-    default = SENDS if few else REDUCED_SENDS
+    is_cheap = "channel" in changed or (model.load == "unicast" and "self_addressed" in changed)
+    default = SENDS if is_cheap else REDUCED_SENDS
     defaults: dict[str, Any] = {"dests": model.load, "channel": model.channel}
     return Bounds(processes=PROCESSES, sends=default if sends is None else sends, **defaults | changed)
 
@@ -199,8 +199,8 @@ def compute_cells(
 
         try:
             result = _explore(loaded, bound, show)
-            idle = bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
-            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if idle else None
+            no_op = bound.channel == "rendezvous" and (bound.duplicates or bound.losses) and result.verdict == "holds"
+            faultless = _explore(loaded, replace(bound, duplicates=0, losses=0), show) if no_op else None
         except UsageError as error:  # the model has no self-addressed messages, or none that its send can deliver
             if bound.self_addressed == SELF_ADDRESSING_MODES[0]:
                 raise

@@ -126,8 +126,8 @@ def common_load(*models: LoadedModel) -> str:
     """Return the widest kind of destination set that all models support. Raises UsageError if there is none."""
     made_for = {loaded.model.load: loaded.name for loaded in models}
     if {"unicast", "broadcast"} <= set(made_for):
-        apart = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
-        raise UsageError(f"{apart}: choose --dests")
+        conflict = " and ".join(f"{made_for[load]} is made for {load}" for load in ("unicast", "broadcast"))
+        raise UsageError(f"{conflict}: choose --dests")
     return min(made_for, key=lambda load: load == "multicast")
 
 
@@ -219,8 +219,8 @@ class Recorder:
         if not self.tallies[measure].is_defined:
             return None
         if (measure, item) not in self._cache:
-            both = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
-            self._cache[measure, item] = None if None in both else both
+            pair = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
+            self._cache[measure, item] = None if None in pair else pair
         return self._cache[measure, item]
 
     def _measure_side(self, measure: str, side: str, item: Packet | Pair) -> frozenset[Fact] | int | None:

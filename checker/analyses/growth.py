@@ -96,9 +96,9 @@ def _measure(model: str, readings: Sequence[str], bounds: Bounds, engine: str, s
         return GrowthRow(bounds.sends, engine, verdict, None, None, None, None, str(error), error.exit_code)
     output, verdict = child.output, child.output["verdict"]
     objects, steps = ("distinct_states", "transitions") if engine == "states" else ("local_states", "pairs")
-    figures = output[objects], output[steps], round(child.seconds, 2), child.peak_memory_bytes
+    numbers = output[objects], output[steps], round(child.seconds, 2), child.peak_memory_bytes
     note = output["stopped"] if verdict == "incomplete" else None
-    return GrowthRow(bounds.sends, engine, verdict, *figures, note, explored=output["stopped"] is None)
+    return GrowthRow(bounds.sends, engine, verdict, *numbers, note, explored=output["stopped"] is None)
 
 
 def build_check_command(model: str, readings: Sequence[str], bounds: Bounds, engine: str, seconds: float) -> list[str]:
@@ -120,8 +120,8 @@ def _measure_tlc(model: str, readings: Sequence[str], bounds: Bounds, seconds: f
     properties = select_properties((), loaded.model)
     found = run_tlc(model, loaded.readings, bounds, properties, workers=2, time_limit=seconds)
     stopped = (found.stopped or "it was stopped") if found.verdict == "incomplete" else None
-    figures = found.distinct_states, found.transitions, round(found.seconds, 2), None
-    return GrowthRow(bounds.sends, "tlc", found.verdict, *figures, stopped, explored=found.stopped is None)
+    numbers = found.distinct_states, found.transitions, round(found.seconds, 2), None
+    return GrowthRow(bounds.sends, "tlc", found.verdict, *numbers, stopped, explored=found.stopped is None)
 
 
 def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
@@ -132,7 +132,7 @@ def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
     lines = [["sends", "engine", "verdict", "objects", "growth", "steps", "time", "factor", "peak memory"]]
     for row in rows:
         before = objects.get((row.sends - 1, row.engine))
-        beside = by_states.get(row.sends) if row.is_measured else None
+        baseline = by_states.get(row.sends) if row.is_measured else None
         lines.append([
             str(row.sends),
             row.engine,
@@ -141,7 +141,7 @@ def table_rows(rows: Sequence[GrowthRow]) -> list[list[str]]:
             f"{row.objects / before:.1f}" if row.objects and before else "",
             "" if row.steps is None else f"{row.steps:,}",
             "" if row.seconds is None else f"{row.seconds:.1f} s",
-            f"{beside / row.seconds:.1f} x" if beside and row.seconds else "",
+            f"{baseline / row.seconds:.1f} x" if baseline and row.seconds else "",
             "" if row.peak_memory_bytes is None else format_bytes(row.peak_memory_bytes),
         ])  # fmt: skip
     return lines

@@ -134,7 +134,7 @@ def measure_mean_size(
     found = collect_packets(calls, bounds, limits, on_progress)
     packets = [(copy, count) for copy, count in found.counts if isinstance(copy, Packet)]
     measured = _measure_packets(calls.model, packets)
-    units, sizes = (None if spread is None else spread.mean for spread in (measured.units, measured.bytes))
+    units, sizes = (None if stats is None else stats.mean for stats in (measured.units, measured.bytes))
     return MeanSize(units, sizes), found.stopped
 
 
@@ -162,25 +162,25 @@ def _find_largest(
 ) -> LargestPacket | None:
     """Find a shortest run to a packet of the largest size, by a second search."""
     measure = "bytes" if packets.bytes else "units"
-    spread = packets.bytes or packets.units
-    if spread is None:
+    stats = packets.bytes or packets.units
+    if stats is None:
         return None
 
     def is_smaller(packet: Packet) -> bool:
         size = packet_size(calls.model, measure, packet)
-        return size is None or size < spread.largest
+        return size is None or size < stats.largest
 
-    smaller = UserProperty(f"fewer than {spread.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
+    smaller = UserProperty(f"fewer than {stats.largest} {measure}", "packet", frozenset({"packet"}), is_smaller)
     problem = Problem(calls, bounds, (smaller,), search=STATE_SEARCH, limits=limits)
     found = model_check(problem, on_progress).properties[0].witness
     if found is None:
         return None
     run = Run(calls, bounds)
-    taken = [run.apply(event) for event in found.schedule][-1]
-    sent = [t for t in taken.transmitted if isinstance(t.packet, Packet) and not is_smaller(t.packet)]
+    step = [run.apply(event) for event in found.schedule][-1]
+    sent = [t for t in step.transmitted if isinstance(t.packet, Packet) and not is_smaller(t.packet)]
     message = sent[0].message
     assert message is not None
-    return LargestPacket(measure, spread.largest, message, sent[0].packet.to, found.schedule)
+    return LargestPacket(measure, stats.largest, message, sent[0].packet.to, found.schedule)
 
 
 NOTHING_MEASURED = "no packet was in transit in any run, so nothing was measured"
@@ -265,8 +265,8 @@ def largest_json(measured: SizeResult, trace: Trace | None) -> dict[str, Any] | 
 def format_statistics_rows(name: str, measured: PacketSizes) -> list[list[str]]:
     """Return two rows of the table: one for units and one for bytes."""
     rows = []
-    for measure, spread in (("units", measured.units), ("bytes", measured.bytes)):
-        figures = [f"{spread.smallest:,}", f"{spread.mean:.2f}", f"{spread.largest:,}"] if spread else ["", "", ""]
-        label = measure if spread or not measured.count else f"{measure}: {NO_SIZE}"
-        rows.append([name, f"{measured.count:,}", label, *figures])
+    for measure, stats in (("units", measured.units), ("bytes", measured.bytes)):
+        numbers = [f"{stats.smallest:,}", f"{stats.mean:.2f}", f"{stats.largest:,}"] if stats else ["", "", ""]
+        label = measure if stats or not measured.count else f"{measure}: {NO_SIZE}"
+        rows.append([name, f"{measured.count:,}", label, *numbers])
     return rows

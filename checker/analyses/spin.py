@@ -64,8 +64,8 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
         shutil.copyfile(PROMELA_FOLDER / "system.pml", folder / "system.pml")
         shutil.copyfile(PROMELA_FOLDER / f"{reference.model}.pml", folder / "algorithm.pml")
         (folder / "bound.h").write_text(generate_bound_header(bounds))
-        building = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, "-o", "pan", "pan.c")
-        compiling = sum(_run_program(folder, *command)[1].seconds for command in building)
+        commands = ("spin", "-a", "system.pml"), ("gcc", *COMPILER_OPTIONS, "-o", "pan", "pan.c")
+        build_time = sum(_run_program(folder, *command)[1].seconds for command in commands)
         hash_bits = max(12, reference.distinct_states.bit_length() + 1)
         text, search = _run_program(folder, str(folder / "pan"), "-n", f"-w{hash_bits}")
     if problem := re.search(r"^pan:(?:\d+:)? (assertion violated|invalid end state|out of memory)", text, re.M):
@@ -79,8 +79,8 @@ def measure_spin(reference: Measurement, bounds: Bounds) -> Measurement:
         )
     version = re.search(r"Spin Version ([\d.]+)", text)
     tool, seconds = f"SPIN {version[1]}" if version else "SPIN", max(0.001, round(search.seconds, 3))
-    figures = states, transitions - 1, seconds, search.peak_memory_bytes
-    return Measurement(reference.model, tool, *figures, compile_seconds=round(compiling, 3))
+    numbers = states, transitions - 1, seconds, search.peak_memory_bytes
+    return Measurement(reference.model, tool, *numbers, compile_seconds=round(build_time, 3))
 
 
 def _parse_count(text: str, label: str) -> int:

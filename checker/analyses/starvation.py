@@ -114,8 +114,8 @@ class TransitionSystem:
 
     def _rendezvous_packets(self, send: Effect) -> list[InTransit]:
         """Return the packets that are received within the send; only a rendezvous has any."""
-        met = send.packets if self._rule == "rendezvous" else ()
-        return sorted((t for t in met if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
+        packets = send.packets if self._rule == "rendezvous" else ()
+        return sorted((t for t in packets if isinstance(self.packets[t.packet], Packet)), key=lambda t: t.to)
 
     def _receive_in_rendezvous(self, move: Transition, transit: InTransit) -> list[Transition]:
         effects = self._on_packet(move.after.states[transit.to - 1], transit.packet)
@@ -134,8 +134,8 @@ class TransitionSystem:
 
     def active_processes(self, current: SystemState) -> frozenset[int]:
         """Return the processes that can take an internal step, and 0 if a joint step is enabled."""
-        alone = frozenset(p for p, state in enumerate(current.states, 1) if self._internal_effects(p, state))
-        return alone | {0} if self._joint_steps(current.states) else alone
+        active = frozenset(p for p, state in enumerate(current.states, 1) if self._internal_effects(p, state))
+        return active | {0} if self._joint_steps(current.states) else active
 
     def iter_transitions(self, current: SystemState, senders: Iterable[int]) -> Iterator[Transition]:
         """Yield all receipts, internal and joint steps, and all sends of the `senders`."""
@@ -277,6 +277,7 @@ def measure_starvation(
 
 class _StarvationSearch:
     """Searches round by round for the longest silences in which the others send at most `later` messages."""
+
     def __init__(self, system: TransitionSystem, later: int, monitor: LimitMonitor) -> None:
         self.system, self.later, self.monitor = system, later, monitor
         self.bounds = system.calls.bounds
@@ -285,14 +286,14 @@ class _StarvationSearch:
 
     def run(self) -> None:
         """Explore rounds until every silence has ended, or until the start states of a round repeat."""
-        starts, earlier = dict(self.iter_silence_starts()), set()
+        starts, seen = dict(self.iter_silence_starts()), set()
         for number in count(1):
             if not starts:
                 return
-            if frozenset(starts) in earlier:  # the rounds repeat for ever
+            if frozenset(starts) in seen:  # the rounds repeat for ever
                 self.record_silence(min(starts, key=lambda state: state.later), starts, inf)
                 return
-            earlier.add(frozenset(starts))
+            seen.add(frozenset(starts))
             self.record_silence(min(starts, key=lambda state: state.later), starts, number)
             for state in starts:
                 if state.later <= self.later and self.is_round_over(state):  # at its start: nothing can happen

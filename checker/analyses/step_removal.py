@@ -185,8 +185,8 @@ def _wrap_in_if_false(node: ast.stmt) -> ast.If:
 def _names_bound_before(node: ast.stmt, function: Function) -> set[str]:
     """Return the parameters of the function and the names that it binds above `node`."""
     arguments = function.args
-    every = (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, arguments.vararg, arguments.kwarg)
-    names = {a.arg for a in every if a is not None}
+    parameters = (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, arguments.vararg, arguments.kwarg)
+    names = {a.arg for a in parameters if a is not None}
     stored = (n for n in _walk_scope(function.body) if isinstance(n, ast.Name) and isinstance(n.ctx, ast.Store))
     return names | {name.id for name in stored if name.lineno < node.lineno}
 

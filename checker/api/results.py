@@ -124,7 +124,7 @@ class Checked(str):
         if isinstance(self.result, Result):
             verdicts = self.result.properties
         else:
-            verdicts = (SimpleNamespace(name=name, **each) for name, each in self.json.get("properties", {}).items())
+            verdicts = (SimpleNamespace(name=name, **item) for name, item in self.json.get("properties", {}).items())
         return {verdict.name: verdict for verdict in verdicts}
 
     def __getattr__(self, name: str) -> Any:
@@ -140,5 +140,5 @@ class Checked(str):
         return str(self)
 
     def _repr_html_(self) -> str | None:
-        shown = self.result if isinstance(self.result, Result) else self.trace
-        return None if shown is None else shown._repr_html_()
+        subject = self.result if isinstance(self.result, Result) else self.trace
+        return None if subject is None else subject._repr_html_()

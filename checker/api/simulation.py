@@ -76,8 +76,8 @@ def run_simulation(options: SimulateOptions, progress: ProgressLine | None = Non
         values = {field.name: getattr(options, field.name) for field in fields(Workload)}
         values["load"] = options.load or ("broadcast" if program else "multicast")
         workload = Workload(**values)
-        figures, seeds = simulate_seeds(loaded, workload, options.engine, options.runs, text_callback(progress))
-    return SimulationResult(loaded, workload, options.engine, options.runs, figures, seeds)
+        metrics, seeds = simulate_seeds(loaded, workload, options.engine, options.runs, text_callback(progress))
+    return SimulationResult(loaded, workload, options.engine, options.runs, metrics, seeds)
 
 
 def simulate(

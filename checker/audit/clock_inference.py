@@ -298,12 +298,12 @@ def _in_host_order(hosts: dict[str, list[ClockEvent]]) -> Iterable[ClockEvent]:
 
 
 def _pack_execution(
-    table: pa.Table, atoms: list[tuple[int, int, int, int]], numbers: dict[str, int], names: list[str],
+    table: pa.Table, events: list[tuple[int, int, int, int]], numbers: dict[str, int], names: list[str],
     receivers: dict[int, list[str]],
 ) -> Execution:  # fmt: skip
-    rows, process, kind, message = (np.array(column) for column in zip(*atoms, strict=True))
-    dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in atoms]
-    starts = np.zeros(len(atoms) + 1, np.int64)
+    rows, process, kind, message = (np.array(column) for column in zip(*events, strict=True))
+    dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in events]
+    starts = np.zeros(len(events) + 1, np.int64)
     np.cumsum([len(d) for d in dests], out=starts[1:])
     return Execution(
         name="",

@@ -45,13 +45,13 @@ class ModelChoice(NamedTuple):
 @cache
 def load_replayable_model(algorithm: ModelChoice) -> LoadedModel:
     """Load the model. Raises UsageError if a message log does not determine the model's steps."""
-    found = load_model(*algorithm)
-    if not found.model.direct or found.model.semantic:
+    loaded = load_model(*algorithm)
+    if not loaded.model.direct or loaded.model.semantic:
         raise UsageError(
             f"--model {algorithm.name}: a log does not show this model's own steps (signals, buffers, relays, "
             "declared dependencies); choose one that delivers a packet when it takes it, such as ks, rst, ses or bss"
         )
-    return found
+    return loaded
 
 
 class _Deviation(Exception):

@@ -93,7 +93,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
     arrived = np.where(is_delivered, arrival, execution.events + np.arange(len(copies))).astype(np.float64)
     mask = np.zeros((len(messages), (n + 63) // 64), np.uint64)
     np.bitwise_or.at(mask, (message, dest >> 6), np.uint64(1) << (dest & 63).astype(np.uint64))
-    what = np.concatenate([np.arange(len(messages)), ~np.arange(len(copies))])
+    event_codes = np.concatenate([np.arange(len(messages)), ~np.arange(len(copies))])
     times = np.concatenate([messages.astype(np.float64), arrived])
     schedule = Schedule(
         sender=senders,
@@ -106,7 +106,7 @@ def _build_schedule(execution: Execution, paired: Pairing, order: EventOrder) ->
         delay=arrived - messages[message],
         arrived=arrived,
         measured=np.ones(len(copies), np.bool_),
-        events=what[np.argsort(times, kind="stable")].astype(np.int64),
+        events=event_codes[np.argsort(times, kind="stable")].astype(np.int64),
         dependent=np.zeros(0, np.bool_),
         window=(0.0, float(execution.events)),
         seed=0,

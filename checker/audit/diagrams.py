@@ -108,8 +108,8 @@ def _select_excerpt(
     """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
     copies = {m: paired.copies(m) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
-    crowned = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
-    involved = sorted(senders | crowned if len(senders | crowned) <= MAX_PROCESSES else senders)
+    receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
+    involved = sorted(senders | receivers if len(senders | receivers) <= MAX_PROCESSES else senders)
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
     ranks = sorted({int(order.rank[e]) for e in own if e >= 0 and order.rank[e] >= 0})

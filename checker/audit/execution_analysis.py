@@ -171,9 +171,9 @@ def _report_missing_kinds(analysis: Analysis, table: pa.Table, words: Vocabulary
     texts = pc.coalesce(kindless["message"], kindless["text"], "")
     parts = pc.utf8_split_whitespace(texts)
     rows = pc.unique(pc.list_parent_indices(parts).filter(pc.is_in(pc.list_flatten(parts), sent))).to_pylist()
-    speaks = np.array(pc.is_in(kindless["message"], sent))
-    speaks[[row for row in rows if words.find_verb(texts[row].as_py())]] = True
-    _report_rows(analysis, kindless.filter(speaks), "no-kind", "the line names a message, but has no kind")
+    names_message = np.array(pc.is_in(kindless["message"], sent))
+    names_message[[row for row in rows if words.find_verb(texts[row].as_py())]] = True
+    _report_rows(analysis, kindless.filter(names_message), "no-kind", "the line names a message, but has no kind")
 
 
 def _unclear_to_other(table: pa.Table) -> pa.Table:
@@ -194,17 +194,17 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
     """Report a process whose timestamps go backwards, if ordering by time would change the result."""
     events = group_by_process(execution.process, len(execution.processes))[1]
     events = events[((execution.kind != OTHER) & np.isfinite(execution.time))[events]]
-    back = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
-    if not len(back):
+    backward_events = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
+    if not len(backward_events):
         return
     other = build_execution(analysis.name, _sort_by_time(table), [])
     paired = pair_messages(other)
     order = order_events(other, paired)
-    helds = (find_early_deliveries(other, paired, order, undelivered) for undelivered in (False, True))
-    is_violated = any(held is not None and (held.causal >= 0).any() for held in helds)
+    hold_backs = (find_early_deliveries(other, paired, order, undelivered) for undelivered in (False, True))
+    is_violated = any(held is not None and (held.causal >= 0).any() for held in hold_backs)
     is_different = is_violated != bool(len(analysis.early)) or analysis.problem_counts["cycle"]
     if len(order.events) == other.events and is_different:
-        e, verdict = int(back.min()), "is violated" if is_violated else "holds"
+        e, verdict = int(backward_events.min()), "is violated" if is_violated else "holds"
         process = shorten(execution.process_name(int(execution.process[e])))
         text = f"the time of {process} goes backwards; by the times, causal order {verdict}"
         analysis.report_at(execution, e, "time-order", text)
@@ -212,9 +212,9 @@ def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Tabl
 
 def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
     """Report process names such as Mail and mail: splitting one process in two would hide its violations."""
-    spelt: dict[str, str] = {}
+    spellings: dict[str, str] = {}
     for p, name in enumerate(execution.processes.to_pylist()):
-        if (first := spelt.setdefault(name.lower(), name)) != name:
+        if (first := spellings.setdefault(name.lower(), name)) != name:
             e = int(np.argmax(execution.process == p))
             text = f"{shorten(name)} and {shorten(first)} were taken as two processes"
             analysis.report_at(execution, e, "two-spellings", text)

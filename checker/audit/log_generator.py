@@ -74,8 +74,8 @@ def _draw_destinations(random: np.random.Generator, sender: Array, processes: in
     drawn = random.integers(1, processes - max_dests + 1, (len(sender), max_dests))
     steps = np.sort(drawn, axis=1) + np.arange(max_dests)
     dests = (sender[:, None] + steps) % processes
-    wanted = random.integers(1, max_dests + 1, len(sender))
-    return np.where(np.arange(max_dests) < wanted[:, None], dests, -1).astype(np.int32)
+    counts = random.integers(1, max_dests + 1, len(sender))
+    return np.where(np.arange(max_dests) < counts[:, None], dests, -1).astype(np.int32)
 
 
 def _number_by_sender(sender: Array, processes: int) -> Array:
@@ -89,33 +89,35 @@ def _number_by_sender(sender: Array, processes: int) -> Array:
 
 def _plant_violations(
     random: np.random.Generator, process: Array, kind: Array, message: Array, time: Array, sender: Array, sent: Array,
-    dests: Array, delay: Array, wanted: int,
+    dests: Array, delay: Array, max_swaps: int,
 ) -> list[PlantedViolation]:  # fmt: skip
     """Swap pairs of consecutive deliveries at a process, in place. No message takes part in two swaps."""
     at = np.nonzero(kind == DELIVER)[0]
     at = at[np.argsort(process[at], kind="stable")]
-    one, two = at[:-1], at[1:]
-    first, second = message[one], message[two]
-    fits = (process[one] == process[two]) & (sent[second] < time[one])
-    same = sender[first] == sender[second]
+    first_event, second_event = at[:-1], at[1:]
+    first, second = message[first_event], message[second_event]
+    fits = (process[first_event] == process[second_event]) & (sent[second] < time[first_event])
+    same_sender = sender[first] == sender[second]
     is_addressed = (dests[first] == sender[second][:, None]).any(axis=1)
-    passed = is_addressed & (sent[first] + delay[sender[second]] < sent[second])
-    kinds = [np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same, ~same & passed)]
+    has_seen_first = is_addressed & (sent[first] + delay[sender[second]] < sent[second])
+    kinds = [
+        np.nonzero(fits & ok & (sent[first] < sent[second]))[0] for ok in (same_sender, ~same_sender & has_seen_first)
+    ]
     planted: list[PlantedViolation] = []
     used: set[int] = set()
-    for candidates, share in zip(kinds, (wanted // 2, wanted - wanted // 2), strict=True):
+    for candidates, share in zip(kinds, (max_swaps // 2, max_swaps - max_swaps // 2), strict=True):
         left = share
         for i in random.permutation(candidates).tolist():
             if left == 0:
                 break
-            a, b = int(one[i]), int(two[i])
-            near = {int(message[a]), int(message[b])}
-            if near & used:
+            a, b = int(first_event[i]), int(second_event[i])
+            pair = {int(message[a]), int(message[b])}
+            if pair & used:
                 continue
-            used |= near
+            used |= pair
             left -= 1
             message[a], message[b] = message[b], message[a]
-            planted.append((int(message[a]), int(message[b]), int(process[a]), bool(same[i]), a))
+            planted.append((int(message[a]), int(message[b]), int(process[a]), bool(same_sender[i]), a))
     return planted
 
 

@@ -61,15 +61,15 @@ def _resolve_destinations(table: pa.Table, notes: list[str]) -> pa.Table:
     processes = set(pc.unique(table["process"]).to_pylist())
     named = pc.unique(pc.list_flatten(table["destinations"])).to_pylist()
     unmatched = [name for name in named if name not in processes][: MAX_NAME_COMPARISONS // len(processes)]
-    meant = {name: found for name in unmatched if (found := resolve_process_name(name, processes)) != [name]}
-    if not meant:
+    targets = {name: found for name in unmatched if (found := resolve_process_name(name, processes)) != [name]}
+    if not targets:
         return table
-    taken = [f"{shorten(name)} for {shorten(to[0])}" for name, to in meant.items() if to and len(to) == 1]
-    if taken:
-        notes.append(f"destinations were matched with processes by their names: {', '.join(taken[:5])}")
+    matches = [f"{shorten(name)} for {shorten(to[0])}" for name, to in targets.items() if to and len(to) == 1]
+    if matches:
+        notes.append(f"destinations were matched with processes by their names: {', '.join(matches[:5])}")
 
     def resolve(names: list[str] | None) -> list[str] | None:
-        found = [meant.get(name, [name]) for name in names or ()]
+        found = [targets.get(name, [name]) for name in names or ()]
         return None if names is None or None in found else [process for some in found for process in some or ()]
 
     column = table["destinations"]
@@ -83,10 +83,10 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
         return table
     is_send, bare = pc.equal(table["kind"], SEND), table["message"]
     full = pc.coalesce(pc.binary_join_element_wise(table["channel"], bare, " "), bare)
-    paired = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (bare, full)]
+    matches = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (bare, full)]
     distinct = [pc.count_distinct(ids.filter(is_send)).as_py() for ids in (bare, full)]
-    are_numbers = pc.all(pc.utf8_is_digit(bare)).as_py() and paired[1] > pc.sum(is_send).as_py()
-    if paired[1] != paired[0]:
+    are_numbers = pc.all(pc.utf8_is_digit(bare)).as_py() and matches[1] > pc.sum(is_send).as_py()
+    if matches[1] != matches[0]:
         all_have_topics = not table["channel"].filter(pc.is_valid(bare)).null_count
         if not (all_have_topics and (distinct[1] > distinct[0] or are_numbers)):
             return table

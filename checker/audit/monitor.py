@@ -50,6 +50,7 @@ class Finding(NamedTuple):
 @dataclass(eq=False, slots=True)
 class _SentMessage:
     """A remembered send: its `number` at the sender, the sender's clock before it (`past`), and who delivered it."""
+
     event: Event
     number: int
     past: array[int]
@@ -136,13 +137,13 @@ class Monitor:
         """Record a send, or add destinations to an earlier send of the same id. Forget a message beyond the window."""
         dests = [name for name in dict.fromkeys(event.destinations or ()) if name.lower() not in BROADCAST_NAMES]
         origin = event.process, event.channel
-        same = [s for s in self.by_id.get(event.message, ()) if (s.event.process, s.event.channel) == origin]
-        dests = [name for name in dests if not any(name in sent.dests for sent in same)]
-        if same and not dests:
-            yield Finding(False, event.line, f"{event.name} is sent again (first in line {same[0].event.line:,})")
+        repeats = [s for s in self.by_id.get(event.message, ()) if (s.event.process, s.event.channel) == origin]
+        dests = [name for name in dests if not any(name in sent.dests for sent in repeats)]
+        if repeats and not dests:
+            yield Finding(False, event.line, f"{event.name} is sent again (first in line {repeats[0].event.line:,})")
             return
-        if same and (same[-1].number == process.past[process.index] or not event.message.isdigit()):
-            sent = same[-1]  # a further line of the same send
+        if repeats and (repeats[-1].number == process.past[process.index] or not event.message.isdigit()):
+            sent = repeats[-1]  # a further line of the same send
         else:
             sent = _SentMessage(event, process.past[process.index] + 1, process.past[:])
             process.past[process.index] += 1
@@ -150,11 +151,11 @@ class Monitor:
             self.recent.append(sent)
         sent.dests += dests
         for name in dests:
-            due = self.undelivered.setdefault(name, {}).setdefault(process.index, OrderedDict())
-            newer = list(takewhile(lambda other: other.number > sent.number, reversed(due)))
-            due[sent] = None
+            queue = self.undelivered.setdefault(name, {}).setdefault(process.index, OrderedDict())
+            newer = list(takewhile(lambda other: other.number > sent.number, reversed(queue)))
+            queue[sent] = None
             for other in reversed(newer):
-                due.move_to_end(other)
+                queue.move_to_end(other)
         if len(self.recent) > self.window:
             yield from self._forget(self.recent.popleft())
 

@@ -121,14 +121,14 @@ def _audit_in_session(
     if survey.joined:
         events = events.replace(list(survey.joined), list(survey.joined.values()), ["execution"])
     counts = [(row["execution"], row["count"]) for row in events.groupBy("execution").count().collect()]
-    left = sorted((name, count) for name, count in counts if name not in done)
-    finished = len(counts) - len(left)
+    pending = sorted((name, count) for name, count in counts if name not in done)
+    finished = len(counts) - len(pending)
     options = options._replace(is_long=sum(count for _, count in counts) > LONG_LOG_EVENTS)
-    for names in _batch_executions(left):
+    for names in _batch_executions(pending):
         progress(f"{finished:,} of {len(counts):,} executions")
         yield _audit_in_workers(spark, events, names, options)
         finished += len(names)
-    for name, count in left:
+    for name, count in pending:
         if count > MAX_WORKER_EVENTS:
             progress(f"{finished:,} of {len(counts):,} executions, now one of {count:,} events")
             parts = [name, *(old for old, new in survey.joined.items() if new == name)]
@@ -138,11 +138,11 @@ def _audit_in_session(
             finished += 1
 
 
-def _batch_executions(left: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
+def _batch_executions(pending: Sequence[tuple[str, int]]) -> Iterator[list[str]]:
     """Group the executions that fit in a worker into batches, each of which is audited and stored as a unit."""
     names: list[str] = []
     events = 0
-    for name, count in left:
+    for name, count in pending:
         if count > MAX_WORKER_EVENTS:
             continue
         if names and (events + count > MAX_BATCH_EVENTS or len(names) >= MAX_BATCH_EXECUTIONS):

@@ -92,8 +92,8 @@ class ReadStats:
     def is_mostly_unread(self) -> bool:
         """Whether at least half of the lines were skipped or have no event kind."""
         form = self.log.form
-        each = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
-        understood = each * (self.events + self.broken - self.without_kind.count)
+        span = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
+        understood = span * (self.events + self.broken - self.without_kind.count)
         return self.skipped.count + self.without_kind.count >= max(1, understood)
 
     def doubts(self) -> Iterator[str]:
@@ -175,9 +175,9 @@ def _path_patterns(path: StoragePath, process: str) -> set[str]:
 def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
     """Yield a doubt if files that hold one process each were checked as separate executions."""
     single = (s for s in all_stats if len(s.processes) == 1)
-    alone = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
-    if alone and len({stats.log.default for stats in all_stats}) > 1:
-        names = ", ".join(log.path.name for log in alone[:3]) + ", ..." * (len(alone) > 3)
+    lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
+    if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
+        names = ", ".join(log.path.name for log in lone_logs[:3]) + ", ..." * (len(lone_logs) > 3)
         yield f"files that hold one process each were judged apart ({names}); if they are one run, give --together NAME"
 
 

@@ -103,10 +103,10 @@ def further_doubts(result: AuditOutcome) -> list[str]:
 
 def format_summary_row(document: Document) -> list[str]:
     """Return an execution's cells for the `COLUMNS` of the summary table."""
-    figures = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
+    counts = [f"{document[name]:,}" for name in ("processes", "events", "messages", "early_deliveries")]
     is_inferred = document["messages_from"] != "ids" and document["verdict"] != "incomplete"
     verdict = VERDICT_LABELS[document["verdict"]] + " (as far as clocks show)" * is_inferred
-    return [_shorten_path(document["execution"]), *figures, f"{sum(document['problem_counts'].values()):,}", verdict]
+    return [_shorten_path(document["execution"]), *counts, f"{sum(document['problem_counts'].values()):,}", verdict]
 
 
 def format_report(result: AuditOutcome) -> Iterable[Text]:
@@ -206,10 +206,10 @@ def _format_counterexample(pair: Document) -> Iterator[str]:
 
 
 def _format_other_violations(document: Document) -> Iterator[str]:
-    for one in document["violations"][:MAX_SHOWN_PROBLEMS] if document["early_deliveries"] > 1 else ():
-        late = shorten(one["late"]) if one["late"] else "a message that it never delivers"
-        where = f"{_shorten_path(one['early_file'])}:{one['early_line']}"
-        yield f"  {where}: {shorten(one['process'])} delivers {shorten(one['early'])} before {late}"
+    for row in document["violations"][:MAX_SHOWN_PROBLEMS] if document["early_deliveries"] > 1 else ():
+        late = shorten(row["late"]) if row["late"] else "a message that it never delivers"
+        where = f"{_shorten_path(row['early_file'])}:{row['early_line']}"
+        yield f"  {where}: {shorten(row['process'])} delivers {shorten(row['early'])} before {late}"
     if document["early_deliveries"] > MAX_SHOWN_PROBLEMS:
         yield "  ... --html and --out have the others"
 

@@ -105,10 +105,10 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     traces_left = request.traces
     for row in store.read_rows(["document", "traces"]) if store else (row for rows in batches for row in rows):
         document = json.loads(row["document"])
-        own = _collect_doubts(document)
-        if own.keys() - {"model"} and not document["early_deliveries"]:
+        new_doubts = _collect_doubts(document)
+        if new_doubts.keys() - {"model"} and not document["early_deliveries"]:
             document["verdict"] = "incomplete"  # an earlier version may have stored another verdict
-        doubts = own | doubts
+        doubts = new_doubts | doubts
         _add_to_result(result, document)
         if traces_left > 0 and document["early_deliveries"]:
             result.traces[document["execution"]] = row["traces"][:traces_left]
@@ -125,7 +125,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
 def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
     """Return the reasons why an execution was not checked completely, keyed by problem code."""
     problems = reversed(document["problems"])
-    doubts = {one["code"]: f"{format_location(one)}: {PROBLEM_CODES[one['code']]}" for one in problems}
+    doubts = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
     if document["copies"] == document["undelivered"]:
         doubts["no-message"] = f"{shorten(document['execution'])}: {NO_MESSAGE_HINT}"
     elif document["processes"] < 2:

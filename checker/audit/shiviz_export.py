@@ -31,16 +31,16 @@ def format_shiviz_log(analysis: Analysis) -> str | None:
         return None
     hosts = _safe_host_names([execution.process_name(p) for p in range(n)])
     clocks = np.zeros((n, n), np.int64)
-    carried: dict[int, Array] = {}
+    message_clocks: dict[int, Array] = {}
     lines = []
     for e in order.events.tolist():
         p, m = int(execution.process[e]), int(execution.message[e])
         clocks[p, p] += 1
         text = execution.event_text(e)
         if paired.role[e] == DELIVER:
-            np.maximum(clocks[p], carried[m], out=clocks[p])
+            np.maximum(clocks[p], message_clocks[m], out=clocks[p])
         if paired.role[e] == SEND:
-            carried[m] = clocks[p].copy()
+            message_clocks[m] = clocks[p].copy()
             to = ", ".join(hosts[d] for d in paired.destinations(m))
             label = f"send {shorten(execution.message_name(m))} to {to}"
         else:

@@ -125,8 +125,8 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
                 raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
             form = detect_format(path, reading)
             if len(files) > 1 and form.layout.missing == ["process"]:
-                own = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
-                form = replace(form, layout=replace(form.layout, process=escape_name(own)))
+                name = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
+                form = replace(form, layout=replace(form.layout, process=escape_name(name)))
             if is_inside and path.name[0] in "._" and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)

@@ -40,9 +40,9 @@ class AuditStore:
         try:
             if folder.exists() and not folder.is_dir():
                 raise UsageError(f"--out {folder}: not a folder")
-            known = folder / INPUTS_FILE
-            if known.is_file():
-                if _read_json(known) != inputs:
+            inputs_file = folder / INPUTS_FILE
+            if inputs_file.is_file():
+                if _read_json(inputs_file) != inputs:
                     raise UsageError(f"--out {folder}: holds an audit of other logs or settings; name another folder")
             elif folder.exists() and any(folder.iterdir()):
                 raise UsageError(f"--out {folder}: not empty, and not an audit; name another folder")
@@ -118,8 +118,8 @@ def _parquet_writer(path: StoragePath, schema: pa.Schema) -> Iterator[Callable[[
 
 def safe_file_name(name: str) -> str:
     """Return a file name for an execution: the safe characters of its name, and a hash that makes it unique."""
-    harmless = re.sub(r"[^A-Za-z0-9_-]+", "-", name).strip("-")[:60]
-    return f"{harmless or 'execution'}-{hashlib.sha256(name.encode('utf-8', 'replace')).hexdigest()[:8]}"
+    stem = re.sub(r"[^A-Za-z0-9_-]+", "-", name).strip("-")[:60]
+    return f"{stem or 'execution'}-{hashlib.sha256(name.encode('utf-8', 'replace')).hexdigest()[:8]}"
 
 
 def _write_parquet(table: pa.Table, path: StoragePath) -> None:

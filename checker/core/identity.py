@@ -131,10 +131,10 @@ def is_identical(first: Any, second: Any) -> bool:
 
 def deduplicate(values: Iterable[Value]) -> tuple[Value, ...]:
     """Return the first of each group of identical values, in their order."""
-    found: dict[Hashable, Value] = {}
+    by_form: dict[Hashable, Value] = {}
     for value in values:
-        found.setdefault(freeze(value), value)
-    return tuple(found.values())
+        by_form.setdefault(freeze(value), value)
+    return tuple(by_form.values())
 
 
 def identified_by_equality(cls: type[Value]) -> type[Value]:
@@ -219,12 +219,12 @@ def _derive_shape(value_type: type) -> Shape:
     if not slots and not has_dict:
         return Shape(value_type, contents, create, is_mutable)
     members = (item for cls in value_type.__mro__ for item in vars(cls).items())
-    cached = {name for name, member in members if isinstance(member, cached_property)}
+    cached_names = {name for name, member in members if isinstance(member, cached_property)}
 
     def split(value: Any) -> Sequence[Any]:
         attributes = value.__dict__ if has_dict else {}
-        if slots or cached:
-            attributes = {name: part for name, part in attributes.items() if name not in cached}
+        if slots or cached_names:
+            attributes = {name: part for name, part in attributes.items() if name not in cached_names}
             attributes |= {name: getattr(value, name) for name in slots if hasattr(value, name)}
         names = sorted(attributes)
         return ("\0".join(names), *map(attributes.get, names), *contents(value))

@@ -126,13 +126,13 @@ class LimitMonitor:
         """Abort a model call that is stuck after a stop was requested; otherwise set the alarm again."""
         if self.finished:
             return
-        before, self._running_call = self._running_call, find_user_call_frame(frame)
-        is_stuck = not is_interrupt(self.reason) or (before is not None and before is self._running_call)
+        previous_call, self._running_call = self._running_call, find_user_call_frame(frame)
+        is_stuck = not is_interrupt(self.reason) or (previous_call is not None and previous_call is self._running_call)
         if not paused_for() and self.is_interrupted() and is_stuck:
             raise Aborted
         is_running = self.reason is None and not paused_for()
-        left = self._seconds_left() if self.limits.seconds and is_running else 0.0
-        set_alarm(max(0.0, left) + GRACE_SECONDS)
+        seconds_left = self._seconds_left() if self.limits.seconds and is_running else 0.0
+        set_alarm(max(0.0, seconds_left) + GRACE_SECONDS)
 
     def record(self, aborted: Aborted) -> None:
         """Add to the reason which activity was aborted."""

@@ -136,12 +136,12 @@ def select_properties(
     if not specs:
         return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
     named = {spec: _find_claim(spec, name) or _resolve_property(spec) for spec in specs if isinstance(spec, str)}
-    found: dict[str, str | UserProperty] = {}
+    by_name: dict[str, str | UserProperty] = {}
     for spec in specs:
-        others = (*beside, *named.values(), *found.values())
+        others = (*beside, *named.values(), *by_name.values())
         item = named[spec] if isinstance(spec, str) else _property_with_unique_name(spec, others)
-        found.setdefault(property_name(item), item)
-    chosen = tuple(found.values())
+        by_name.setdefault(property_name(item), item)
+    chosen = tuple(by_name.values())
     return tuple(map(_adapt_to_program, chosen)) if isinstance(model, Program) else chosen
 
 
@@ -162,9 +162,9 @@ def _property_with_unique_name(function: Callable[..., bool], others: Sequence[s
             return other
     inner = unwrap_partial(function)[0]
     base = str(getattr(function, "__name__", getattr(inner, "__name__", type(inner).__name__)))
-    taken = {*BUILT_IN_PROPERTIES, *CLAIMS, *map(property_name, others)}
+    used = {*BUILT_IN_PROPERTIES, *CLAIMS, *map(property_name, others)}
     names = (base if number == 1 else f"{base}#{number}" for number in count(1))
-    return _make_user_property(next(name for name in names if name not in taken), base, function)
+    return _make_user_property(next(name for name in names if name not in used), base, function)
 
 
 def _adapt_to_program(item: str | UserProperty) -> str | UserProperty:
@@ -271,9 +271,9 @@ def _infer_kind(spec: str, function: Callable[..., Any]) -> tuple[str, frozenset
     except ValueError:
         raise SpecificationError(f"{spec}: the partial binds arguments that its function does not take") from None
     parameters = [p for p in signature.parameters.values() if p.name not in keywords]
-    fixed = {p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.VAR_POSITIONAL, p.VAR_KEYWORD)}
+    non_keyword = {p.name for p in parameters if p.kind in (p.POSITIONAL_ONLY, p.VAR_POSITIONAL, p.VAR_KEYWORD)}
     known = {name for names in PARAMETERS_BY_KIND.values() for name in names}
-    unknown = sorted(fixed | {p.name for p in parameters if p.default is p.empty and p.name not in known})
+    unknown = sorted(non_keyword | {p.name for p in parameters if p.default is p.empty and p.name not in known})
     forms = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in PARAMETERS_BY_KIND.items())
     advice = f"choose all parameters from one of these lists ({forms})"
     if unknown:

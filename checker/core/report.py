@@ -126,11 +126,11 @@ def format_verdict(result: Result) -> str:
 
 def explain_incomplete(result: Result) -> str:
     """Say what stopped the search, or which properties it left undecided."""
-    empty = [p for p in result.properties if p.empty]
-    if empty and not result.stopped:
-        return empty[0].note
-    left = [p.name for p in result.properties if p.verdict == "incomplete"]
-    return result.stopped or f"{', '.join(left)} left open"
+    vacuous = [p for p in result.properties if p.empty]
+    if vacuous and not result.stopped:
+        return vacuous[0].note
+    undecided = [p.name for p in result.properties if p.verdict == "incomplete"]
+    return result.stopped or f"{', '.join(undecided)} left open"
 
 
 def shortest_violation(result: Result) -> PropertyResult | None:
@@ -191,9 +191,9 @@ def coverage_lines(result: Result) -> list[Text]:
         counts = [(result.local_states, "distinct process state"), (result.packets, "distinct packet")]
     covered = " and ".join(f"{n:,} {noun}{'' if n == 1 else 's'}" for n, noun in counts if n is not None)
     lines = [Text(f"explored {covered or 'nothing'} in {result.seconds:.2f} s")]
-    if never := [count.label for count in result.labels or () if not count.fired]:
+    if unused := [count.label for count in result.labels or () if not count.fired]:
         so_far = "" if result.complete else " so far"
-        lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(never)}"))
+        lines.append(Text(f"steps of the model never executed{so_far}: {', '.join(unused)}"))
     return lines
 
 
@@ -225,9 +225,9 @@ def label_lines(labels: Sequence[LabelCount], complete: bool) -> list[Text]:
         return [Text("the model labels none of its steps, so nothing is known about which of them ran")]
     rows: list[list[Cell]] = [["step", "executed", "changed its variable", "waited"]]
     rows += [[count.label, *map(_format_count, (count.fired, count.changed, count.waited))] for count in labels]
-    never = [count.label for count in labels if not count.fired]
+    unused = [count.label for count in labels if not count.fired]
     so_far = "" if complete else " so far"
-    ending = f"never executed{so_far}: {', '.join(never)}" if never else "every labelled step was executed"
+    ending = f"never executed{so_far}: {', '.join(unused)}" if unused else "every labelled step was executed"
     heading = Text("labelled steps of the model, over all distinct calls")
     return [heading, *format_table(rows, right=[1, 2, 3]), Text(f"  {ending}")]
 

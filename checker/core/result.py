@@ -115,20 +115,20 @@ class SendingReport(NamedTuple):
     @property
     def warnings(self) -> list[str]:
         """The lines to print under the verdict."""
-        found = []
+        lines = []
         if self.blocked:
-            found.append(f"a sender can be blocked for ever (SendProgress): {self.explanation}")
+            lines.append(f"a sender can be blocked for ever (SendProgress): {self.explanation}")
         elif self.blocked is None:
-            found.append(
+            lines.append(
                 f"the algorithm delays sends, and the search for a blocked sender is incomplete ({self.stopped}); "
                 "`precede check --property SendProgress` decides it"
             )
         sends = f"{self.allowed} send{'s' * (self.allowed != 1)}"
         if self.reached is None:
-            found.append(f"it is not known whether any run reaches {sends}")
+            lines.append(f"it is not known whether any run reaches {sends}")
         elif self.reached < self.allowed:
-            found.append(f"no run reaches {sends}: the most in any run is {self.reached}")
-        return found
+            lines.append(f"no run reaches {sends}: the most in any run is {self.reached}")
+        return lines
 
 
 @dataclass(frozen=True)

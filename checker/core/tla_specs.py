@@ -92,13 +92,13 @@ def read_module(module: str) -> str:
 @cache
 def list_extended_modules(module: str) -> tuple[str, ...]:
     """Return the module, followed by the modules of this project that it extends, directly or not."""
-    found, todo = [], [module]
+    modules, todo = [], [module]
     while todo:
-        if (name := todo.pop(0)) not in found:
-            found.append(name)
+        if (name := todo.pop(0)) not in modules:
+            modules.append(name)
             extended = re.findall(r"\w+", " ".join(EXTENDS_CLAUSE.findall(COMMENT.sub("", read_module(name)))))
             todo[:0] = filter(read_module, extended)
-    return tuple(found)
+    return tuple(modules)
 
 
 @cache
@@ -185,9 +185,9 @@ def require_symmetry(
         source = read_module(module)
         if CHOOSE_PROCESS.search(source):
             raise UsageError(f"--symmetry: {module}.tla chooses one of the processes")
-        for found in NUMBERED_PROCESSES.finditer(source):
-            if _condition_holds(found["when"], letters):
-                why = "" if found["when"] is None else f" where {found['when'].removesuffix('=>').strip()}"
+        for match in NUMBERED_PROCESSES.finditer(source):
+            if _condition_holds(match["when"], letters):
+                why = "" if match["when"] is None else f" where {match['when'].removesuffix('=>').strip()}"
                 raise UsageError(f"--symmetry: in {module}.tla the processes are the numbers 1 to n{why}")
 
 

@@ -46,10 +46,10 @@ def downgrade_vacuous(
 
 
 def _downgrade(result: PropertyResult, item: str | UserProperty, counts: EventCounts, model: Model) -> PropertyResult:
-    needed = REQUIRED_EVENTS[item] if isinstance(item, str) else REQUIRED_EVENTS_BY_KIND[item.kind]
+    event_kind = REQUIRED_EVENTS[item] if isinstance(item, str) else REQUIRED_EVENTS_BY_KIND[item.kind]
     if not isinstance(item, str) and "deliveries" in item.needs:
-        needed = "deliveries"
-    if result.verdict != "holds" or getattr(counts, needed):
+        event_kind = "deliveries"
+    if result.verdict != "holds" or getattr(counts, event_kind):
         return result
     note = f"nothing was judged: {explain_vacuity(counts, model)}"
     return replace(result, verdict="incomplete", note=note, empty=True)

@@ -115,8 +115,8 @@ def verdicts_to_json(
     )
 
 
-def row_to_json(decided: DecidedRow, written: str | None) -> dict[str, Any]:
-    """Convert a decided row to a JSON object. `written` is the path of its newly written trace, if any."""
+def row_to_json(decided: DecidedRow, trace_path: str | None) -> dict[str, Any]:
+    """Convert a decided row to a JSON object. `trace_path` is the path of its newly written trace, if any."""
     row, refutation = decided.row, decided.refuting
     stored = find_stored_trace(row.id) if decided.verdict == "refuted" else None
     return {
@@ -136,7 +136,7 @@ def row_to_json(decided: DecidedRow, written: str | None) -> dict[str, Any]:
         "bound": list(decided.bounds) or None,
         "assumptions": list(decided.assumptions),
         "properties": {aspect.replace(" ", "_"): verdict for aspect, verdict in decided.aspects.items()},
-        "witness": written or (str(stored) if stored else None),
+        "witness": trace_path or (str(stored) if stored else None),
         "steps": refutation[2].steps if refutation else None,
         "smallest": refutation[2].shortest if refutation else None,
         "why": row.why or None,

@@ -160,26 +160,26 @@ class Session:
         Raises KeyboardInterrupt at Ctrl-C, and ConfigurationError, before any run, if a command line is invalid.
         """
         plan = [(row, [(e, self.task_of(row, e)) for e in self._select_evidence(row.evidence)]) for row in self.rows]
-        runs: dict[object, SharedTask] = {}
+        shared_tasks: dict[object, SharedTask] = {}
         for row, tasks in plan:
             for evidence, task in tasks:
-                shared = runs.setdefault(task.key, SharedTask(evidence, row.about, task, {}))
+                shared = shared_tasks.setdefault(task.key, SharedTask(evidence, row.about, task, {}))
                 shared.names.update(dict.fromkeys(evidence.expect))
         for row in self.also:
             for evidence in self._select_evidence(row.evidence):
-                known = runs.get(self.task_of(row, evidence).key)
+                known = shared_tasks.get(self.task_of(row, evidence).key)
                 if known is not None:
                     known.names.update(dict.fromkeys(evidence.expect))
-        self._load_cached(runs)
-        with self._executor(runs) as execute:
+        self._load_cached(shared_tasks)
+        with self._executor(shared_tasks) as execute:
             for number, (row, tasks) in enumerate(plan, 1):
-                carried = []
+                executed = []
                 for evidence, task in tasks:
                     self.tools.current_task = f"{number} of {len(plan)}: {row.id}, {evidence.engine}"
-                    result = self._result_of(runs[task.key], execute)
+                    result = self._result_of(shared_tasks[task.key], execute)
                     outcomes = {name: result.outcomes.get(name, NO_OUTCOME) for name in evidence.expect}
-                    carried.append(EvidenceResult(evidence, result, outcomes))
-                yield DecidedRow(row, tuple(carried))
+                    executed.append(EvidenceResult(evidence, result, outcomes))
+                yield DecidedRow(row, tuple(executed))
 
     def _select_evidence(self, evidence: Iterable[Evidence]) -> list[Evidence]:
         return [one for one in evidence if one.quick or not self.quick]
@@ -196,17 +196,17 @@ class Session:
     @contextmanager
     def _executor(self, runs: dict[object, SharedTask]) -> Iterator[Callable[[SharedTask], TaskResult]]:
         """Provide a function that returns the result of a task, computed here or by worker processes."""
-        left = {key: run for key, run in runs.items() if key not in self._results}
-        count = worker_count(len(left)) if self.side_by_side else 1
+        pending = {key: run for key, run in runs.items() if key not in self._results}
+        count = worker_count(len(pending)) if self.side_by_side else 1
         if count == 1:
             yield self._execute_and_store
             return
         jobs = []
-        for run in left.values():
+        for run in pending.values():
             trace_of = partial(recompute_trace, run.task, context=self.tools)
             jobs.append(Job(run.evidence.run, partial(self._execute, run), trace_of, run.group))
-        numbers = {key: number for number, key in enumerate(left)}
-        ordered = list(left.values())
+        numbers = {key: number for number, key in enumerate(pending)}
+        ordered = list(pending.values())
         with WorkerPool(jobs, count, self.tools.show_text, lambda i, found: self._store(ordered[i], found)) as workers:
             yield lambda run: workers.wait_for(numbers[run.task.key])
 

@@ -70,8 +70,8 @@ def serialize_result(result: TaskResult) -> str:
         for name, o in result.outcomes.items()
     }
     reason = reason_of(result.stopped) or StopReason.OTHER
-    whole = [result.engine, outcomes, result.bound, result.seconds, result.assumptions, result.stopped, reason.value]
-    return json.dumps(whole, default=lambda number: number.item())  # for NumPy scalars
+    values = [result.engine, outcomes, result.bound, result.seconds, result.assumptions, result.stopped, reason.value]
+    return json.dumps(values, default=lambda number: number.item())  # for NumPy scalars
 
 
 def deserialize_result(text: str, trace_of: Callable[[str], Trace]) -> TaskResult:

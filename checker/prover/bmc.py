@@ -227,8 +227,8 @@ def format_result(result: BoundedResult) -> list[str | Text]:
     rows = [["property", "verdict", "shortest counterexample", "no violation up to", "seconds"]]
     for found in result.findings:
         length = f"{found.steps} steps" if found.is_violated else ""
-        below = f"{found.steps - found.is_violated} steps"
-        rows.append([found.name, result.verdict_on(found), length, below, f"{found.seconds:.2f}"])
+        safe_depth = f"{found.steps - found.is_violated} steps"
+        rows.append([found.name, result.verdict_on(found), length, safe_depth, f"{found.seconds:.2f}"])
     return [
         f"{loaded.name}: {result.calls.model.title}, readings {readings}",
         format_verdict(result),
@@ -263,8 +263,8 @@ class BoundedReport:
     @cached_property
     def trace(self) -> Trace | None:
         """The shortest counterexample, executed and recorded; None without one."""
-        result, worst = self.result, self.result.shortest
-        return None if worst is None else record_schedule(result.calls, result.bounds, worst, result.witnesses[worst])
+        result, name = self.result, self.result.shortest
+        return None if name is None else record_schedule(result.calls, result.bounds, name, result.witnesses[name])
 
     @property
     def exit_code(self) -> int:
@@ -278,7 +278,7 @@ class BoundedReport:
     def lines(self) -> Iterator[str | Text]:
         """Yield the verdict and the table of properties, then the shortest counterexample step by step."""
         yield from format_result(self.result)
-        worst = self.result.shortest
-        if worst is not None and self.trace is not None:
-            yield f"\nthe shortest counterexample, to {worst}: {self.result.witnesses[worst].explanation}\n"
+        name = self.result.shortest
+        if name is not None and self.trace is not None:
+            yield f"\nthe shortest counterexample, to {name}: {self.result.witnesses[name].explanation}\n"
             yield format_run(self.trace, differences=True)

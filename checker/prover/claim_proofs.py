@@ -139,20 +139,20 @@ def _write_counterexample(claim: Theorem, folder: Path, parse: ParseProblem) -> 
 
 def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]:
     """Yield lines with a claim's statement, conditions and invariant, and the function that defines each."""
-    home = next(file for file in catalog.MODULES if any(claim is one for one in file.THEOREMS))
+    module = next(file for file in catalog.MODULES if any(claim is one for one in file.THEOREMS))
     yield f"{claim.id} states: {claim.statement}"
     if claim.formula:
         yield f"  the formula says: {claim.formula}"
-    yield f"  stated in {_format_path(home.__file__ or '')}"
+    yield f"  stated in {_format_path(module.__file__ or '')}"
     parts: list[tuple[str, Any, list[tuple[str, Any]]]] = []
     if claim.refutation:
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
         parts.append(("conditions to refute", claim.refutation.conditions, refuted))
     parts.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
-    general = dict(some_pasts().facts())
+    past_facts = dict(some_pasts().facts())
     for one in claim.rests_on:
         facts = one.invariant(one.state)
-        own = [(name, formula) for name, formula in facts if with_formulas or name not in general]
+        own = [(name, formula) for name, formula in facts if with_formulas or name not in past_facts]
         rest = [(f"and {len(facts) - len(own)} facts about all causal pasts ({_format_location(Pasts.facts)})", None)]
         parts.append((f"the invariant {one.name}", one.invariant, own + rest * (len(own) < len(facts))))
     for title, function, named in parts:

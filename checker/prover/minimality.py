@@ -216,7 +216,7 @@ class MinimalityResult:
         heading = ["", "distinct", "looked at", "facts needed", "of these by any algorithm"]
         yield from format_table([heading, *rows], right=(1, 2, 3, 4))
         yield ""
-        yield from (f"  {line}" for line in self._describe_figures())
+        yield from (f"  {line}" for line in self._describe_statistics())
 
     def _describe_verdict(self) -> str:
         runs = f"runs of {describe_bounds(self.bounds)}, continued with at most {self.more} more"
@@ -229,7 +229,7 @@ class MinimalityResult:
         holds = "the facts are the smallest set that is enough, and the only one"
         return f"holds within the bound: {holds}; for all {runs}"
 
-    def _describe_figures(self) -> Iterator[str]:
+    def _describe_statistics(self) -> Iterator[str]:
         yield f"{self.pasts_decided:,} pasts up to the names of processes, {self.questions:,} queries to Z3"
         if self.lengths:
             total, longest = sum(self.lengths.values()), max(self.lengths)
@@ -376,9 +376,9 @@ def require_facts(calls: ModelCalls) -> None:
 def group_by_past(found: Iterable[HolderFacts]) -> dict[Any, Group]:
     """Group the holders by their canonical pasts, smallest past first."""
     groups: dict[Any, Group] = {}
-    for held in found:
-        past, permutation = canonicalise(held.cut)
-        groups.setdefault(past, []).append((held, permutation))
+    for holder in found:
+        past, permutation = canonicalise(holder.cut)
+        groups.setdefault(past, []).append((holder, permutation))
     return dict(sorted(groups.items(), key=lambda item: (len(item[0][0]), len(item[0][1]), item[0])))
 
 
@@ -425,14 +425,14 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
         result.lengths[len(dropped.continuation)] += size
         result.indistinguishable[first.kind] += size * dropped.indistinguishable
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
-    for held, permutation in group:
-        expected = frozenset(fact for fact in held.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
-        result.not_required += expected != held.cut.required
-        for what, some in ((MISSING, expected - held.facts), (REDUNDANT, held.facts - expected)):
-            result.wrong_holders[what] += bool(some)
-            if some and what not in result.wrong:
+    for holder, permutation in group:
+        expected = frozenset(fact for fact in holder.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
+        result.not_required += expected != holder.cut.required
+        for what, facts in ((MISSING, expected - holder.facts), (REDUNDANT, holder.facts - expected)):
+            result.wrong_holders[what] += bool(facts)
+            if facts and what not in result.wrong:
                 with suppress(Undecided):  # still counted; another example may be shown
-                    result.wrong[what] = _confirm_wrong_fact(result, held, what, min(some), deadline)
+                    result.wrong[what] = _confirm_wrong_fact(result, holder, what, min(facts), deadline)
 
 
 def _confirm_wrong_fact(

@@ -227,8 +227,8 @@ def _is_small_problem(problem: Problem, engines: _EngineRunner) -> bool:
         results = [engines.run_states(_with_sends(counting, sends), SHORT_SEARCH_STATES) for sends in (1, 2)]
     except ModelError:  # the state engine reports it, unless it finds its counterexamples first
         return True
-    one, two = (result.distinct_states or 1 for result in results)
-    return log(two) + log(two / one) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
+    count_1, count_2 = (result.distinct_states or 1 for result in results)
+    return log(count_2) + log(count_2 / count_1) * (problem.bounds.sends - 2) < log(SMALL_PROBLEM_STATES)
 
 
 def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:

@@ -175,11 +175,11 @@ def format_estimate(estimate: Estimate, problem: Problem, engine: str, available
         f"({source}; may be off by a factor of {_round_roughly(error + 0.49):,})"
     ]
     limits = problem.limits or Limits()
-    most, limit = available, f"{format_bytes(available)} are available"
+    max_bytes, limit = available, f"{format_bytes(available)} are available"
     if limits.memory_bytes is not None and limits.memory_bytes < available:
-        most, limit = limits.memory_bytes, f"--memory-limit allows {format_bytes(limits.memory_bytes)}"
-    if memory * error > most:
-        chance = "will probably not" if memory > most else "may not"
+        max_bytes, limit = limits.memory_bytes, f"--memory-limit allows {format_bytes(limits.memory_bytes)}"
+    if memory * error > max_bytes:
+        chance = "will probably not" if memory > max_bytes else "may not"
         lines.append(f"memory {chance} be enough, since {limit}; {_suggest_smaller_search(problem, engine)}")
     if limits.seconds is not None and seconds > limits.seconds:
         lines.append(f"the time limit of {limits.seconds:g} s will probably stop the search before it is complete")
@@ -286,13 +286,13 @@ class Forecast:
             sizes.append(size)
         if not sizes:
             return None
-        grown = max(0, progress.memory_bytes - self._base_memory)
-        per_state = max(grown - BUFFER_BYTES, grown / 2) / costs.memory_cost(done)
-        whole = extrapolate_size(sizes, self._sends)
-        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(whole) - costs.memory_cost(done))
+        growth = max(0, progress.memory_bytes - self._base_memory)
+        per_state = max(growth - BUFFER_BYTES, growth / 2) / costs.memory_cost(done)
+        total_size = extrapolate_size(sizes, self._sends)
+        memory = progress.memory_bytes + per_state * max(0.0, costs.memory_cost(total_size) - costs.memory_cost(done))
         total = max(seconds, seconds_for(self._sends))
         if progress.engine == "states" and searches_cycles(self._problem):
-            total, memory = total * CYCLES_TIME, memory + whole.steps * CYCLES_BYTES
+            total, memory = total * CYCLES_TIME, memory + total_size.steps * CYCLES_BYTES
         return Estimate(total, memory, error_factor(len(sizes), self._sends), len(sizes))
 
     def _report(self, estimate: Estimate | None, progress: Progress) -> None:

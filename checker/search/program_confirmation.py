@@ -52,13 +52,13 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     return replace(result, properties=properties, notes=(*result.notes, *notes))
 
 
-def _confirm_property(found: PropertyResult, problem: Problem, program: Program, ends: list[Node]) -> PropertyResult:
+def _confirm_property(outcome: PropertyResult, problem: Problem, program: Program, ends: list[Node]) -> PropertyResult:
     """Replay the counterexample of one property without merging states, and add its final states to `ends`."""
-    counterexample = found.witness
+    counterexample = outcome.witness
     if counterexample is None:
-        return found
-    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(found.name)
-    item = next(item for item in problem.properties if property_name(item) == found.name)
+        return outcome
+    run, loop = Run(problem.calls, problem.bounds, problem.scenario), LoopMonitor(outcome.name)
+    item = next(item for item in problem.properties if property_name(item) == outcome.name)
     monitor = Monitor((item,))
     violated = monitor.wrong_at_start(run)
     for number, event in enumerate(counterexample.schedule):
@@ -66,24 +66,24 @@ def _confirm_property(found: PropertyResult, problem: Problem, program: Program,
             loop.observe(run, None)
         before = dict(run.locals)
         try:
-            taken = run.take(event)
+            step = run.take(event)
         except ImpossibleStep:
-            raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name)) from None
-        violated = monitor.wrong_after(run, before, taken)
+            raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name)) from None
+        violated = monitor.wrong_after(run, before, step)
         if counterexample.loop is not None and number >= counterexample.loop:
-            loop.observe(run, taken)
+            loop.observe(run, step)
     ends += [state for state in run.states.values() if isinstance(state, Node)]
     if violated:
         fresh = Run(problem.calls, problem.bounds, problem.scenario)
-        return replace(found, witness=replay_and_explain(fresh, item, counterexample.schedule))
+        return replace(outcome, witness=replay_and_explain(fresh, item, counterexample.schedule))
     if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
-        return found
-    if found.name in LIVENESS and (stopped := run.stopped_timers()):
+        return outcome
+    if outcome.name in LIVENESS and (stopped := run.stopped_timers()):
         note = (
             f"after {len(counterexample.schedule)} steps a message is undelivered and only the timer of process "
             f"{stopped[0]} could help, which --timers {program.timers} does not let fire again; allow more"
         )
-        return PropertyResult(found.name, "incomplete", note=note)
+        return PropertyResult(outcome.name, "incomplete", note=note)
     if program.merge_states:
-        raise ProgramError(INCOMPLETE_STATE_ERROR.format(found.name))
-    return found
+        raise ProgramError(INCOMPLETE_STATE_ERROR.format(outcome.name))
+    return outcome

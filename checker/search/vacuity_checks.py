@@ -147,8 +147,8 @@ def explain_unfinished_scenario(
 ) -> str | None:
     """Return None if some run sends and delivers all messages of the scenario, and else the reason in words."""
     faultless = replace(bounds, duplicates=0, losses=0, crashes=0, restarts=0)
-    for tried in dict.fromkeys((faultless, bounds)):
-        space = StateSpace(calls, tried, scenario, judge_facts=False)
+    for attempt in dict.fromkeys((faultless, bounds)):
+        space = StateSpace(calls, attempt, scenario, judge_facts=False)
         search = _ScenarioCompletionSearch.over(space, watch)
         search.wanted_deliveries = sum(len(message.dests) for message in scenario.messages)
         try:

@@ -118,16 +118,16 @@ def _check_multicast_advantage(rows: ResultRows) -> tuple[str, str]:
     gains = []
     for other in ("rst", "prs"):
         for n in rows.values("processes"):
-            one, two = (_ratio_by_seed(rows, "jang", other, load, n, "units") for load in ("multicast", "unicast"))
-            both = sorted(one.keys() & two.keys())
-            gains.append((f"against {other}, n = {n}", estimate_mean(one[seed] / two[seed] for seed in both)))
+            multi, uni = (_ratio_by_seed(rows, "jang", other, load, n, "units") for load in ("multicast", "unicast"))
+            both = sorted(multi.keys() & uni.keys())
+            gains.append((f"against {other}, n = {n}", estimate_mean(multi[seed] / uni[seed] for seed in both)))
     return _check_limit(gains, 1.0)
 
 
-def _jang_means(rows: ResultRows, figure: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
+def _jang_means(rows: ResultRows, metric: Callable[[Row], float | None]) -> list[tuple[str, Estimate]]:
     """Return the mean of a metric of Jang's algorithm at each load and size, with the name of that point."""
     points = product(_available_loads(rows), rows.values("processes"))
-    return [(f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(figure)) for load, n in points]
+    return [(f"{load}, n = {n}", _select_point(rows, "jang", load, n).mean(metric)) for load, n in points]
 
 
 def _check_every_sender(rows: ResultRows) -> tuple[str, str]:
@@ -181,8 +181,8 @@ def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
 
 
 def _prs_ratio_by_seed(rows: ResultRows, n: int) -> dict[int, float]:
-    one, two = (_select_point(rows, algorithm, "unicast", n).by_seed("bytes") for algorithm in ("prs", "rst"))
-    return {seed: one[seed] / two[seed] for seed in one}
+    prs, rst = (_select_point(rows, algorithm, "unicast", n).by_seed("bytes") for algorithm in ("prs", "rst"))
+    return {seed: prs[seed] / rst[seed] for seed in prs}
 
 
 def _jang_grows_linearly(metric: str) -> Callable[[ResultRows], tuple[str, str]]:

@@ -63,8 +63,8 @@ def _run(
     session: SparkSession, missing: Sequence[Point], out: StoragePath, total: int, report: ProgressCallback
 ) -> None:
     """Run one Spark job over the missing points, and report progress by polling for their result files."""
-    wanted = {point.key for point in missing}
-    before = total - len(missing)
+    keys = {point.key for point in missing}
+    done = total - len(missing)
     tasks = [[json.dumps(point.as_dict()) for point in batch] for batch in group_into_tasks(missing)]
     context = session.sparkContext
     work = partial(run_and_save, out=out.absolute(), tool=TOOL)
@@ -79,20 +79,20 @@ def _run(
         except BaseException as error:
             failure.append(error)
 
-    begun = time.monotonic()
+    start_time = time.monotonic()
     job = Thread(target=collect, daemon=True)
     job.start()
     try:
         while job.is_alive():
             job.join(POLL_SECONDS)
-            report(before + len(finished_keys(out) & wanted), total, time.monotonic() - begun)
+            report(done + len(finished_keys(out) & keys), total, time.monotonic() - start_time)
     except BaseException:
         tag.cancel()
         raise
     if failure:
         why = summarise_spark_error(failure[0]).removeprefix("Spark: ")
         raise EnvironmentProblem(f"Spark stopped before the study was finished: {why}")
-    if unseen := wanted - finished_keys(out):
+    if unseen := keys - finished_keys(out):
         raise EnvironmentProblem(f"{out}: is not seen by all workers: {len(unseen)} points are missing")
 
 

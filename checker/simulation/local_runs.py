@@ -105,12 +105,12 @@ def simulate_seeds(
         except KeyboardInterrupt:
             if not rows:
                 raise
-    found: dict[str, Any] = {"runs": len(rows)}
+    metrics: dict[str, Any] = {"runs": len(rows)}
     for name in rows[load.seed]:
         values = [row[name] for row in rows.values() if row[name] is not None]
         combine: Callable[..., Any] = sum if name in SUMMED_METRICS else max if name.endswith("_most") else fmean
-        found[name] = combine(values) if values else None
-    return found, [seed for seed, row in rows.items() if any(row[name] for name in COUNTS)]
+        metrics[name] = combine(values) if values else None
+    return metrics, [seed for seed, row in rows.items() if any(row[name] for name in COUNTS)]
 
 
 def simulate_once(loaded: LoadedModel, load: Workload, engine: str) -> dict[str, Any]:

@@ -87,26 +87,26 @@ def compute_run_metrics(
     start, stop = schedule.window
     sends = (schedule.sent >= start) & (schedule.sent <= stop)
     in_window = int(sends.sum())
-    of_sends = sends[schedule.message]
+    window_copies = sends[schedule.message]
     wait = (outcome.delivered - schedule.arrived)[is_measured & (outcome.delivered >= 0)]
     units, size = (sizes[is_measured & (sizes >= 0)] for sizes in (outcome.units, outcome.bytes))
-    late = outcome.free_since[is_measured] >= 0
-    false_wait = np.where(late, outcome.delivered[is_measured] - outcome.free_since[is_measured], 0.0)
+    waits_falsely = outcome.free_since[is_measured] >= 0
+    false_wait = np.where(waits_falsely, outcome.delivered[is_measured] - outcome.free_since[is_measured], 0.0)
     is_delivered = outcome.delivered[is_measured] >= 0
-    late &= (false_wait > 0) | ~is_delivered
-    extra = (outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop)
+    waits_falsely &= (false_wait > 0) | ~is_delivered
+    window_signals = (outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop)
     filled, ids, constraints, senders = (float(x) / count for x in outcome.parts)
-    per = max(1, in_window)
-    found = {
+    divisor = max(1, in_window)
+    metrics = {
         "copies": count,
         "sends": in_window,
         "deliveries": int((outcome.delivered >= 0).sum()),
-        "copies_per_send": int(of_sends.sum()) / per,
+        "copies_per_send": int(window_copies.sum()) / divisor,
         "units": float(units.mean(dtype=np.float64)) if len(units) else None,
         "units_most": int(units.max()) if len(units) else None,
         "bytes": float(size.mean(dtype=np.float64)) if len(size) else None,
         "bytes_most": int(size.max()) if len(size) else None,
-        "bytes_per_send": float(outcome.bytes[of_sends].clip(0).sum(dtype=np.float64)) / per,
+        "bytes_per_send": float(outcome.bytes[window_copies].clip(0).sum(dtype=np.float64)) / divisor,
         "filled": filled,
         "ids": ids,
         "constraints": constraints,
@@ -114,14 +114,14 @@ def compute_run_metrics(
         "buffered": float(outcome.buffered[is_measured].mean()),
         "wait": float(wait.mean()) if len(wait) else None,
         "wait_most": float(wait.max()) if len(wait) else None,
-        "falsely_buffered": float(late.mean()),
+        "falsely_buffered": float(waits_falsely.mean()),
         "false_wait": float(false_wait[is_delivered].mean()) if len(wait) else None,
-        "signals_per_send": float(extra.sum()) / per,
-        "signal_units_per_send": _per_send(outcome.signal_sizes[extra, 0], per),
-        "signal_bytes_per_send": _per_send(outcome.signal_sizes[extra, 1], per),
+        "signals_per_send": float(window_signals.sum()) / divisor,
+        "signal_units_per_send": _per_send(outcome.signal_sizes[window_signals, 0], divisor),
+        "signal_bytes_per_send": _per_send(outcome.signal_sizes[window_signals, 1], divisor),
         "kernel_seconds": outcome.seconds,
     }
-    return null_unmeasured(found, algorithm, truth)
+    return null_unmeasured(metrics, algorithm, truth)
 
 
 def _per_send(sizes: NDArray[np.int64], sends: int) -> float | None:

@@ -69,8 +69,8 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
     from matplotlib import pyplot as plt
 
     names = list(dict.fromkeys(line.name for panel in plot.panels for line in panel.lines))
-    shown = max(sum(bool(line.points) for line in panel.lines) for panel in plot.panels)
-    heights = [PANEL_HEIGHT, ROW_HEIGHT * (shown + 1)]
+    max_rows = max(sum(bool(line.points) for line in panel.lines) for panel in plot.panels)
+    heights = [PANEL_HEIGHT, ROW_HEIGHT * (max_rows + 1)]
     size = PANEL_WIDTH * len(plot.panels), sum(heights) + 0.9
     with mpl.rc_context({"svg.hashsalt": "precede", "font.size": 10, "axes.grid": True, "grid.alpha": 0.3}):
         canvas, axes = plt.subplots(
@@ -78,7 +78,7 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
         )
         for column, panel in enumerate(plot.panels):
             draw_lines(panel, names, axes[0][column])
-            draw_value_table(panel, names, shown, axes[1][column])
+            draw_value_table(panel, names, max_rows, axes[1][column])
         draw_caption(canvas, rows, missing, CAPTION_WIDTH * len(plot.panels))
         try:
             out.mkdir(parents=True, exist_ok=True)

@@ -65,10 +65,10 @@ class Point:
 
 def point_from_dict(columns: dict[str, Any]) -> Point:
     """Rebuild a point from the result of `Point.as_dict`. Raises ConfigurationError if the columns are invalid."""
-    own = ("study", "group", "algorithm", "truth", "thresholds", "readings")
+    point_fields = ("study", "group", "algorithm", "truth", "thresholds", "readings")
     try:
-        workload = Workload(**{name: value for name, value in columns.items() if name not in own})
-        study, group, algorithm, truth = (str(columns[name]) for name in own[:4])
+        workload = Workload(**{name: value for name, value in columns.items() if name not in point_fields})
+        study, group, algorithm, truth = (str(columns[name]) for name in point_fields[:4])
         thresholds, readings = tuple(map(int, columns["thresholds"])), tuple(map(str, columns["readings"]))
         return Point(study, group, algorithm, workload, truth, thresholds, readings)
     except (TypeError, KeyError, ValueError) as error:
@@ -79,15 +79,15 @@ def run_point(point: Point) -> dict[str, Any]:
     """Simulate a point and return its row: its parameters, its metrics, and the CPU seconds used."""
     from .kernels import simulate
 
-    begun = time.process_time()
+    start_time = time.process_time()
     schedule = generate_schedule(point.workload)
-    drawn = time.process_time() - begun
+    drawing_seconds = time.process_time() - start_time
     extra: dict[str, Any] = {"thresholds": point.thresholds} if point.algorithm == "sa" else {}
     if point.readings:
         extra["readings"] = point.readings
     outcome = simulate(point.algorithm, schedule, point.truth, **extra)
-    found = compute_run_metrics(schedule, outcome, point.truth, point.algorithm)
-    return {"key": point.key, **point.as_dict(), **found, "drawing_seconds": drawn}
+    metrics = compute_run_metrics(schedule, outcome, point.truth, point.algorithm)
+    return {"key": point.key, **point.as_dict(), **metrics, "drawing_seconds": drawing_seconds}
 
 
 def with_seeds(points: Iterable[Point], seeds: int) -> Iterator[Point]:

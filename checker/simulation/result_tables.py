@@ -107,8 +107,8 @@ def _gk_tables(rows: ResultRows) -> list[Table]:
                     here = rows.where(group=group, load=load, processes=n, dependence=share)
                     gk, rst = here.where(algorithm="gk"), here.where(algorithm="rst")
                     if len(gk) and len(rst):
-                        both = [_format_mean(x, f, d) for f, d in _GK_METRICS for x in (gk, rst)]
-                        table.append([str(n), f"{share:g}", *both, _format_wait_ratio(gk, rst)])
+                        cells = [_format_mean(x, f, d) for f, d in _GK_METRICS for x in (gk, rst)]
+                        table.append([str(n), f"{share:g}", *cells, _format_wait_ratio(gk, rst)])
             tables.append(Table(f"GK-20: what semantic order gains, {load}, {group}", table))
     return tables
 
@@ -126,7 +126,7 @@ def _ks_tables(rows: ResultRows) -> list[Table]:
                 cells = [rows.where(load=load, processes=n, group=group, algorithm=name) for group, name in columns]
                 table.append([str(n), *(_format_mean(cell, fraction, 3) for cell in cells)])
             tables.append(Table(f"Mean {title} of a copy as a fraction of RST's, {load}", table))
-    many = [["n", "load", "ks units", "ks bytes", "jang units", "jang bytes", "ks units / n^2", "us per delivery ks"]]
+    large = [["n", "load", "ks units", "ks bytes", "jang units", "jang bytes", "ks units / n^2", "us per delivery ks"]]
     for n in LARGE_SIZES:
         for load in LOADS:
             here = rows.where(group="large", processes=n, load=load)
@@ -134,8 +134,8 @@ def _ks_tables(rows: ResultRows) -> list[Table]:
             if len(ks):
                 sizes = [_format_mean(x, metric, 1) for x in (ks, jang) for metric in ("units", "bytes")]
                 speed = _format_mean(ks, statistics.cpu_us_per_delivery, 1)
-                many.append([str(n), load, *sizes, _format_mean(ks, units_fraction, 4), speed])
-    return [*tables, Table("Many processes", many)]
+                large.append([str(n), load, *sizes, _format_mean(ks, units_fraction, 4), speed])
+    return [*tables, Table("Many processes", large)]
 
 
 TABLE_BUILDERS: dict[str, Callable[[ResultRows], list[Table]]] = {

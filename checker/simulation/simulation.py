@@ -321,8 +321,8 @@ class Simulation:
         if not self.model.semantic:
             return first_step(steps)
         depends = len(self.schedule.dependent) > 0 and self.schedule.dependent[m]
-        wanted = self.events[p - 1] if depends else 0
-        found: Iterator[Step] = (step for step in steps if step.depends_on == wanted)
+        dependency = self.events[p - 1] if depends else 0
+        found: Iterator[Step] = (step for step in steps if step.depends_on == dependency)
         return next(found)
 
     def apply_step(self, now: float, p: int, step: Step, m: int = -1) -> None:

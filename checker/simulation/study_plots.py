@@ -85,9 +85,9 @@ def _prs_plots(rows: ResultRows) -> list[Plot]:
     panels = [
         Panel(title, PROCESSES_LABEL, label, [
             _line(rows.where(load=load, group=" ".join(form)), "processes", bytes_fraction, " ".join(form[:2]))
-            for form in PRS_VARIANTS if form[-1] == carried
+            for form in PRS_VARIANTS if form[-1] == reading
         ])
-        for title, load, carried in (
+        for title, load, reading in (
             ("unicast", "unicast", "PRS-4a"), ("multicast", "multicast", "PRS-4a"),
             ("multicast, less on a copy (PRS-4b)", "multicast", "PRS-4b"),
         )

@@ -183,8 +183,8 @@ def generate_schedule(load: Workload) -> Schedule:
     copies_each = load.warmup + load.measured
     sends = copies_each / _mean_destination_count(load)
     for attempt in range(20):
-        enough = int(1.05 * sends + 12 * np.sqrt(sends) + 40 + 8 * load.delay / load.interval) * 2**attempt
-        schedule = _truncate_schedule(load, *_draw_sends(load, enough))
+        count = int(1.05 * sends + 12 * np.sqrt(sends) + 40 + 8 * load.delay / load.interval) * 2**attempt
+        schedule = _truncate_schedule(load, *_draw_sends(load, count))
         if schedule is not None:
             return schedule
     raise ConfigurationError("some process receives almost nothing under this load, so nothing can be measured")
@@ -210,13 +210,13 @@ def _draw_sends(load: Workload, sends: int) -> tuple[Ints, Floats, NDArray[Any],
         at = np.cumsum(intervals) - (0 if load.interval_shape != "constant" else load.interval * (n - i - 1) / n)
         draw_destinations = _draw_unicast_destinations if load.load == "unicast" else _draw_destination_sets
         to: NDArray[Any] = draw_destinations(load, i, sends)
-        kept = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
+        has_dests = to.any(axis=1) if to.ndim == 2 else np.ones(sends, dtype=np.bool_)
         share = -1.0 if load.dependence is None else load.dependence
         depends = stream(random_streams.DEPENDENCES).random(sends) < share
-        senders.append(np.full(int(kept.sum()), i))
-        times.append(at[kept])
-        chosen.append(to[kept])
-        dependent.append(depends[kept])
+        senders.append(np.full(int(has_dests.sum()), i))
+        times.append(at[has_dests])
+        chosen.append(to[has_dests])
+        dependent.append(depends[has_dests])
         copies = len(_list_copies(to)[1])
         delays.append(draw_samples(stream(random_streams.DELAYS), copies, load.delay_shape, load.delay))
     time = np.concatenate(times)

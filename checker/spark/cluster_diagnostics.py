@@ -83,11 +83,11 @@ def no_worker_message(context: SparkContext) -> str:
 @contextmanager
 def warn_if_no_workers(context: SparkContext) -> Iterator[None]:
     """Warn once if the jobs in this block wait for a worker, which Spark would do silently and for ever."""
-    over = Event()
+    stop_event = Event()
 
     def watch() -> None:
         with suppress(Exception):  # the Java process may be gone; the thread that waits for the job reports that
-            while not over.wait(2 * NO_WORKER_SECONDS):
+            while not stop_event.wait(2 * NO_WORKER_SECONDS):
                 if has_no_worker(context):
                     warnings.warn(no_worker_message(context), stacklevel=1)
                     return
@@ -96,7 +96,7 @@ def warn_if_no_workers(context: SparkContext) -> Iterator[None]:
     try:
         yield
     finally:
-        over.set()
+        stop_event.set()
 
 
 def explain_inaccessible_folder(text: str) -> str:
@@ -112,21 +112,21 @@ def summarise_spark_error(error: BaseException) -> str:
         text = str(error)
     except Exception:  # some errors fetch their message from Java, which may be gone
         text = getattr(error, "_desc", None) or type(error).__name__
-    if own := re.search(r"precede\.checker\.support\.errors\.\w+: (.*)", text):
-        return own[1]
+    if precede_error := re.search(r"precede\.checker\.support\.errors\.\w+: (.*)", text):
+        return precede_error[1]
     if python := NO_PYTHON.search(text):
         return f"a worker cannot start {python[1]}: {PYTHON_HINT}"
     if module := NO_MODULE.search(text):
         return f"the Python of a worker has no module {module[1]}: {PYTHON_HINT}"
     if "PYTHON_VERSION_MISMATCH" in text:
         return f"the Python of a worker is not version {sys.version_info[0]}.{sys.version_info[1]}: {PYTHON_HINT}"
-    if unseen := explain_inaccessible_folder(text):
-        return unseen
+    if folder_message := explain_inaccessible_folder(text):
+        return folder_message
     if died := WORKER_DIED.search(text):
         return f"a worker died at the same task again and again ({died['why'] or 'it crashed'}): {RESUME_HINT}"
     for sign in ("No space left on device", "OutOfMemoryError", "Permission denied"):
         if sign in text:
             return f"Spark: {sign}"
     lines = [line for line in map(str.strip, text.splitlines()) if line and not line.startswith(("at ", "File"))]
-    worst = [line for line in lines if re.match(r"[\w.]*(Error|Exception|Problem)\b", line)]
-    return f"Spark: {(worst or lines or [type(error).__name__])[-1][:300]}"
+    causes = [line for line in lines if re.match(r"[\w.]*(Error|Exception|Problem)\b", line)]
+    return f"Spark: {(causes or lines or [type(error).__name__])[-1][:300]}"

@@ -246,7 +246,7 @@ def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict
     java = f"-Dlog4j2.configurationFile={log4j_file.as_uri()} -Djava.io.tmpdir={scratch}"
     if job in PYTHON_BOUND_JOBS and SINGLE_JVM_MASTER.fullmatch(master):
         java += " -XX:TieredStopAtLevel=1"
-    chosen = {
+    settings = {
         "spark.ui.enabled": "false",
         "spark.ui.showConsoleProgress": "false",
         "spark.sql.warehouse.dir": f"file://{scratch / 'warehouse'}",
@@ -255,12 +255,12 @@ def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict
         "spark.executor.memory": megabytes,
     }
     if master.startswith("local") or LOOPBACK_MASTER.fullmatch(master):
-        chosen |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
+        settings |= {"spark.driver.host": "127.0.0.1", "spark.driver.bindAddress": "127.0.0.1"}
     if master.startswith("local"):
-        chosen |= {"spark.local.dir": str(scratch), "spark.executor.extraJavaOptions": java}
+        settings |= {"spark.local.dir": str(scratch), "spark.executor.extraJavaOptions": java}
     if master.startswith("local-cluster"):  # its workers have just the memory that the master's name says
-        chosen["spark.executor.memory"] = f"{master.rstrip(']').rsplit(',', 1)[1].strip()}m"
-    return chosen
+        settings["spark.executor.memory"] = f"{master.rstrip(']').rsplit(',', 1)[1].strip()}m"
+    return settings
 
 
 def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) -> SparkSession:
@@ -274,14 +274,14 @@ def _start(job: str, master: str | None, memory: int, settings: dict[str, str]) 
     submitted = _submitted_settings() if has_java else {}
     master = master or submitted.get("spark.master") or resolve_master(None)
     scratch = Path(_cleanup.enter_context(tempfile.TemporaryDirectory(prefix="precede-spark-")))
-    chosen = {"spark.app.name": f"precede {job}"} | _default_settings(job, master, memory, scratch) | submitted
-    chosen |= SQL_SETTINGS | settings | {"spark.master": master}
+    config = {"spark.app.name": f"precede {job}"} | _default_settings(job, master, memory, scratch) | submitted
+    config |= SQL_SETTINGS | settings | {"spark.master": master}
     on_interrupt = signal.getsignal(signal.SIGINT)
     with tempfile.TemporaryFile() as errors:
         try:
             if not has_java:
-                _launch_java(chosen, errors.fileno())
-            session = SparkSession.builder.config(map=dict(chosen)).getOrCreate()
+                _launch_java(config, errors.fileno())
+            session = SparkSession.builder.config(map=dict(config)).getOrCreate()
         except (PySparkException, Py4JError, RuntimeError, OSError, ValueError) as error:
             errors.seek(0)
             stderr_lines = errors.read().decode(errors="replace").splitlines()

@@ -65,7 +65,7 @@ class ModuleAlias(ModuleType):
         new_module, names = read_aliases()[self.__name__]
         module = import_module(new_module)
         if name == "__all__":
-            return [*names, *getattr(module, name, [each for each in vars(module) if not each.startswith("_")])]
+            return [*names, *getattr(module, name, [key for key in vars(module) if not key.startswith("_")])]
         return resolve_name(self.__name__, partial(getattr, module), name)
 
     def __setattr__(self, name: str, value: Any) -> None:

@@ -37,10 +37,10 @@ def can_fork() -> bool:
     return hasattr(os, "fork") and sys.platform != "darwin" and threading.active_count() == 1
 
 
-def hold_while_forking(held: threading.RLock) -> None:
+def hold_while_forking(lock: threading.RLock) -> None:
     """Acquire a lock around every `fork`, so that no child inherits it from a thread that the child lacks."""
     if hasattr(os, "register_at_fork"):
-        os.register_at_fork(before=held.acquire, after_in_parent=held.release, after_in_child=held.release)
+        os.register_at_fork(before=lock.acquire, after_in_parent=lock.release, after_in_child=lock.release)
 
 
 def available_signals(*names: str) -> tuple[signal.Signals, ...]:

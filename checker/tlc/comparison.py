@@ -71,13 +71,13 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
     """
     rows = [_build_row("verdict", result.verdict, tlc.verdict, "incomplete" not in (result.verdict, tlc.verdict))]
     if "violated" in (result.verdict, tlc.verdict):
-        both = result.verdict == tlc.verdict == "violated"
+        both_violated = result.verdict == tlc.verdict == "violated"
         shortest, names = _shortest_violations(result)
         name = tlc.violated_property
-        comparable = both and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
-        agreed = name in names if comparable else None
-        rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, agreed))
-        rows.append(_build_row("trace length", shortest, tlc.trace_length, agreed is not None))
+        comparable = both_violated and tlc.trace_length is not None and tlc.is_shortest and result.search == "bfs"
+        same_property = name in names if comparable else None
+        rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, same_property))
+        rows.append(_build_row("trace length", shortest, tlc.trace_length, same_property is not None))
     whole = result.complete and tlc.complete
     rows.append(_build_row("distinct states", result.distinct_states, tlc.distinct_states, whole and not tlc.symmetry))
     rows.append(_build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry))
@@ -188,10 +188,10 @@ def _build_numbering(numbers: Sequence[int]) -> Callable[[Value], Value]:
 
 def compare_orbits(model: str, ours: Iterable[FullState], dump: Path, channel: str = "unordered") -> StateSetComparison:
     """Compare precede's states with all permutations of the states in TLC's dump file, as sets."""
-    kept = 0
+    stored = 0
     orbits: set[frozenset[FrozenTlaState]] = set()
     for tla_state in read_dump(dump):
-        kept += 1
+        stored += 1
         orbits.add(frozenset(freeze_state(named) for named in iter_permutations(tla_state)))
     permuted: Iterator[TlaState] = (dict(tla_state) for orbit in orbits for tla_state in orbit)
-    return compare_state_sets((map_state(model, state, channel) for state in ours), permuted, (len(orbits), kept))
+    return compare_state_sets((map_state(model, state, channel) for state in ours), permuted, (len(orbits), stored))

@@ -60,8 +60,8 @@ def require_specification(model: str, properties: Sequence[str | UserProperty], 
     if scenario is not None:
         raise UsageError("--scenario: the TLA+ specifications follow no script; use `precede check` with it")
     known = collect_definitions(SPEC_MODULES[model])
-    for wanted in properties:
-        name = property_name(wanted)
+    for item in properties:
+        name = property_name(item)
         if name != "Minimality" and not known.issuperset(property_to_invariants(name)):
             raise UsageError(f"--property {name}: it has no TLA+ counterpart; use `precede check`, or one of "
                              f"{', '.join(list_specified_properties(model))}")  # fmt: skip
@@ -129,7 +129,7 @@ def _format_constant(value: Any, names: Sequence[str]) -> str:
     """Format a number, or a collection of process sets, in .cfg syntax."""
     if isinstance(value, int):
         return str(value)
-    sets = (f"{{{', '.join(names[p - 1] for p in sorted(one))}}}" for one in value)
+    sets = (f"{{{', '.join(names[p - 1] for p in sorted(group))}}}" for group in value)
     return f"{{{', '.join(sets)}}}"
 
 

@@ -103,17 +103,17 @@ def _diff_with_manifest(run: ManifestEntry, found: TlcResult) -> Iterator[str]:
     """Yield each difference between TLC's result and the manifest's expectation."""
     if found.verdict == "incomplete":
         return
-    whole = found.verdict == run.verdict == "holds"
-    broken = found.verdict == run.verdict == "violated"
-    for quantity, expected, value, known in (
+    both_hold = found.verdict == run.verdict == "holds"
+    both_violated = found.verdict == run.verdict == "violated"
+    for quantity, expected, value, is_comparable in (
         ("verdict", run.verdict, found.verdict, True),
-        ("violated", run.violated, found.violated_property, broken),
-        ("length", run.length, found.trace_length, broken and found.is_shortest),
-        ("states", run.states, found.distinct_states, whole),
-        ("transitions", run.transitions, found.transitions, whole),
-        ("depth", run.depth, found.depth, whole),
+        ("violated", run.violated, found.violated_property, both_violated),
+        ("length", run.length, found.trace_length, both_violated and found.is_shortest),
+        ("states", run.states, found.distinct_states, both_hold),
+        ("transitions", run.transitions, found.transitions, both_hold),
+        ("depth", run.depth, found.depth, both_hold),
     ):
-        if known and expected != value:
+        if is_comparable and expected != value:
             yield f"{quantity}: the manifest {expected}, TLC {value}"
 
 
@@ -158,5 +158,5 @@ def _format_cells(
     """Return the cells of a row, up to the depth column."""
     if verdict == "violated":
         verdict = f"{violated} violated" + ("" if length is None else f", {length} steps")
-    shown = [f"{count:,}" if verdict == "holds" and count is not None else "" for count in counts]
-    return [run.name, " ".join((*run.readings, *run.settings)), verdict, *shown]
+    count_cells = [f"{count:,}" if verdict == "holds" and count is not None else "" for count in counts]
+    return [run.name, " ".join((*run.readings, *run.settings)), verdict, *count_cells]

@@ -34,15 +34,15 @@ def format_coverage(tlc: TlcResult) -> list[Text]:
     so_far = "" if tlc.verdict == "holds" else " so far"
     if not counts:
         return [Text("TLC reported no coverage before it ended")]
-    shown = [name for name in ("taken", "states") if any(getattr(count, name) is not None for count in counts)]
+    columns = [name for name in ("taken", "states") if any(getattr(count, name) is not None for count in counts)]
     titles = {"taken": "taken", "states": "states first reached by it"}
-    rows = [["action", *(titles[name] for name in shown)]]
-    rows += [[count.action, *(_format_action_count(count, name) for name in shown)] for count in counts]
-    never = [count.action for count in counts if count.never]
+    rows = [["action", *(titles[name] for name in columns)]]
+    rows += [[count.action, *(_format_action_count(count, name) for name in columns)] for count in counts]
+    unused = [count.action for count in counts if count.never]
     return [
         Text(f"actions of {SPEC_MODULES[tlc.model]}.tla, counted by TLC"),
-        *format_table(rows, right=range(1, len(shown) + 1)),
-        Text(f"  never taken{so_far}: {', '.join(never)}" if never else "  every action was taken"),
+        *format_table(rows, right=range(1, len(columns) + 1)),
+        Text(f"  never taken{so_far}: {', '.join(unused)}" if unused else "  every action was taken"),
     ]
 
 

@@ -24,7 +24,7 @@ TlaState = dict[str, Value]
 
 def get_fields(value: Any) -> dict[str, Any]:
     """Return the fields of a named tuple or a dataclass by name; an empty dict for any other value."""
-    names = [one.name for one in fields(value)] if is_dataclass(value) else getattr(value, "_fields", ())
+    names = [f.name for f in fields(value)] if is_dataclass(value) else getattr(value, "_fields", ())
     return {name: getattr(value, name) for name in names}
 
 

@@ -139,18 +139,18 @@ class ValueWriter:
 
     def _format_set(self, value: frozenset[Value]) -> str:
         parts = [self.format(part) for part in sorted(value, key=self._sort_key)]
-        whole = f"{{{', '.join(parts)}}}"
-        if len(parts) <= SMALL_SET or len(whole) <= MAX_INLINE_LENGTH:
-            return whole
-        return min([whole, *self._format_differences(parts)], key=len)
+        literal = f"{{{', '.join(parts)}}}"
+        if len(parts) <= SMALL_SET or len(literal) <= MAX_INLINE_LENGTH:
+            return literal
+        return min([literal, *self._format_differences(parts)], key=len)
 
     def _format_differences(self, parts: list[str]) -> Iterator[str]:
         """Yield the set with these elements as a difference from each recently written set."""
         members = frozenset(parts)
         for name, before in self._sets:
             removed, added = sorted(before - members), [part for part in parts if part not in before]
-            less = f"({name} \\ {{{', '.join(removed)}}})" if removed else name
-            yield f"{less} \\cup {{{', '.join(added)}}}" if added else less
+            reduced = f"({name} \\ {{{', '.join(removed)}}})" if removed else name
+            yield f"{reduced} \\cup {{{', '.join(added)}}}" if added else reduced
 
     def _sort_key(self, value: Value) -> tuple[int, object]:
         """Return a key for a fixed order: numbers, then strings, then compound values."""

@@ -158,8 +158,8 @@ def _replay(calls: ModelCalls, bounds: Bounds, schedule: Schedule) -> tuple[list
     flat = FlatRun(run)
     tla_states, labels = [flat.map_current_state()], []
     for event in schedule:
-        taken = run.take(event)
-        labels.append(describe(event, taken.message, taken.called))
+        step = run.take(event)
+        labels.append(describe(event, step.message, step.called))
         tla_states.append(flat.map_current_state())
     return tla_states, flat.map_sends(), labels
 

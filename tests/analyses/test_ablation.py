@@ -64,8 +64,8 @@ def load_without_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, .
     ],
 )
 def test_a_removed_statement_has_no_effect(body: str, answer: Any) -> None:
-    f, left = load_without_step(f"def f(x):\n    {body}\n")
-    assert (f(5), left) == (answer, ())
+    f, obstacles = load_without_step(f"def f(x):\n    {body}\n")
+    assert (f(5), obstacles) == (answer, ())
 
 
 WAIT_VARIANTS = {
@@ -92,8 +92,8 @@ WAIT_VARIANTS = {
 
 @pytest.mark.parametrize("way", WAIT_VARIANTS)
 def test_a_removed_wait_never_blocks_however_it_is_written(way: str) -> None:
-    f, left = load_without_step(f"def f(x, late=True, step='step'):\n    {WAIT_VARIANTS[way]}\n")
-    assert (f(5), left) == ("step", ())
+    f, obstacles = load_without_step(f"def f(x, late=True, step='step'):\n    {WAIT_VARIANTS[way]}\n")
+    assert (f(5), obstacles) == ("step", ())
 
 
 @pytest.mark.parametrize(
@@ -122,8 +122,8 @@ def test_a_function_whose_only_yield_is_taken_out_still_gives_an_iterable() -> N
     ],
 )
 def test_a_statement_that_cannot_be_taken_out_stays(body: str, reason: str) -> None:
-    f, left = load_without_step(f"def f(x):\n    {body}\n")
-    assert (f(5), left) == (5, (reason,))
+    f, obstacles = load_without_step(f"def f(x):\n    {body}\n")
+    assert (f(5), obstacles) == (5, (reason,))
 
 
 def test_names_of_comprehensions_and_inner_functions_are_no_earlier_values() -> None:
@@ -156,7 +156,7 @@ def counterexample_lengths(one: AblationResult) -> dict[str, int | None]:
     return {p.name: p.trace_length for p in one.properties if p.verdict == "violated"}
 
 
-def test_what_the_steps_of_rst_are_needed_for() -> None:
+def test_every_removable_step_of_rst_is_needed() -> None:
     found = run_ablation("rst")
     assert {label: one.needed_for for label, one in found.items()} == {
         "s1": ("running",),
@@ -177,7 +177,7 @@ def test_what_the_steps_of_rst_are_needed_for() -> None:
     assert "delivered has no value before it" in found["d2"].note
 
 
-def test_ks_without_its_guard_and_its_pruning() -> None:
+def test_ks_needs_its_delivery_condition_but_no_single_purge() -> None:
     """The purge steps remove only log entries that carry no information, so no property needs them."""
     found = run_ablation("ks", sends=2)
     assert counterexample_lengths(found["RCV(1)"]) == {"CausalOrder": 3}
@@ -186,16 +186,16 @@ def test_ks_without_its_guard_and_its_pruning() -> None:
     assert {"SND(2) purge", "SND(5)", "RCV(5)"} <= {label for label, one in found.items() if one.needed_for == ()}
 
 
-def test_ks_purges_for_the_size_of_its_packets() -> None:
+def test_the_purges_of_ks_are_jointly_needed_for_packet_size() -> None:
     """Each of the three purge steps can replace the others. Without all three, packets are about 50% larger."""
     bounds = Bounds(processes=3, sends=3, dests="unicast")
     ablation = Ablation(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",), Limits(), measures_sizes=True)
     purges = ("SND(5)", "SND(2) purge", "RCV(5)")
     ablation.steps = tuple(step for step in ablation.steps if step.label in purges)
-    alone = list(ablation.ablate_each(ablation.run_baseline()))
-    assert [one.needed_for for one in alone] == [()] * 3
+    single_removals = list(ablation.ablate_each(ablation.run_baseline()))
+    assert [one.needed_for for one in single_removals] == [()] * 3
     assert ablation.size is not None and ablation.size.text == "0.7 units, 20.3 bytes"
-    for one in add_joint_purposes(ablation, alone):
+    for one in add_joint_purposes(ablation, single_removals):
         assert one.needed_for == ("size",)
         assert {one.step.label, *one.together_with} == set(purges)
         assert one.note.endswith("packets then have 0.7 units, 30.0 bytes")
@@ -209,10 +209,10 @@ def test_of_two_guards_that_do_the_same_each_is_needed_once_the_other_is_gone(tm
     ablation = Ablation(
         ModelCalls(load_model(f"{tmp_path / 'twice.py'}:Mine"), bounds), bounds, ("CausalOrder",), Limits()
     )
-    alone = list(ablation.ablate_each(ablation.run_baseline()))
-    assert [one.needed_for for one in alone] == [("safety",), (), ()]
-    together = add_joint_purposes(ablation, alone)
-    assert [(one.needed_for, one.together_with) for one in together[1:]] == [
+    single_removals = list(ablation.ablate_each(ablation.run_baseline()))
+    assert [one.needed_for for one in single_removals] == [("safety",), (), ()]
+    joint_removals = add_joint_purposes(ablation, single_removals)
+    assert [(one.needed_for, one.together_with) for one in joint_removals[1:]] == [
         (("safety",), ("s3",)),
         (("safety",), ("s2",)),
     ]
@@ -236,16 +236,18 @@ def test_a_step_that_every_delivery_needs_gets_a_complete_result(tmp_path: Path)
 def test_removing_several_steps_can_be_incomplete_under_a_limit() -> None:
     bounds = Bounds(processes=3, sends=1)
     ablation = Ablation(ModelCalls(load_model("ks"), bounds), bounds, ("CausalOrder",), Limits())
-    alone = list(ablation.ablate_each(ablation.run_baseline()))
+    single_removals = list(ablation.ablate_each(ablation.run_baseline()))
     ablation.limits = Limits(states=5)
-    together = add_joint_purposes(ablation, alone)
-    open_ones = [one for one in together if not one.complete]
-    assert open_ones and all(one.needed_for == () and describe_purpose(one) == "nothing alone" for one in open_ones)
-    assert exit_code(ablation.run_baseline(), together) == 3
+    joint_removals = add_joint_purposes(ablation, single_removals)
+    incomplete_results = [one for one in joint_removals if not one.complete]
+    assert incomplete_results and all(
+        one.needed_for == () and describe_purpose(one) == "nothing alone" for one in incomplete_results
+    )
+    assert exit_code(ablation.run_baseline(), joint_removals) == 3
 
 
 @pytest.mark.sweep
-def test_jang_needs_r8_for_nothing_and_the_rest_of_r4_to_r7() -> None:
+def test_jang_does_not_need_step_r8_but_needs_r5_to_r7() -> None:
     found = run_ablation("jang")
     assert found["R8"].needed_for == () and found["R8"].complete
     assert found["R7"].needed_for == ("safety", "minimality")
@@ -312,7 +314,9 @@ def test_a_property_that_the_intact_model_violates_is_left_out(
     assert document["labels"][1]["distinct_states"] > document["distinct_states"]
 
 
-def test_the_document_and_the_traces(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_command_writes_json_and_a_trace_for_each_violation(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(["ablate", "rst", "--sends", "2", "--trace-dir", str(tmp_path), "--json", "-"]) == 0
     document = json.loads(capsys.readouterr().out)
     assert (document["format"], document["version"]) == (formats.ABLATION.name, formats.ABLATION.version)
@@ -335,16 +339,16 @@ def test_the_json_has_the_declared_fields() -> None:
     bounds = Bounds(processes=3, sends=1)
     calls = ModelCalls(load_model("rst"), bounds)
     ablation = Ablation(calls, bounds, ("Delivery",), Limits())
-    whole = ablation.run_baseline()
-    found = list(ablation.ablate_each(whole))
-    document = as_json(whole, found, {}, [])
-    below = {name.split(".")[1] for name in formats.ABLATION.fields if name.startswith("labels[].")}
+    baseline = ablation.run_baseline()
+    found = list(ablation.ablate_each(baseline))
+    document = as_json(baseline, found, {}, [])
+    label_fields = {name.split(".")[1] for name in formats.ABLATION.fields if name.startswith("labels[].")}
     assert set(document) - {"format", "version"} == {n for n in formats.ABLATION.fields if n.isidentifier()}
-    assert set(document["labels"][0]) == below
-    assert exit_code(whole, found) == 0
+    assert set(document["labels"][0]) == label_fields
+    assert exit_code(baseline, found) == 0
 
 
-def test_steps_that_only_together_keep_a_property(tmp_path: Path) -> None:
+def test_two_steps_that_keep_a_property_together_are_both_needed(tmp_path: Path) -> None:
     """A process that sends once cannot overtake itself. Without its counter or its guard, CausalOrder is violated."""
     (tmp_path / "once.py").write_text(USER_MODEL.replace("x > 2", "x > 1"))
     bounds = Bounds(processes=3, sends=3, dests="unicast")

@@ -209,10 +209,10 @@ def test_a_table_round_trips_and_a_malformed_file_is_refused(tmp_path):
     file.write_text(table.as_text())
     assert read_table(file).cells == table.cells
     assert [cell.model for cell in read_table(file).list_cells()] == ["ks", "null"]
-    whole = json.loads(file.read_text())
-    assert whole == table.as_json()
-    damaged = ([], {}, whole | {"version": 9}, whole | {"cells": [{}]}, whole | {"cells": 1},
-               whole | {"cells": [whole["cells"][0] | {"switch": "x"}]})  # fmt: skip
+    valid = json.loads(file.read_text())
+    assert valid == table.as_json()
+    damaged = ([], {}, valid | {"version": 9}, valid | {"cells": [{}]}, valid | {"cells": 1},
+               valid | {"cells": [valid["cells"][0] | {"switch": "x"}]})  # fmt: skip
     for document in damaged:
         file.write_text(json.dumps(document))
         with pytest.raises(EnvironmentProblem):

@@ -128,9 +128,9 @@ def test_the_joint_runs_are_those_that_both_allow():
     calls = build_product_calls(load_model("rst"), load_model("null"), bounds)
     assert isinstance(calls.model, ProductModel)
     copies, diverged, seen = set(), set(), set()
-    waiting = [()]
-    while waiting:
-        schedule = waiting.pop()
+    pending_schedules = [()]
+    while pending_schedules:
+        schedule = pending_schedules.pop()
         run = Run(calls, bounds)
         for event in schedule:
             run.apply(event)
@@ -139,7 +139,7 @@ def test_the_joint_runs_are_those_that_both_allow():
         seen.add(run.global_state())
         copies |= {transit[:2] for transit in run.in_transit.values()}
         diverged |= {local[:2] for local in run.locals.values() if isinstance(local.state, Diverged)}
-        waiting += [(*schedule, event) for event in run.enabled()]
+        pending_schedules += [(*schedule, event) for event in run.enabled()]
     found = compare_named("rst", "null", sends=2)
     assert (found.copies, found.distinct_states) == (len(copies), len(seen))
     assert found.exclusive_deliveries["b"].cases == len(diverged) > 0

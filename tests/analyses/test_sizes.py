@@ -95,7 +95,7 @@ def test_signals_are_measured_apart_and_models_without_sizes_say_so():
     assert found.packets.units is None and found.packets.bytes is None and found.largest is None
 
 
-def test_the_signals_of_a_model_that_sizes_them():
+def test_signals_are_measured_if_the_model_gives_their_size():
     class Sized(toys.Ack):
         def signal_bytes(self, signal):
             return 7

@@ -86,11 +86,11 @@ def test_the_system_without_pasts_allows_the_same_steps_as_a_run(model, channel)
     paths = {system.initial_state(): ()}
     waiting = list(paths)
     while waiting:
-        current, whole = waiting.pop(), Run(calls, bounds)
-        system.build_schedule(paths[current], whole)
+        current, reference_run = waiting.pop(), Run(calls, bounds)
+        system.build_schedule(paths[current], reference_run)
         moves = set(system.iter_transitions(current, system.processes if sum(current.sent) < bounds.sends else ()))
-        assert len(moves) == len(whole.enabled())
-        assert [system.states[state] for state in current.states] == list(whole.states.values())
+        assert len(moves) == len(reference_run.enabled())
+        assert [system.states[state] for state in current.states] == list(reference_run.states.values())
         for move in moves:
             if move.after not in paths:
                 paths[move.after] = (*paths[current], move.event)
@@ -105,6 +105,6 @@ STARVATION_ROUNDS = {
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", CATALOG)
-def test_which_models_keep_a_process_from_sending(name):
+def test_only_the_listed_models_keep_a_process_from_sending(name):
     found = check(name, silence=0, sends=1 if name in ("serialised-multicast", "birman-joseph-stable") else 2)
     assert found.complete and found.bounds["processes"] == 3 and found.rounds == [STARVATION_ROUNDS.get(name, 0)]

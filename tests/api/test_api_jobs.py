@@ -145,7 +145,7 @@ def test_an_exploration_has_the_counterexample(tmp_path):
     assert result.exit_code == 12 and len(result.trace.steps) == len(read_trace(tmp_path / "trace.json").steps) == 3
 
 
-def test_a_query_says_whether_its_rows_are_all(tables, tmp_path, capsys):
+def test_a_query_says_whether_its_rows_are_complete(tables, tmp_path, capsys):
     result = query(tables, "SELECT level, states FROM levels ORDER BY level", rows=2, csv=tmp_path / "rows.csv")
     assert (result.columns, result.rows, result.complete) == (["level", "states"], [[0, 1], [1, 9]], False)
     assert result.table["states"].to_pylist() == [1, 9] and str(result).split() == ["level", "states", *"0119"]
@@ -160,8 +160,8 @@ def test_jobs_run_in_several_threads(tables, tmp_path):
         lambda n: query(tables, "SELECT count(*) FROM states").rows,
     ]
     with ThreadPoolExecutor(4) as pool:
-        together = [pool.submit(job, n) for job in jobs for n in (1, 2)]
-    assert [future.result() for future in together] == [value for job in jobs for value in [job(0)] * 2]
+        futures = [pool.submit(job, n) for job in jobs for n in (1, 2)]
+    assert [future.result() for future in futures] == [value for job in jobs for value in [job(0)] * 2]
 
 
 def test_a_specification_is_generated_from_a_class(tmp_path):

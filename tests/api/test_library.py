@@ -93,14 +93,14 @@ def summarise(result):
     ],
     ids=lambda value: getattr(value, "__name__", str(value)),
 )
-def test_calls_from_threads_answer_as_calls_in_turn(function, options):
+def test_concurrent_calls_give_the_same_results_as_sequential_calls(function, options):
     def call(reading):
         return summarise(function("rst", sends=2, reading=reading, **options))
 
     readings, stdout = [(), "RST-1b"], sys.stdout
     with ThreadPoolExecutor(2) as threads:
-        together = list(threads.map(call, readings))
-    assert together == list(map(call, readings)) and sys.stdout is stdout
+        concurrent_results = list(threads.map(call, readings))
+    assert concurrent_results == list(map(call, readings)) and sys.stdout is stdout
 
 
 def test_only_the_thread_that_calls_a_model_prints_to_standard_error(capsys):

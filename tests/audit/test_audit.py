@@ -47,7 +47,7 @@ def test_the_public_logs_are_recognised_and_give_the_expected_counts(capsys):
     assert all("do not show" in e["notes"][0] for e in found["executions"])
 
 
-def test_a_public_log_by_its_expression_or_its_name(capsys):
+def test_a_guessed_an_explicit_and_a_named_parser_give_the_same_result(capsys):
     guessed = run_audit(capsys, DATA / "facebook-multiple.log")
     expression, delimiter = KNOWN_PARSERS["facebook"]
     given = run_audit(capsys, DATA / "facebook-multiple.log", "--parser", expression, "--delimiter", delimiter)
@@ -59,21 +59,21 @@ def test_the_triangle_is_reported_with_its_chain_delay_and_costs(capsys, tmp_pat
     log = write_log(tmp_path, TRIANGLE)
     code, found = run_audit(capsys, log)
     assert code == 12
-    (one,) = found["executions"]
-    assert one["verdict"] == "fifo" and one["well_formed"] and one["early_deliveries"] == 1
-    pair = one["causal_pair"]
+    (execution,) = found["executions"]
+    assert execution["verdict"] == "fifo" and execution["well_formed"] and execution["early_deliveries"] == 1
+    pair = execution["causal_pair"]
     assert (pair["late"], pair["early"], pair["process"], pair["smallest"]) == ("m1", "m3", "c", True)
     assert [link["message"] for link in pair["chain"]] == ["m2"]
     lines = [pair[name]["line"] for name in ("late_sent", "early_sent", "early_delivered", "late_delivered")]
     assert lines == [1, 4, 5, 7]
-    assert one["delays"] == {
+    assert execution["delays"] == {
         "held": 1, "held_for_ever": 0, "events_total": 2, "events_most": 2, "time_total": 2.5, "time_most": 2.5
     }  # fmt: skip
-    assert one["crown"]["size"] == 2
-    costs = one["control_information"]
+    assert execution["crown"]["size"] == 2
+    costs = execution["control_information"]
     assert {name: cost["held"] for name, cost in costs.items()} == dict.fromkeys(("ks", "rst", "ses", "jang"), 1)
     assert (costs["rst"]["bytes_total"], costs["rst"]["copies"]) == (3 * 36, 3)
-    assert one["violations"][0]["held_events"] == 2
+    assert execution["violations"][0]["held_events"] == 2
 
 
 @pytest.mark.parametrize("zone", ["", "Z", "+02:00"])
@@ -123,16 +123,16 @@ def test_integer_ids_give_the_same_result_in_ndjson_and_parquet(capsys, tmp_path
         assert (pair["late"], pair["early"], pair["process"]) == ("11", "13", "3")
 
 
-def test_one_execution_in_several_logs_one_for_each_process(capsys, tmp_path):
+def test_logs_of_single_processes_are_joined_into_one_execution(capsys, tmp_path):
     lines = TRIANGLE.splitlines(keepends=True)
     logs = [write_log(tmp_path, "".join(x for x in lines if f'"process": "{p}"' in x), f"{p}.ndjson") for p in "cba"]
     code, found = run_audit(capsys, *logs, "--together", "run")
     assert code == 12 and found["executions"][0]["execution"] == "run"
     assert found["executions"][0]["causal_pair"]["late_sent"]["file"].endswith("a.ndjson")
-    apart, found = run_audit(capsys, *logs)
-    assert apart == 12 and [e["execution"] for e in found["executions"]] == [f"{tmp_path}/*.ndjson"]
-    apart, found = run_audit(capsys, *(log.rename(tmp_path / f"{i}.log") for i, log in enumerate(logs)))
-    assert apart == 3 and len(found["executions"]) == 3 and "--together" in found["answer"]
+    separate_code, found = run_audit(capsys, *logs)
+    assert separate_code == 12 and [e["execution"] for e in found["executions"]] == [f"{tmp_path}/*.ndjson"]
+    separate_code, found = run_audit(capsys, *(log.rename(tmp_path / f"{i}.log") for i, log in enumerate(logs)))
+    assert separate_code == 3 and len(found["executions"]) == 3 and "--together" in found["answer"]
 
 
 def test_our_own_traces_are_logs(capsys, tmp_path):
@@ -183,8 +183,8 @@ def test_message_ids_reveal_a_violation_that_clocks_hide(capsys, tmp_path):
     ids = r"(?<host>\S*) (?<clock>{.*}) (?<event>(?<kind>\w+) (?<message>\w+)( to (?<to>.*))?)"
     assert run_audit(capsys, log, "--parser", clocks)[0] == 12  # the texts have the ids
     code, found = run_audit(capsys, log, "--parser", ids)
-    (one,) = found["executions"]
-    assert code == 12 and one["fifo_pair"]["late"] == "m1" and one["well_formed"]
+    (execution,) = found["executions"]
+    assert code == 12 and execution["fifo_pair"]["late"] == "m1" and execution["well_formed"]
     write_log(tmp_path, text.replace("'", '"').replace('{"b":2', '{"b":4'), "x.log")
     _, found = run_audit(capsys, log, "--parser", ids)
     assert found["executions"][0]["problem_counts"] == {"gap": 1}

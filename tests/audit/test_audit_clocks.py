@@ -42,29 +42,29 @@ def inferred_messages(found):
 
 def compute_clocks(events):
     """Return a run's vector clocks, and (send event, receiver) for each receipt that advances the sender's entry."""
-    clocks, carried, found, news = {}, {}, [], []
+    clocks, send_clocks, found, advancing_receipts = {}, {}, [], []
     for p, kind, m, _ in events:
         clock = clocks.setdefault(p, {})
         clock[p] = clock.get(p, 0) + 1
         if kind == "deliver":
-            sender, at = carried[m]
+            sender, at = send_clocks[m]
             if at[sender] > clock.get(sender, 0):
-                news.append((f"h{sender}:{at[sender]}", f"h{p}"))
+                advancing_receipts.append((f"h{sender}:{at[sender]}", f"h{p}"))
             for q, k in at.items():
                 clock[q] = max(k, clock.get(q, 0))
         if kind == "send":
-            carried[m] = (p, dict(clock))
+            send_clocks[m] = (p, dict(clock))
         found.append((f"h{p}", {f"h{q}": k for q, k in clock.items()}))
-    return found, sorted(news)
+    return found, sorted(advancing_receipts)
 
 
 def test_exactly_the_receipts_that_advance_a_clock_are_inferred():
     overtaken = 0
     for seed in range(300):
         events = random_run(seed, processes=2 + seed % 4, messages=8)
-        log, news = compute_clocks(events)
+        log, advancing_receipts = compute_clocks(events)
         found = analyse_log(log)
-        assert inferred_messages(found) == news, seed
+        assert inferred_messages(found) == advancing_receipts, seed
         assert not found.problem_counts and found.by_clocks
         overtaken += len(Reference(events).early())
         assert found.verdict in ("synchronous", "causal")
@@ -96,8 +96,8 @@ def test_missing_events_are_reported_and_not_guessed():
     )
     missing = analyse_log([("b", {"b": 1}), ("b", {"b": 3}), ("a", {"a": 1}), ("a", {"a": 2, "b": 2})])
     assert missing.ambiguities["received from events that the log lacks"] == 1
-    still = analyse_log([("a", {"a": 1}), ("b", {"b": 0}), ("b", {"a": 1, "b": 0})])
-    assert inferred_messages(still) == [("a:1", "b")] and still.ambiguities["clocks that do not tick"] == 1
+    no_tick = analyse_log([("a", {"a": 1}), ("b", {"b": 0}), ("b", {"a": 1, "b": 0})])
+    assert inferred_messages(no_tick) == [("a:1", "b")] and no_tick.ambiguities["clocks that do not tick"] == 1
 
 
 def test_events_out_of_order_in_the_log_are_sorted_by_their_own_component():

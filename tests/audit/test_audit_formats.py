@@ -93,7 +93,7 @@ def test_one_execution_has_one_verdict_in_every_format(tmp_path, examples):
         ("process  event\xa0     id \n", "{p:9}{verb:11}{m}"),
     ],
 )
-def test_lines_as_programs_print_them(tmp_path, header, line):
+def test_common_log_line_layouts_are_read_without_options(tmp_path, header, line):
     events = random_run(3, 3, 8, lost=0)
     verbs = {"send": "sent", "deliver": "delivered"}
     lines = (line.format(p=f"p{p}", verb=verbs[kind], m=m) for p, kind, m, _ in events if kind in verbs)
@@ -175,7 +175,7 @@ def test_the_first_line_names_the_problem_and_its_suggested_option_works(capsys,
     assert options is None or run_audit(capsys, log, *options.split())[0] == then
 
 
-def test_a_line_that_an_expression_matches_in_part_was_read(capsys, tmp_path):
+def test_a_partly_matched_line_does_not_count_as_skipped(capsys, tmp_path):
     log = write_log(tmp_path, "title\n> a tx 1 !\n> b rx 1 !\n")
     code, found = run_audit(capsys, log, "--parser", r"(?<host>\w) (?<kind>\w+) (?<message>\d)")
     assert code == 0 and found["logs"][0]["passed_over"] == {"count": 1, "first": [1]}
@@ -193,7 +193,7 @@ def test_appended_runs_of_govector_are_joined_by_their_order(capsys, tmp_path):
     ]
 
 
-def test_numbers_that_count_for_each_destination_are_different_messages(tmp_path):
+def test_equal_sequence_numbers_to_different_destinations_are_different_messages(tmp_path):
     lines = [("tx", "b", 1), ("tx", "b", 2), ("tx", "c", 1), ("rx", "c", 1), ("rx", "b", 2), ("rx", "b", 1)]
     (one,) = audit_text(tmp_path, ndjson({"op": op, "from": "a", "to": to, "seq": n} for op, to, n in lines)).documents
     assert (one["messages"], one["fifo_pair"]["early"], one["well_formed"]) == (3, "2 to b", True)
@@ -243,7 +243,7 @@ def test_event_words_are_recognised_in_any_case_and_tense():
         ("2024-02-29T10:00:00Z", "2024-02-29 12:00:02.5+02:00"), ("Feb 3 10:00:00", "Feb 3 10:00:02.5"),
     ],
 )  # fmt: skip
-def test_spellings_of_times(texts):
+def test_times_are_parsed_in_many_notations(texts):
     first, second = parse_times(pa.chunked_array([texts])).to_pylist()
     assert second - first == 2.5
 

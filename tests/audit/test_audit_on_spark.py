@@ -44,18 +44,22 @@ def run_audit(logs, out=None, **more):
 
 @pytest.mark.sweep
 def test_two_workers_give_the_same_result_as_one_process(logs, tmp_path, monkeypatch):
-    here, documents = run_audit(logs)
-    assert here.engine == "one process" and here.exit_code == 12
+    local_result, documents = run_audit(logs)
+    assert local_result.engine == "one process" and local_result.exit_code == 12
     monkeypatch.setattr(on_spark, "SPLIT_BYTES", 40000)
     monkeypatch.setattr(on_spark, "MAX_WORKER_EVENTS", 800)  # so that the largest is audited by the driver
     monkeypatch.setattr(on_spark, "MAX_BATCH_EXECUTIONS", 5)
     memory = 2**30
-    there, others = run_audit(logs, tmp_path / "out", master="local-cluster[2,1,1024]", memory=memory)
-    assert others == documents
-    assert (there.verdicts, there.problems, there.events) == (here.verdicts, here.problems, here.events)
+    spark_result, spark_documents = run_audit(logs, tmp_path / "out", master="local-cluster[2,1,1024]", memory=memory)
+    assert spark_documents == documents
+    assert (spark_result.verdicts, spark_result.problems, spark_result.events) == (
+        local_result.verdicts,
+        local_result.problems,
+        local_result.events,
+    )
     assert len(list((tmp_path / "out" / "parts").iterdir())) > 2
     assert not list((tmp_path / "out").glob(".*"))
-    problems = next(d for d in here.documents if d["execution"] == "run 3")["problems"]
+    problems = next(d for d in local_result.documents if d["execution"] == "run 3")["problems"]
     assert [(p["code"], p["line"]) for p in problems] == [("never-sent", 1003)]
 
 

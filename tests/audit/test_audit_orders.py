@@ -73,7 +73,7 @@ def test_reported_crowns_are_valid_and_smallest():
     assert sizes.count(2) > 100
 
 
-def test_a_crown_of_three_without_one_of_two():
+def test_a_crown_of_three_is_found_where_no_crown_of_two_exists():
     sends = [(p, "send", f"m{p}", [(p + 1) % 3]) for p in range(3)]
     events = [*sends, *(((p + 1) % 3, "deliver", f"m{p}", None) for p in range(3))]
     found = analyse_events(events)
@@ -95,8 +95,8 @@ def test_sorting_the_log_by_process_changes_nothing():
 def test_missing_destinations_are_inferred_from_deliveries():
     for seed in SEEDS[:100]:
         events = random_run(seed, lost=0)
-        unsaid = [(p, kind, m, None) for p, kind, m, _ in events]
-        one, other = analyse_events(events), analyse_events(unsaid)
+        without_destinations = [(p, kind, m, None) for p, kind, m, _ in events]
+        one, other = analyse_events(events), analyse_events(without_destinations)
         assert sorted(named_copies(one, one.early)) == sorted(named_copies(other, other.early))
         assert one.verdict == other.verdict
 
@@ -133,7 +133,7 @@ MALFORMED_RUNS = {
 @pytest.mark.parametrize("code", MALFORMED_RUNS)
 def test_each_problem_is_found_with_its_line_and_no_other(code):
     clean = [(p + 10, kind, m and f"x{m}", d and [q + 10 for q in d]) for p, kind, m, d in random_run(3, lost=0)]
-    wanted = {
+    expected_line = {
         "sent-twice": 3,
         "never-sent": 2,
         "delivered-twice": 3,
@@ -144,7 +144,7 @@ def test_each_problem_is_found_with_its_line_and_no_other(code):
     for before in (0, len(clean)):
         found = analyse_events([*clean[:before], *MALFORMED_RUNS[code], *clean[before:]])
         assert dict(found.problem_counts) == {code: 1}
-        assert [(p.code, p.line) for p in found.problems] == [(code, before + wanted[code])]
+        assert [(p.code, p.line) for p in found.problems] == [(code, before + expected_line[code])]
 
 
 def test_events_outside_a_cycle_are_still_checked():

@@ -46,10 +46,10 @@ def test_spark_gives_the_local_result_for_any_file_name_and_nanosecond_times(spa
     copies = [
         Path(shutil.copy(log, name.format(f"x{log.suffix}"))) for log in (BAD, PANDAS) for name in AWKWARD_FILE_NAMES
     ]
-    here = audit(GOOD, BAD, PANDAS, *copies)
-    assert (here["exit_code"], here["verdicts"]["fifo"]) == (12, 2 + len(copies))
-    there = audit(GOOD, BAD, PANDAS, *copies, master="local[2]", out=Path("out:10 [a]"), diagrams=0)
-    assert there | {"engine": "one process"} == here != there
+    local_report = audit(GOOD, BAD, PANDAS, *copies)
+    assert (local_report["exit_code"], local_report["verdicts"]["fifo"]) == (12, 2 + len(copies))
+    spark_report = audit(GOOD, BAD, PANDAS, *copies, master="local[2]", out=Path("out:10 [a]"), diagrams=0)
+    assert spark_report | {"engine": "one process"} == local_report != spark_report
 
 
 @pytest.mark.parametrize("name", ["_bad.ndjson", ".bad.ndjson", "._bad.ndjson", "_bad"])
@@ -63,7 +63,7 @@ def test_a_folder_includes_hidden_logs_but_no_metadata(tmp_path, name):
     assert audit(tmp_path)["exit_code"] == 12
 
 
-def test_a_link_to_logs_that_are_not_read_is_no_part_of_a_holds(tmp_path):
+def test_a_link_to_unread_logs_makes_the_result_incomplete(tmp_path):
     logs, other = tmp_path / "logs", tmp_path / "other"
     for folder, log in ((logs / "run", GOOD), (other, BAD)):
         folder.mkdir(parents=True)

@@ -109,7 +109,7 @@ def test_tables_need_verbose_but_steps_that_never_ran_are_always_named(capsys):
         ("check sa --property C-SA-COL", ["C-SA-COL"]),
     ],
 )
-def test_the_shell_completes(line, offered):
-    *words, begun = line.split()
-    found = ShellComplete(cli, {}, "precede", "_PRECEDE_COMPLETE").get_completions(words, begun)
+def test_the_shell_completes_models_readings_and_properties(line, offered):
+    *words, prefix = line.split()
+    found = ShellComplete(cli, {}, "precede", "_PRECEDE_COMPLETE").get_completions(words, prefix)
     assert [item.value for item in found] == offered

@@ -93,7 +93,7 @@ def test_a_generator_exit_anywhere_else_is_one_line(ending, capsys, where, code)
 
 
 @pytest.mark.parametrize(("method", "code"), [("__hash__", 75), ("__eq__", 12), ("__repr__", 12)])
-def test_a_value_that_raises_generator_exit_is_one_line_or_has_no_text(tmp_path, capsys, method, code):
+def test_an_exception_in_hash_is_an_error_but_in_eq_or_repr_is_harmless(tmp_path, capsys, method, code):
     """The checker never calls a user's `__eq__` and tolerates a failing `__repr__`. Those models get the verdict of
     their base class `Null`, which violates causal order (exit code 12)."""
     path = tmp_path / f"{method}.py"
@@ -146,11 +146,11 @@ def test_a_model_that_returns_gets_the_normal_exit_code(ending):
 
 @pytest.mark.parametrize(("where", "number"), [("start", signal.SIGTERM), ("receive", signal.SIGINT)])
 def test_one_signal_ends_a_model_that_never_returns(ending, tmp_path, where, number):
-    there = tmp_path / "there"
+    marker_file = tmp_path / "there"
     command = start_command(
-        "check", ending(where, f"open({str(there)!r}, 'w').close()\n{INFINITE_LOOP}"), "--sends", "1"
+        "check", ending(where, f"open({str(marker_file)!r}, 'w').close()\n{INFINITE_LOOP}"), "--sends", "1"
     )
-    _wait_for(there)
+    _wait_for(marker_file)
     command.send_signal(number)
     out, err = command.communicate(timeout=20)
     if where == "start":
@@ -175,12 +175,12 @@ main()
 @pytest.mark.sweep
 @pytest.mark.parametrize("way", ["signal", "time limit"])
 def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_path, way):
-    there = tmp_path / "there"
-    model = ending("receive", f"import itertools; open({str(there)!r}, 'w').close(); max(itertools.repeat(0))")
+    marker_file = tmp_path / "there"
+    model = ending("receive", f"import itertools; open({str(marker_file)!r}, 'w').close(); max(itertools.repeat(0))")
     limit = ["--time-limit", "2"] if way == "time limit" else []
     command = [sys.executable, "-c", SHORT_GRACE_SCRIPT, "check", model, "--sends", "1", *limit]
     process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    _wait_for(there)
+    _wait_for(marker_file)
     if way == "signal":
         process.terminate()
     assert process.communicate(timeout=30)[1].endswith("could only be ended together with the command\n")
@@ -188,17 +188,17 @@ def test_native_code_that_never_returns_is_ended_with_the_command(ending, tmp_pa
 
 
 def test_no_child_process_survives_a_killed_command(ending, tmp_path):
-    there = tmp_path / "there"
+    pid_file = tmp_path / "there"
     command = start_command(
-        "check", ending("start", f"open({str(there)!r}, 'w').write(str(os.getpid()))\n{INFINITE_LOOP}")
+        "check", ending("start", f"open({str(pid_file)!r}, 'w').write(str(os.getpid()))\n{INFINITE_LOOP}")
     )
-    _wait_for(there)
+    _wait_for(pid_file)
     command.kill()
     assert command.wait(timeout=20) == -signal.SIGKILL
     deadline = time.monotonic() + 10
-    while _is_running(int(there.read_text())) and time.monotonic() < deadline:
+    while _is_running(int(pid_file.read_text())) and time.monotonic() < deadline:
         time.sleep(0.05)
-    assert not _is_running(int(there.read_text()))
+    assert not _is_running(int(pid_file.read_text()))
 
 
 def _wait_for(path):

@@ -121,7 +121,10 @@ def test_without_java_the_demo_does_the_rest_and_says_so(capsys, tmp_path, witho
 def test_the_benchmark_prints_and_writes_what_it_measured(capsys):
     assert run(["bench", "rst", "--sends", "1", "--workers", "1", "--against", "tlc", "--json", "-"]) == 0
     document = json.loads(capsys.readouterr().out)
-    ours, theirs = document["measurements"]
-    assert (ours["tool"], theirs["tool"]) == ("precede", "TLC -workers 1")
-    assert ours["distinct_states"] == theirs["distinct_states"] and ours["transitions"] == theirs["transitions"]
-    assert ours["peak_memory_bytes"] > 0 and document["machine"]["cores"] >= 1
+    precede_row, tlc_row = document["measurements"]
+    assert (precede_row["tool"], tlc_row["tool"]) == ("precede", "TLC -workers 1")
+    assert (
+        precede_row["distinct_states"] == tlc_row["distinct_states"]
+        and precede_row["transitions"] == tlc_row["transitions"]
+    )
+    assert precede_row["peak_memory_bytes"] > 0 and document["machine"]["cores"] >= 1

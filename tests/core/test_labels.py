@@ -23,14 +23,14 @@ def count_labels(source: str, *calls: tuple[Any, ...], owners: set[str] | None =
     code, labels = instrument(source, "module.py")
     names = labels.namespace()
     exec(code, names)
-    left: dict[bytes, int] = {}
+    calls_by_marks: dict[bytes, int] = {}
     for arguments in calls:
         labels.marks[:] = bytes(len(labels.marks))
         result = names["f"](*arguments)
         if inspect.isgenerator(result):
             list(result)
-        left[bytes(labels.marks)] = left.get(bytes(labels.marks), 0) + 1
-    return {count.label: count for count in labels.counts(left, owners or set())}
+        calls_by_marks[bytes(labels.marks)] = calls_by_marks.get(bytes(labels.marks), 0) + 1
+    return {count.label: count for count in labels.counts(calls_by_marks, owners or set())}
 
 
 WAIT = """
@@ -42,7 +42,7 @@ def f(x):
 """
 
 
-def test_a_wait_and_a_rewriting_statement() -> None:
+def test_waits_and_changed_values_are_counted() -> None:
     """R1 counts as waiting when it returns None. R2 counts as changing when it gives `x` a new value."""
     counts = count_labels(WAIT, (1,), (2,), (4,), (7,), (7,))
     assert counts["R1"] == LabelCount("R1", fired=5, waited=2)
@@ -61,7 +61,7 @@ def test_a_label_that_never_fires_is_listed() -> None:
         "if (\n        x < 3\n    ):  # R1\n        return",
     ],
 )
-def test_other_ways_to_write_a_wait(wait: str) -> None:
+def test_a_wait_is_recognised_in_any_layout(wait: str) -> None:
     assert count_labels(f"def f(x):\n    {wait}\n    return x\n", (1,), (4,))["R1"] == LabelCount(
         "R1", fired=2, waited=1
     )
@@ -102,7 +102,7 @@ def test_names_of_inner_scopes_are_not_read_by_the_statement() -> None:
     assert count_labels(source, (2,))["S1"] == LabelCount("S1", fired=1)
 
 
-def test_tuple_targets_generators_and_comparisons_that_fail() -> None:
+def test_counting_handles_tuple_targets_generators_and_failing_comparisons() -> None:
     source = (
         "class Odd:\n    def __ne__(self, other): raise ValueError\n"
         "def f(a, b):\n    a, b = b, a  # S1\n    yield a  # S2\n    o = Odd()\n    o = same(o)  # S3\n"
@@ -122,7 +122,7 @@ def test_other_comments_are_no_labels(comment: str) -> None:
 
 
 @pytest.mark.parametrize("label", ["S1", "d4", "RCV(4)", "RCV(4) loop 1", "SND(2) purge", "E7a"])
-def test_labels(label: str) -> None:
+def test_a_trailing_comment_in_label_form_is_a_label(label: str) -> None:
     assert list(count_labels(f"def f(x):\n    # S9\n    return x  # {label}\n", (1,))) == [label]
 
 
@@ -144,7 +144,7 @@ def test_labels_of_other_classes_are_left_out() -> None:
     assert list(count_labels(CLASSES, (), owners={"A"})) == ["S1", "S3"]
 
 
-def test_line_numbers_stay() -> None:
+def test_instrumentation_preserves_line_numbers() -> None:
     source = "def f(x):\n    x = x + 1  # S1\n    if x:  # S2\n        return None\n    x = 1 / x  # S3\n"
     code, labels = instrument(source, "module.py")
     names = labels.namespace()

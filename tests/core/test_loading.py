@@ -71,7 +71,7 @@ def test_a_file_may_import_its_neighbours_and_is_run_again_when_it_has_changed(t
 MY_READING = "speed: str = reading('MY-1', 'how?', 'a', a='fast', b='slow')"
 
 
-def test_a_reading_of_a_users_own_model(tmp_path: Path) -> None:
+def test_a_reading_can_be_selected_in_a_users_own_model(tmp_path: Path) -> None:
     loaded = load_model(f"{write_file(tmp_path, with_line(MY_READING))}:Eager", ["MY-1b"])
     assert loaded.readings == {"MY-1": "b"}
     assert loaded.model.speed == "b"  # type: ignore[attr-defined]
@@ -88,7 +88,7 @@ def test_a_reading_of_a_users_own_model(tmp_path: Path) -> None:
         (":", "cannot read '.'"),
     ],
 )
-def test_an_unknown_model(spec: str, says: str) -> None:
+def test_an_unknown_model_is_refused_with_a_hint(spec: str, says: str) -> None:
     with pytest.raises(UsageError, match=re.escape(says)) as caught:
         load_model(spec)
     assert "\n" not in str(caught.value)
@@ -198,7 +198,7 @@ def test_an_invalid_file_gets_a_specific_one_line_error(case: str, tmp_path: Pat
     assert "\n" not in str(caught.value)
 
 
-def test_a_file_that_is_not_text(tmp_path: Path) -> None:
+def test_a_binary_file_or_a_folder_is_refused(tmp_path: Path) -> None:
     path = tmp_path / "binary.py"
     path.write_bytes(b"\xff\xfe\x00")
     with pytest.raises(SpecificationError, match=r"is not a Python file in UTF-8"):

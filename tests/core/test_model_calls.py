@@ -66,7 +66,7 @@ def test_none_and_nothing_yielded_both_mean_not_enabled() -> None:
     assert calls_with_method("send", lambda self, state, message: iter(())).send((1, 0), M) == ()
 
 
-def test_equal_alternatives_are_one_and_the_order_is_kept() -> None:
+def test_equal_alternatives_are_merged_and_the_order_is_kept() -> None:
     def receive(self: Any, state: Any, packet: Packet) -> Iterator[Step]:
         for value in (7, 3, 7, 5, 3):
             yield Step((2, value), (), (packet.message,))
@@ -194,7 +194,7 @@ WRONG_RECEIVES = {
 
 
 @pytest.mark.parametrize("case", WRONG_SENDS)
-def test_a_send_that_breaks_the_contract(case: str) -> None:
+def test_a_send_that_breaks_the_contract_is_a_model_error(case: str) -> None:
     function, says = WRONG_SENDS[case]
     with pytest.raises(ModelError, match=re.escape(says)) as caught:
         calls_with_method("send", function).send((1, 0), M)
@@ -204,7 +204,7 @@ def test_a_send_that_breaks_the_contract(case: str) -> None:
 
 
 @pytest.mark.parametrize("case", WRONG_RECEIVES)
-def test_a_receive_that_breaks_the_contract(case: str) -> None:
+def test_a_receive_that_breaks_the_contract_is_a_model_error(case: str) -> None:
     function, says = WRONG_RECEIVES[case]
     with pytest.raises(ModelError, match=re.escape(says)) as caught:
         calls_with_method("receive", function).receive((2, 0), PACKET)
@@ -212,7 +212,7 @@ def test_a_receive_that_breaks_the_contract(case: str) -> None:
     assert "\n" not in str(caught.value)
 
 
-def test_a_packet_or_state_that_is_changed_in_place() -> None:
+def test_changing_a_packet_in_place_is_a_model_error() -> None:
     with pytest.raises(ModelError, match="receive changes the state or packet that it is given"):
         calls_with_method("receive", changes_the_packet).receive((2, 0), PACKET._replace(control=Changing(1)))
 
@@ -228,13 +228,13 @@ def test_a_packet_or_state_that_is_changed_in_place() -> None:
         (lambda self, me, processes: me / 0, "start raised ZeroDivisionError: division by zero"),
     ],
 )
-def test_a_start_that_breaks_the_contract(start: Any, says: str) -> None:
+def test_a_start_that_breaks_the_contract_is_a_model_error(start: Any, says: str) -> None:
     with pytest.raises(ModelError, match=re.escape(says)):
         calls_with_method("start", start).start(1)
 
 
 @pytest.mark.parametrize("facts", [3, {1}, {(1, 2)}, {((1, 1), 9)}, {((1, "x"), 2)}, [[(1, 1), 2]]])
-def test_facts_of_the_wrong_shape(facts: Any) -> None:
+def test_facts_of_the_wrong_shape_are_a_model_error(facts: Any) -> None:
     with pytest.raises(ModelError, match=r"facts .*: give "):
         calls_with_method("state_facts", lambda self, state: facts).facts_of_state((1, 0))
 
@@ -292,7 +292,7 @@ def test_at_send_a_send_whose_own_copy_would_wait_leaves_it_in_transit() -> None
     assert make_calls(waiting, self_addressed="at-send").send((1, 0), M) != ()
 
 
-def test_a_reading_that_forbids_self_addressed_messages() -> None:
+def test_self_addressed_messages_are_refused_if_the_reading_forbids_them() -> None:
     with pytest.raises(UsageError, match="RST-3a forbids self-addressed messages; add --reading RST-3b"):
         ModelCalls(load_model("rst"), Bounds(self_addressed="network"))
     ModelCalls(load_model("rst", ["RST-3b"]), Bounds(self_addressed="network"))

@@ -53,7 +53,7 @@ def test_the_default_properties_are_those_that_the_model_claims() -> None:
     assert select_properties([], CATALOG["ks"]()) == ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
 
 
-def test_named_properties_in_their_order_each_once() -> None:
+def test_named_properties_keep_their_order_without_duplicates() -> None:
     assert select_properties(["Minimality", "Delivery", "Minimality"], CATALOG["rst"]()) == ("Minimality", "Delivery")
 
 
@@ -86,13 +86,13 @@ def test_a_property_function_is_called_with_keywords(own: Path) -> None:
         ("absent.py:bounded", "cannot read 'absent.py'"),
     ],
 )
-def test_an_unknown_property(name: str, says: str) -> None:
+def test_an_unknown_property_is_refused_with_a_hint(name: str, says: str) -> None:
     with pytest.raises(UsageError, match=re.escape(says)) as caught:
         select_properties([name], CATALOG["ks"]())
     assert "\n" not in str(caught.value)
 
 
-def test_an_unknown_function(own: Path) -> None:
+def test_an_unknown_function_is_refused_with_a_hint(own: Path) -> None:
     with pytest.raises(UsageError, match=r"has no function 'bound'; its functions: .* Did you mean bounded\?"):
         load_user_property(own, "bound")
     with pytest.raises(UsageError, match=r"which function\?"):
@@ -114,7 +114,7 @@ def test_an_unknown_function(own: Path) -> None:
         ("constant", "is not a plain function"),
     ],
 )
-def test_a_function_that_is_no_property(own: Path, name: str, says: str) -> None:
+def test_a_function_with_an_invalid_signature_is_refused(own: Path, name: str, says: str) -> None:
     with pytest.raises(SpecificationError, match=re.escape(says)) as caught:
         load_user_property(own, name)
     assert "\n" not in str(caught.value)
@@ -128,7 +128,7 @@ def test_a_function_that_is_no_property(own: Path, name: str, says: str) -> None
         ("fails", "raised ZeroDivisionError: division by zero ("),
     ],
 )
-def test_a_property_that_fails_while_it_is_evaluated(own: Path, name: str, says: str) -> None:
+def test_a_property_that_raises_or_returns_no_bool_is_an_error(own: Path, name: str, says: str) -> None:
     with pytest.raises(PropertyError, match=re.escape(says)) as caught:
         load_user_property(own, name).judge(state=1)
     assert caught.value.exit_code == 76
@@ -145,7 +145,7 @@ def test_a_model_and_a_property_in_one_file_share_their_classes(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("claims", ["CausalOrder", (), ("CausalOrder", "Causal")])
-def test_claims_of_the_wrong_shape(claims: Any) -> None:
+def test_claims_of_the_wrong_shape_are_refused(claims: Any) -> None:
     model = type("Mine", (Model,), {"claims": claims})()
     with pytest.raises(SpecificationError, match=r"Mine\.claims "):
         select_properties([], model)

@@ -28,9 +28,15 @@ def verdicts(result):
 
 @pytest.mark.parametrize("engine", ["states", "histories"])
 def test_each_function_gets_its_own_verdict(engine):
-    false = below(1)
-    given = [false, below(9), false, partial(between, 0, limit=9), partial(between, 0, limit=1)]
-    result = check("bss", sends=2, engine=engine, property=given)
+    violated_property = below(1)
+    functions = [
+        violated_property,
+        below(9),
+        violated_property,
+        partial(between, 0, limit=9),
+        partial(between, 0, limit=1),
+    ]
+    result = check("bss", sends=2, engine=engine, property=functions)
     assert verdicts(result) == {
         "bounded": "violated",
         "bounded#2": "holds",

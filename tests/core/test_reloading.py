@@ -48,7 +48,7 @@ def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
     answered: list[bool] = []
     end = parallel_calls.WorkerProcess.end
 
-    def noting(self: parallel_calls.WorkerProcess) -> parallel_calls.WorkerReply | None:
+    def recording_end(self: parallel_calls.WorkerProcess) -> parallel_calls.WorkerReply | None:
         part = end(self)
         answered.append(part is not None)
         return part
@@ -56,7 +56,7 @@ def helped(monkeypatch: pytest.MonkeyPatch) -> list[bool]:
     monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 20)
     monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 8)
     allow_second_process(monkeypatch)
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "end", noting)
+    monkeypatch.setattr(parallel_calls.WorkerProcess, "end", recording_end)
     return answered
 
 
@@ -109,9 +109,9 @@ def test_labels_are_counted_for_each_exploration_in_threads(tmp_path: Path) -> N
     def labels(spec: str) -> object:
         return explore_histories(ModelCalls(load_model(spec), Bounds()), Bounds(), ("Integrity",)).labels
 
-    alone = [labels(spec) for spec in specs]
+    sequential_counts = [labels(spec) for spec in specs]
     with ThreadPoolExecutor(4) as threads:
-        assert list(threads.map(labels, specs)) == alone
+        assert list(threads.map(labels, specs)) == sequential_counts
 
 
 def test_model_output_in_threads_does_not_reach_standard_output(capsys: pytest.CaptureFixture[str]) -> None:

@@ -37,8 +37,8 @@ def test_violated_outranks_incomplete_and_not_applicable_is_ignored(complete, ve
 def test_a_model_without_facts_has_no_verdict_on_minimality_alone():
     """Minimality is about the facts (dependency records) that a model declares. The model "rst" declares none."""
     bounds = Bounds(2, 1)
-    alone = explore(calls_of("rst", bounds), bounds, ("Minimality",))
-    assert alone.verdict == "not applicable" and format_verdict(alone).startswith("not applicable: no property")
+    result = explore(calls_of("rst", bounds), bounds, ("Minimality",))
+    assert result.verdict == "not applicable" and format_verdict(result).startswith("not applicable: no property")
     assert explore(calls_of("rst", bounds), bounds, ("Minimality", "Delivery")).verdict == "holds"
 
 

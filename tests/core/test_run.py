@@ -16,8 +16,8 @@ from schedules import TRIANGLE, calls_of, random_schedule, write_user_model
 
 
 def make_run(model: str, readings: tuple[str, ...] = (), **bounds: object) -> Run:
-    given = Bounds(**bounds)
-    return Run(calls_of(model, given, readings), given)
+    run_bounds = Bounds(**bounds)
+    return Run(calls_of(model, run_bounds, readings), run_bounds)
 
 
 def apply_events(run: Run, *events: object) -> Run:

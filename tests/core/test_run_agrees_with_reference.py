@@ -84,18 +84,18 @@ def test_a_run_has_the_steps_states_and_verdicts_of_the_reference_explorer(model
         choose, run = random.Random(seed), Run(calls, calls.bounds)
         for _ in range(MAX_STEPS):
             state = to_reference_state(run)
-            following = [(event, *apply_to_copy(run, event)) for event in run.enabled()]
+            successors = [(event, *apply_to_copy(run, event)) for event in run.enabled()]
             expected = Counter(transition_key(str(a[0]), s, wrong) for a, s, wrong in naive.steps(state))
             found = Counter(
-                transition_key(event_kind(e), to_reference_state(r), taken.wrong) for e, r, taken in following
+                transition_key(event_kind(e), to_reference_state(r), taken.wrong) for e, r, taken in successors
             )
             assert found == expected
             wrong = set(naive.violated_in(state))
             for property in ("Delivery", "NoNeedlessDelay", "Minimality"):
                 assert is_violated_in_state(run, property) == (property in wrong), property
             assert bool(run.undelivered()) == bool(naive.undelivered(state))
-            if not following:
+            if not successors:
                 break
-            rare = [f for f in following if isinstance(f[0], FaultEvent)]
-            _, run, taken = choose.choice(rare if rare and choose.random() < 0.2 else following)
+            faults = [f for f in successors if isinstance(f[0], FaultEvent)]
+            _, run, taken = choose.choice(faults if faults and choose.random() < 0.2 else successors)
             assert taken.held == run.held() and taken.waiting == run.waiting_packets() and taken.down == run.down

@@ -133,7 +133,7 @@ def test_a_process_that_is_down_does_nothing_and_all_steps_that_need_it_wait():
     assert run.undelivered() == (((1, 1), 2),) and JointEvent(0) in run.enabled()
 
 
-def test_after_a_restart_the_system_numbers_on_while_the_model_counts_from_one():
+def test_after_a_restart_message_ids_continue_but_the_model_counts_from_one():
     run = make_run(toys.Counting(), send(1, 2), FaultEvent("crash", 1), FaultEvent("restart", 1), crashes=1, restarts=1)
     taken = run.apply(send(1, 2))
     assert taken.message.number == 2 and taken.transmitted[0].packet.message.number == 1
@@ -223,7 +223,7 @@ def test_destination_groups_bound_the_sends():
     assert scripted_bounds(script, run.bounds).groups == ()
 
 
-def test_a_message_that_is_held_has_arrived_for_a_script():
+def test_a_buffered_message_counts_as_arrived_in_a_scenario():
     script = parse_scenario("processes 2\nm1: 1 -> 2\nm2: 1 -> 2\narrive at 2: m2, m1", "s")
     calls = toys.calls_of_toy(toys.Buffer(), processes=2, sends=2)
     run = Run(calls, calls.bounds, script)

@@ -214,8 +214,8 @@ def test_engine_and_run_number_the_combinations_of_a_rendezvous_alike():
     combinations = (0 + 1 + 4) * (2 * 3 + 1 * 3 + 1 * 2)
     assert len(Run(ModelCalls(load_model(Uneven), bounds), bounds).enabled()) == combinations
     assert check(Uneven, **options).transitions == combinations
-    wanted = (2, (2, 3), (3, 4))
-    (step,) = check(Uneven, property=lambda states: states != wanted, **options).trace.steps
+    target_states = (2, (2, 3), (3, 4))
+    (step,) = check(Uneven, property=lambda states: states != target_states, **options).trace.steps
     assert step.alternative == 2 + 3 * (3 + 4 * 4) and [s.state for s in step.states] == [2, [2, 3], [3, 4]]
 
 

@@ -63,7 +63,7 @@ def test_errors_name_the_fix_and_the_flag_that_was_given():
         check("rst", sends=2, lose=1, assume_symmetry=True)
 
 
-def test_a_stuck_state_does_not_deny_further_sends(capsys):
+def test_the_report_of_a_stuck_state_says_that_new_sends_remain_possible(capsys):
     assert run(["check", f"{CASES}/equal_values.py:OneTrue", "--sends", "3"]) == 11
     out = capsys.readouterr().out
     assert "without a new send, nothing more can happen" in out and "nothing can happen any more" not in out

@@ -80,14 +80,14 @@ def test_every_row_refuted_by_a_run_has_a_stored_counterexample():
     `precede readings`."""
     runs = {id: run for id, row in REFUTED.items() if (run := main_evidence(row)) is not None}
     by_a_run = [id for id, run in runs.items() if any(e.verdict == "violated" for e in run.expect.values())]
-    without = [id for id in by_a_run if not find_stored_trace(id)]
-    assert [id for id in without if runs[id].engine not in ("tlc", "study", "minimal")] == []
+    missing_ids = [id for id in by_a_run if not find_stored_trace(id)]
+    assert [id for id in missing_ids if runs[id].engine not in ("tlc", "study", "minimal")] == []
 
 
 def test_the_command_writes_the_stored_counterexample():
     (found,) = session_of([REFUTED["KS-2a"]], quick=True).decide()
-    written, kept = counterexample_trace(found), read_trace(find_stored_trace("KS-2a"))
-    assert (written.steps, written.violation, written.bounds) == (kept.steps, kept.violation, kept.bounds)
+    written, stored = counterexample_trace(found), read_trace(find_stored_trace("KS-2a"))
+    assert (written.steps, written.violation, written.bounds) == (stored.steps, stored.violation, stored.bounds)
 
 
 def test_a_scenario_determines_its_own_bounds():

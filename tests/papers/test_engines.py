@@ -38,9 +38,9 @@ None)."""
 
 
 def make_row(run, expect, more=""):
-    asked = ", ".join(f'"{name}" = "{text}"' for name, text in expect.items())
+    expected_toml = ", ".join(f'"{name}" = "{text}"' for name, text in expect.items())
     text = '[[row]]\nid = "C-X"\nabout = "ks"\nstatement = "."\nverdict = "open"\n'
-    (row,) = parse_rows(f'{text}[[row.evidence]]\nrun = "{run}"\nexpect = {{ {asked} }}\n{more}', "x.toml")
+    (row,) = parse_rows(f'{text}[[row.evidence]]\nrun = "{run}"\nexpect = {{ {expected_toml} }}\n{more}', "x.toml")
     return row
 
 
@@ -103,7 +103,7 @@ def test_a_scenario_is_found_from_wherever_precede_is_called(tmp_path, monkeypat
 
 @pytest.mark.sweep
 @pytest.mark.skipif(shutil.which("java") is None, reason="no Java here")
-def test_tlc_answers_by_the_manifest():
+def test_tlc_evidence_runs_an_entry_of_the_manifest():
     """The manifest, tla/manifest.toml, lists named TLC runs."""
     (found,) = session_of([make_row("tlc --all SES-3c", {"Delivery": "violated 1"})]).decide()
     assert found.carried[0].outcomes["Delivery"].text == "violated 1"

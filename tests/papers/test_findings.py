@@ -69,7 +69,7 @@ def test_markdown_is_escaped_outside_code_spans():
     assert escape_markdown("M[*][j] < 2, `M[*] < 2`") == "M[\\*][j] &lt; 2, `M[*] < 2`"
 
 
-def test_the_command_prints_or_writes_it(text, capsys, tmp_path):
+def test_the_command_prints_or_writes_the_page(text, capsys, tmp_path):
     assert run(["findings"]) == 0
     assert capsys.readouterr().out == text
     assert run(["findings", "-o", str(tmp_path / "x.md")]) == 0

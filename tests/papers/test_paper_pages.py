@@ -101,8 +101,8 @@ def test_a_users_own_files_are_not_overwritten(tmp_path, capsys):
 
 def test_commands_on_the_pages_name_existing_rows_and_options():
     for command, rest in set(re.findall(r"`precede (claims|step) (?!--pages)(.*?)`", "".join(PAGES.values()))):
-        given = cli.commands[command].make_context(command, shlex.split(rest)).params
-        assert select_rows(ROWS, given.get("ids", ()))
+        parameters = cli.commands[command].make_context(command, shlex.split(rest)).params
+        assert select_rows(ROWS, parameters.get("ids", ()))
 
 
 @pytest.mark.sweep

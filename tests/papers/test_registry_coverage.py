@@ -33,8 +33,8 @@ def test_every_claim_of_the_reference_is_in_the_registry():
 
 
 def test_every_variant_of_the_reference_is_in_the_registry():
-    wanted = [row + letter for row, letters in REFERENCE["readings"].items() for letter in letters or [""]]
-    assert [id for id in wanted if not is_registered(id)] == []
+    variant_ids = [row + letter for row, letters in REFERENCE["readings"].items() for letter in letters or [""]]
+    assert [id for id in variant_ids if not is_registered(id)] == []
 
 
 def test_every_variant_of_a_model_is_in_the_registry():

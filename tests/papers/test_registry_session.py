@@ -44,18 +44,18 @@ def test_the_verdict_is_always_compared_and_the_length_only_if_given():
 
 
 def test_rows_with_the_same_model_and_bounds_share_one_exploration(monkeypatch):
-    asked = []
+    explorations = []
     original = engine_tasks.model_check
 
     def counting(problem, on_progress):
-        asked.append(problem.properties)
+        explorations.append(problem.properties)
         return original(problem, on_progress)
 
     monkeypatch.setattr(engine_tasks, "model_check", counting)
     other = 'run = "check ks --sends 3 --processes 3 --reading KS-2a"\nexpect = { CausalOrder = "holds" }'
     rows = [*make_rows(MINIMALITY_EVIDENCE), *make_rows(other, id="KS-2b")]
     first, second = session_of(rows).decide()
-    assert asked == [("Minimality", "CausalOrder")]
+    assert explorations == [("Minimality", "CausalOrder")]
     assert (first.verdict, second.verdict) == ("refuted", "holds up to")
     assert list(first.carried[0].outcomes) == ["Minimality"]
 

@@ -55,12 +55,12 @@ def test_every_claim_says_what_was_read():
 
 def test_a_verdict_that_depends_on_the_reading_says_which_one_it_is():
     depending = {id: row for id, row in CLAIMS.items() if row.sense == "depends on the reading"}
-    told = [
+    explained_ids = [
         id
         for id, row in depending.items()
         if row.reading and f"our reading: {row.reading}" in describe_assumptions(row)
     ]
-    assert told == list(depending) != []
+    assert explained_ids == list(depending) != []
 
 
 def test_a_claim_is_refuted_only_where_it_is_wrong_as_stated():

@@ -23,13 +23,17 @@ def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
     for differences, verdict in (((), "holds"), (("states: the manifest 484, TLC 483",), "incomplete")):
         outcome = EntryResult(run, found, differences)
         monkeypatch.setattr(manifest_runs, "run_entry", lambda *_, outcome=outcome, **__: outcome)
-        ran = TlcTask("RST").run(("CausalOrder",), TaskContext())
-        assert (ran.outcomes["CausalOrder"].verdict, ran.stopped) == (verdict, differences[0] if differences else None)
+        result = TlcTask("RST").run(("CausalOrder",), TaskContext())
+        assert (result.outcomes["CausalOrder"].verdict, result.stopped) == (
+            verdict,
+            differences[0] if differences else None,
+        )
 
 
 @pytest.mark.parametrize(("kind", "options"), [(BmcTask, (4, None, None)), (MinimalityTask, (1, None, 0))])
 def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
     """Tasks with equal keys share a run, so the key must depend on the model's parameter K."""
+
     def key(setting):
         bounds = Bounds(3, 2, dests="unicast")
         return kind(ModelCalls(load_model("sa", settings=[setting]), bounds), bounds, *options).key

@@ -85,7 +85,7 @@ def comparison_result(name, verdict):
         (READING, [search_result("CausalOrder", "violated"), check_result("CausalOrder", "holds")], "refuted"),
     ],
 )
-def test_the_verdict(row, answers, verdict):
+def test_the_verdict_follows_from_the_observed_results(row, answers, verdict):
     assert derive_verdict(row, answers) == verdict
 
 

@@ -43,10 +43,10 @@ def without_times(found):
 
 def test_several_processes_find_what_one_finds(monkeypatch):
     runs = [f"check {model} --sends {sends}" for model in ("ks", "rst") for sends in (1, 2)]
-    alone = list(session_of(make_rows(*runs)).decide())
+    sequential_results = list(session_of(make_rows(*runs)).decide())
     monkeypatch.setattr(sessions, "worker_count", lambda jobs: 2)
     monkeypatch.setattr(engine_tasks, "model_check", partial(_examine_in_worker_only, engine_tasks.model_check))
-    assert without_times(session_of(make_rows(*runs), side_by_side=True).decide()) == without_times(alone)
+    assert without_times(session_of(make_rows(*runs), side_by_side=True).decide()) == without_times(sequential_results)
 
 
 def _examine_in_worker_only(examine, *arguments, **options):
@@ -58,8 +58,8 @@ def test_the_counterexample_is_available_after_a_parallel_run(monkeypatch):
     monkeypatch.setattr(sessions, "worker_count", lambda jobs: 2)
     wrong = make_rows("check ks --reading KS-2a --sends 3", expect="Minimality = 'violated 5'")
     (found,) = session_of(wrong, side_by_side=True).decide()
-    shown = found.refuting
-    assert found.verdict == "refuted" and shown is not None and len(shown[2].trace().steps) == 5
+    refutation = found.refuting
+    assert found.verdict == "refuted" and refutation is not None and len(refutation[2].trace().steps) == 5
 
 
 def make_result(number):
@@ -89,12 +89,12 @@ def raise_model_error(number):
 
 def test_the_parent_runs_the_jobs_of_a_dead_worker():
     jobs = [make_job(partial(die_in_worker if n in (1, 3) else make_result, n), group=str(n // 5)) for n in range(6)]
-    told = []
-    with WorkerPool(jobs, 2, lambda text: None, lambda number, ran: told.append(number)) as workers:
+    reported_jobs = []
+    with WorkerPool(jobs, 2, lambda text: None, lambda number, ran: reported_jobs.append(number)) as workers:
         found = explanations(workers, jobs)
     assert [text.startswith(str(number)) for number, text in enumerate(found)] == [True] * 6
     assert found[1] == "1 in True" and found[3] == "3 in True"
-    assert sorted(told) == list(range(6))
+    assert sorted(reported_jobs) == list(range(6))
 
 
 def test_an_exception_in_a_worker_is_raised_in_the_parent():
@@ -117,24 +117,24 @@ def test_jobs_of_a_group_are_done_by_one_process():
 def asked(monkeypatch, tmp_path):
     """A list that records the properties of each exploration. The user's cache folder is replaced by an empty one."""
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
-    made = []
+    explorations = []
     examine = engine_tasks.model_check
 
     def counting(problem, on_progress):
-        made.append(problem.properties)
+        explorations.append(problem.properties)
         return examine(problem, on_progress)
 
     monkeypatch.setattr(engine_tasks, "model_check", counting)
-    return made
+    return explorations
 
 
 def test_cached_results_are_not_recomputed(asked, tmp_path):
     first, second = make_rows("check ks --sends 1", "check rst --sends 1")
     other = make_rows("check ks --sends 1", expect="Integrity = 'holds'")
     taken_over = []
-    for wanted in ([first], [first, second], other):
-        session = session_of(wanted, kept=ResultCache(tmp_path / "kept"), also=other)
-        assert [found.carried[0].result.engine for found in session.decide()] == ["histories"] * len(wanted)
+    for rows in ([first], [first, second], other):
+        session = session_of(rows, kept=ResultCache(tmp_path / "kept"), also=other)
+        assert [found.carried[0].result.engine for found in session.decide()] == ["histories"] * len(rows)
         taken_over.append(session.taken_over)
     assert taken_over == [0, 1, 1]
     assert asked == [("CausalOrder", "Integrity"), ("CausalOrder",)]
@@ -161,8 +161,8 @@ def test_the_cache_is_valid_only_for_the_same_sources_and_user(asked, tmp_path, 
 
 
 def test_an_interrupted_command_resumes_from_the_cache(asked, tmp_path, monkeypatch, capsys):
-    wanted = make_rows("check ks --sends 2", "check rst --sends 2", "check jang --sends 2")
-    monkeypatch.setattr("precede.checker.papers.load_registry", lambda: wanted)
+    rows = make_rows("check ks --sends 2", "check rst --sends 2", "check jang --sends 2")
+    monkeypatch.setattr("precede.checker.papers.load_registry", lambda: rows)
     examine = engine_tasks.model_check
 
     def interrupted(*arguments, **options):

@@ -34,6 +34,7 @@ def counters(past, owner, everyone):
     Each counts messages of a process k: those in the past; those that process d is known to have seen; those that
     precede some message to d; and those that precede any message.
     """
+
     def seen(k, d):
         return (
             count_sends(k, past)
@@ -50,27 +51,27 @@ def counters(past, owner, everyone):
     )
 
 
-def random_run(bounds, chance, ticks=False):
+def random_run(bounds, rng, ticks=False):
     """Return the sends and copies in transit as (step, process, past, message), all messages, and the top number."""
     pasts, transit, sent, situations = dict.fromkeys(range(1, bounds.processes + 1), Past()), [], [], {}
 
     def send(p, sets=None):
         sent.append(
-            Sent(Message(p, count_sends(p, pasts[p]) + 1, chance.choice(sets or bounds.destination_sets(p))), pasts[p])
+            Sent(Message(p, count_sends(p, pasts[p]) + 1, rng.choice(sets or bounds.destination_sets(p))), pasts[p])
         )
         pasts[p] = pasts[p].after_send(sent[-1].message)
         return sent[-1]
 
-    haste = chance.choice((0.5, 0.7, 0.9))
+    delivery_probability = rng.choice((0.5, 0.7, 0.9))
     while len(sent) < bounds.sends:
-        due = [(s, p) for s, p in transit if s.past.to(p) <= pasts[p].delivered_at(p)]
-        if due and chance.random() < haste:
-            s, p = transit.pop(transit.index(chance.choice(due)))
+        deliverable = [(s, p) for s, p in transit if s.past.to(p) <= pasts[p].delivered_at(p)]
+        if deliverable and rng.random() < delivery_probability:
+            s, p = transit.pop(transit.index(rng.choice(deliverable)))
             pasts[p] = pasts[p].after_delivery(s, p)
             if ticks:  # as in event_clocks.py
                 send(p, [frozenset()])
         else:
-            s = send(chance.choice(list(pasts)))
+            s = send(rng.choice(list(pasts)))
             situations["send", s.message.sender, s.past, s] = None
             transit += [(s, p) for p in sorted(s.message.dests)]
         situations |= {("receive", p, pasts[p], s): None for s, p in transit}
@@ -89,23 +90,25 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
         set(),
         {step: clock_axioms.step_axioms(step, load) + clock_axioms.group_axioms(step) for step in ("send", "receive")},
     )
-    timeless = clock_axioms.group_axioms("start")
-    axioms = {step: [x for x in some if x not in timeless] for step, some in axioms.items()}
+    static_axioms = clock_axioms.group_axioms("start")
+    axioms = {step: [x for x in some if x not in static_axioms] for step, some in axioms.items()}
     for seed in range(runs):
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
         situations, sent, top = random_run(bounds, Random(seed), ticks)
         everyone, numbers = range(1, bounds.processes + 1), range(-1, top + 1)
         places = list(product(everyone, range(1, top + 1), everyone))
-        going = {(q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in places}
+        numbers_sent_to = {
+            (q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in places
+        }
         tables = {
-            DEST: {at: at[1] in found for at, found in going.items()},
-            clock_axioms.LATEST: {at: max(found, default=0) for at, found in going.items()},
-            clock_axioms.COUNT_TO: {at: len(found) for at, found in going.items()},
+            DEST: {at: at[1] in found for at, found in numbers_sent_to.items()},
+            clock_axioms.LATEST: {at: max(found, default=0) for at, found in numbers_sent_to.items()},
+            clock_axioms.COUNT_TO: {at: len(found) for at, found in numbers_sent_to.items()},
             clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in places},
             **clock_axioms.tabulate_counters(s.message for s in sent.values()),
         }
         sample = Interpretation(bounds.processes, numbers, tables, {})
-        assert all(map(sample.evaluate, timeless))
+        assert all(map(sample.evaluate, static_axioms))
         for step, p, past, s in situations:
             tables |= zip(clock_axioms.STATE_PAST, counters(past, p, everyone), strict=True)
             tables |= zip(clock_axioms.COPY_PAST, counters(s.past, s.id[0], everyone), strict=True)

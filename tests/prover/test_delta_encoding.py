@@ -36,7 +36,7 @@ class ReadsAnotherChannel(Rebuilt):
     (ForgetsAtSend, "fifo-delivery", False), (ForgetsAtReceipt, "fifo-delivery", False),
     (ReadsAnotherChannel, "fifo-delivery", False),
 ])  # fmt: skip
-def test_the_value_must_depend_on_the_copies_of_its_channel_alone(model, channel, is_extended):
+def test_the_decoded_value_must_depend_only_on_earlier_packets_of_its_channel(model, channel, is_extended):
     found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)
     assert (found is not None) == is_extended
 

@@ -45,10 +45,10 @@ def interpretation_at(observer, end, p, transit=None):
     """Return the finite interpretation at a process. Immutable functions get their values from the run's `end`."""
     sample = observer.interpret(p, transit)
     sample.tables |= {s: table for s, table in end.counters.items() if s not in NOW} | {DEST: end.history[DEST]}
-    behind, everyone = sample.tables[axioms.PACKET_PAST], sample.domains[smt.PROCESS]
+    packet_past, everyone = sample.tables[axioms.PACKET_PAST], sample.domains[smt.PROCESS]
     sample.domains[smt.INT] = numbers = range(-1, max(sample.domains[smt.INT]) + 2)
     sample.tables[axioms.PACKET_PAST] = {
-        (q, d, u, k): behind.get((q, d, min(u, end.counters[PACKETS].get((q, d), 0)), k), 0)
+        (q, d, u, k): packet_past.get((q, d, min(u, end.counters[PACKETS].get((q, d), 0)), k), 0)
         for q, d, u, k in product(everyone, everyone, numbers, everyone)
     }
     return sample
@@ -80,10 +80,10 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
     left to wait for.
     """
     seen = set()
-    for conditions, before, taken, after, end in sample_steps(model, runs):
-        p, handler = taken.event.process, before.find_handler(taken.event, taken.taken)
-        sample = interpretation_at(before, end, p, taken.taken)
-        sample.variables |= {NUMBER: taken.message.number} if taken.message else {}
+    for conditions, before, transition, after, end in sample_steps(model, runs):
+        p, handler = transition.event.process, before.find_handler(transition.event, transition.taken)
+        sample = interpretation_at(before, end, p, transition.taken)
+        sample.variables |= {NUMBER: transition.message.number} if transition.message else {}
         assert axioms_hold(conditions, sample, handler.name, handler.kind)
         bind_queue_heads(handler, sample)
         assert any(
@@ -96,8 +96,8 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
                     )
                     for _, then in effect.leaves
                 )
-                for one in taken.transmitted
-                if one.sent or sum(not x.sent for x in taken.transmitted) == 1
+                for one in transition.transmitted
+                if one.sent or sum(not x.sent for x in transition.transmitted) == 1
             )
             for move in handler.moves
             for effect in [conditions.compute_effect(handler, move)]

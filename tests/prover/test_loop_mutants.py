@@ -49,7 +49,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
     for condition, used in found.uses.items():
         uses[condition.step, condition.text][used] = None
 
-    def written(text):
+    def write_model(text):
         (file := tmp_path / f"changed{len(list(tmp_path.iterdir()))}.py").write_text(text)
         return f"{file}:{original.__name__}"
 
@@ -58,7 +58,7 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
         `wanted`."""
         bounds = found.question.bounds
         conditions = NetworkConditions(
-            translate_with_loops(build_problem(written(text)).calls.model, bounds.dests), bounds
+            translate_with_loops(build_problem(write_model(text)).calls.model, bounds.dests), bounds
         )
         goals = [goal for each in dict.fromkeys([wanted, "CausalOrder"]) for goal in conditions.goals[each]]
         return all(
@@ -74,9 +74,9 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, tmp_path):
         assert source.count(old) == 1 and not is_proved(source.replace(old, new), wanted), new
     for change, text in mutants(source):
         if inspect.getsource(original) not in text:
-            ending = with_bounded_loops(text)
+            terminating_source = with_bounded_loops(text)
             try:
-                result = check(written(ending), sends=3, engine="states", max_states=20_000)
+                result = check(write_model(terminating_source), sends=3, engine="states", max_states=20_000)
                 for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
                     assert not is_proved(text, wanted), change
                     counts["refuted and not proved"] += 1

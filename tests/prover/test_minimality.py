@@ -293,7 +293,7 @@ def test_impossible_continuations_are_distinguished_from_harmless_ones():
 
 
 @pytest.mark.sweep
-def test_the_command_reports_its_figures_and_writes_them_as_json(tmp_path):
+def test_the_command_reports_its_counts_and_writes_them_as_json(tmp_path):
     target = tmp_path / "x.json"
     result = CliRunner().invoke(command, ["ks", "--sends", "2", "--json", str(target)], standalone_mode=False)
     assert result.return_value == 0

@@ -154,16 +154,16 @@ def test_no_mutant_of_a_protocol_is_proved_that_a_run_refutes(name, options, tmp
     assert is_proved(found.question.calls.model, "Delivery")
     for number, (change, source) in enumerate(mutants(source_of(name))):
         model = write_mutant(tmp_path, number, source, name)
-        ending = with_bounded_loops(source)
+        terminating_source = with_bounded_loops(source)
         try:
-            ends = write_mutant(tmp_path, f"{number}e", ending, name)
+            terminating_model = write_mutant(tmp_path, f"{number}e", terminating_source, name)
             if checked:  # these go wrong only when a channel has carried several copies
-                problem = build_problem(ends, sends=10, properties=checked["property"])
+                problem = build_problem(terminating_model, sends=10, properties=checked["property"])
                 violated = list(
                     find_violations(problem.calls.loaded, problem.bounds, problem.properties, runs=40).violations
                 )
             else:
-                result = check(ends, sends=3, engine="states", max_states=20_000, **options)
+                result = check(terminating_model, sends=3, engine="states", max_states=20_000, **options)
                 violated = [each for each, one in result.properties.items() if one.verdict == "violated"]
             for wanted in violated[:1]:
                 readings = [options["reading"]] if options else []

@@ -73,17 +73,17 @@ def test_each_step_of_a_run_is_a_transition(model, options):
         for event in random_events(observer, seed):
             before, taken, after = observer.fork(), observer.take(event), observer.tabulate_state()
             sample = before.interpret_call(event.process, taken.taken or taken.message)
-            timeless = {
+            immutable_tables = {
                 s: x
                 for s, x in after.items()
                 if s in (DEST, CLOCK, COUNT_TO, axioms.TRANSMITTER) or s.name.startswith("all control")
             }
-            sample.tables |= before.tabulate_state() | timeless
+            sample.tables |= before.tabulate_state() | immutable_tables
             for message in taken.delivered:
                 sample.variables |= {SENDER: message.sender, NUMBER: message.number}
             handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
             steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
-            fitting = {step for step in steps if describes(conditions, step, sample, after)}
-            assert fitting and all(map(sample.evaluate, conditions.basics.values())), (seed, event)
-            used |= fitting
+            matching_steps = {step for step in steps if describes(conditions, step, sample, after)}
+            assert matching_steps and all(map(sample.evaluate, conditions.basics.values())), (seed, event)
+            used |= matching_steps
     assert used == {step for step in conditions.steps if step.handler.name != "start"}

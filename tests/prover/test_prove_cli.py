@@ -24,6 +24,7 @@ sweep = pytest.mark.sweep
 @pytest.fixture
 def prove(capsys):
     """Return a function that runs the command on a model and returns its JSON report."""
+
     def answer(model, *options):
         code = run(["prove", f"{FILE}:{model}" if model[0].isupper() else model, "--sends=2", *options, "--json=-"])
         found = json.loads(capsys.readouterr().out)

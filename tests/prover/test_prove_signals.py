@@ -192,7 +192,7 @@ def _without_iterations(find_result_fields, use, *rest):
 
 
 @sweep
-def test_a_false_invariant_is_caught_by_the_second_check(monkeypatch):
+def test_a_false_invariant_is_caught_by_evaluating_it_on_runs(monkeypatch):
     false = Conjunct(SYSTEM, terms.FALSE, "")
     monkeypatch.setattr(theorem._ProofAttempt, "_prove_by_induction", lambda self, *_: (self.outcome.names, [false]))
     assert "false in a run" in run_prove("Floor").stopped

@@ -67,7 +67,7 @@ def test_every_coding_style_is_proved(name):
     "gk fifo-delivery", "gk broadcast", "gk chained=1", "chains-two KS-23b", "chains-two KS-23senda unicast",
     "chains-two KS-23ownb fifo", "chains-two broadcast",
 ])  # fmt: skip
-def test_these_readings_are_proved(words):
+def test_the_correct_readings_are_proved(words):
     found = theorem.prove_model(parse_problem(words), seeds=1)
     assert found.verdict == "proved", found.reasons
 

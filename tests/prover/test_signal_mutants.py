@@ -43,9 +43,9 @@ def test_no_mutant_is_proved_that_a_run_refutes(name, settings, tmp_path):
 
     assert found.verdict == "proved" and is_proved(name)
     for number, (change, source) in enumerate(mutants(source_of(name))):
-        ending = with_bounded_loops(source)
+        terminating_source = with_bounded_loops(source)
         try:
-            model = write_mutant(tmp_path, f"{number}e", ending, name)
+            model = write_mutant(tmp_path, f"{number}e", terminating_source, name)
             result = check(model, sends=3, engine="states", max_states=20_000, set=settings)
             for wanted in [each for each, one in result.properties.items() if one.verdict == "violated"][:1]:
                 assert not is_proved(write_mutant(tmp_path, number, source, name), wanted), change

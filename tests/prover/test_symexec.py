@@ -53,13 +53,13 @@ def execute_symbolically(tmp_path, body):
 
 def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1, 4)):
     """Count the random inputs that satisfy the obligations, asserting that the formulas match Python on each."""
-    chance, count = Random(0), 0
+    rng, count = Random(0), 0
     for _ in range(tries):
-        n = chance.randint(2, 4)
+        n = rng.randint(2, 4)
         everyone = range(1, n + 1)
-        V, W, *M = (tuple(chance.randint(-1, 3) for _ in everyone) for _ in range(n + 2))
-        D, S = (frozenset(x for x in of if chance.random() < 0.35) for of in (everyone, product(everyone, (-1, 1, 2))))
-        arguments, tables = (n, *chance.choices(everyone, k=2), V, W, tuple(M), D, S), {}
+        V, W, *M = (tuple(rng.randint(-1, 3) for _ in everyone) for _ in range(n + 2))
+        D, S = (frozenset(x for x in of if rng.random() < 0.35) for of in (everyone, product(everyone, (-1, 1, 2))))
+        arguments, tables = (n, *rng.choices(everyone, k=2), V, W, tuple(M), D, S), {}
         tabulate(ARGUMENTS, arguments, "in", tables)
         sample = Interpretation(n, numbers, tables, {})
         if all(sample.evaluate(smt.forall(list(o.formula.free), o.formula)) for o in obligations):
@@ -195,6 +195,7 @@ def test_code_without_an_exact_translation_is_refused(tmp_path, body):
 
 def random_program(chance):
     """Return a random function body of nested loops, conditions and assignments."""
+
     def pick(*options):
         return chance.choice(options)
 

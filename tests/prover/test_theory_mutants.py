@@ -41,6 +41,7 @@ from provable_loops import Walrus
 
 class Case(NamedTuple):
     """A strategy class, a model that it proves, options, and (old, new) edits that break the model."""
+
     kind: type
     model: type
     options: dict
@@ -128,7 +129,7 @@ def test_a_solver_that_gives_up_kills_nothing():
 
 
 def test_every_proof_strategy_has_mutants():
-    def below(base):
-        return {cls for child in base.__subclasses__() for cls in (child, *below(child))}
+    def all_subclasses(base):
+        return {cls for child in base.__subclasses__() for cls in (child, *all_subclasses(child))}
 
-    assert {case.kind for case in CASES.values()} == below(Strategy)
+    assert {case.kind for case in CASES.values()} == all_subclasses(Strategy)

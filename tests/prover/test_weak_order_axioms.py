@@ -98,8 +98,11 @@ def immutable_tables(run, worlds, top):
             tables[DEST] |= {(p, n, d): True for d in run.bounds.destination_sets(p)[0]}
             tables[clock_axioms.CLOCK][p, n, p] = n - 1
     for q, n, d in product(run.processes, range(top + 1), run.processes):
-        going = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
-        tables[clock_axioms.LATEST][q, n, d], tables[clock_axioms.COUNT_TO][q, n, d] = max(going, default=0), len(going)
+        numbers_to_d = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
+        tables[clock_axioms.LATEST][q, n, d], tables[clock_axioms.COUNT_TO][q, n, d] = (
+            max(numbers_to_d, default=0),
+            len(numbers_to_d),
+        )
     return tables
 
 
@@ -114,21 +117,21 @@ def definitions_match(sample, definitions, real):
 
 def check_run(seed, order):
     """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
-    chance, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
+    rng, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
     problem = build_problem(Anything, count, 6 + seed % 7, dests=load)
-    barriers = weak.Barriers(chance.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
+    barriers = weak.Barriers(rng.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
     run, worlds = (
         Run(problem.calls, problem.bounds),
         InterpretationBuilder(EventGraph(problem.calls, translate_direct(Anything()), count), barriers),
     )
-    situations = list(random_run(run, worlds, order, chance))
+    situations = list(random_run(run, worlds, order, rng))
     top = max(run.states.values())
-    always, waited, answers = immutable_tables(run, worlds, top), {}, set()
+    fixed_tables, previous_waits, answers = immutable_tables(run, worlds, top), {}, set()
     axioms = {step: weak.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
-    sample = Interpretation(count, range(-1, top + 1), always, {})
+    sample = Interpretation(count, range(-1, top + 1), fixed_tables, {})
     assert all(map(sample.evaluate, axioms["start"]))
     assert order == "any" or definitions_match(
-        sample, weak.FIFO_DEFINITIONS, {weak.DELIVERED_BEFORE: always[weak.DELIVERED_BEFORE]}
+        sample, weak.FIFO_DEFINITIONS, {weak.DELIVERED_BEFORE: fixed_tables[weak.DELIVERED_BEFORE]}
     )
 
     def view(p, local):
@@ -144,7 +147,7 @@ def check_run(seed, order):
                 if s in OF_COPY
             }
             variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
-        sample = Interpretation(count, range(-1, top + 1), always | view(p, before) | copy, variables)
+        sample = Interpretation(count, range(-1, top + 1), fixed_tables | view(p, before) | copy, variables)
         assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not sample.evaluate(x)] == []
         assert before.state or definitions_match(sample, weak.views_after("start", barriers), view(p, before))
         if after:
@@ -154,8 +157,8 @@ def check_run(seed, order):
             )
         if step == "send":
             now = [sample.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
-            assert all(a <= b for a, b in zip(waited.get(p, now), now, strict=True))
-            waited[p] = now
+            assert all(a <= b for a, b in zip(previous_waits.get(p, now), now, strict=True))
+            previous_waits[p] = now
         if step == "receive":
             answers.add(check_copy(sample, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
     return answers
@@ -163,6 +166,7 @@ def check_run(seed, order):
 
 def check_copy(sample, sent, missing, order):
     """Check the formulas about one copy against its real past. Return whether an awaited message is undelivered."""
+
     def messages(term):
         return {
             (q, n)
@@ -173,7 +177,7 @@ def check_copy(sample, sent, missing, order):
 
     assert messages(weak.DEPENDS(SENDER, weak.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
     assert messages(smt.and_(weak.COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))) == missing
-    lacking = missing & messages(weak.COPY_VIEW.awaited.has_message_to(k, t, ME))
+    awaited_missing = missing & messages(weak.COPY_VIEW.awaited.has_message_to(k, t, ME))
     if order != "any":
         assert definitions_match(
             sample,
@@ -182,10 +186,10 @@ def check_copy(sample, sent, missing, order):
         )
         assert sample.evaluate(weak.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
         assert sample.evaluate(weak.has_delivered_up_to(weak.COPY_VIEW.awaited.known)) == all(
-            q == sent.id[0] for q, _ in lacking
+            q == sent.id[0] for q, _ in awaited_missing
         )
-    assert order != "awaited" or bool(lacking) == bool(messages(weak.last_missing(k, t)))
-    return bool(lacking)
+    assert order != "awaited" or bool(awaited_missing) == bool(messages(weak.last_missing(k, t)))
+    return bool(awaited_missing)
 
 
 @pytest.mark.parametrize("order", ["any", "in turn", "awaited"])

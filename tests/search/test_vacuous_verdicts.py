@@ -117,6 +117,6 @@ def test_the_depth_is_that_of_the_farthest_state_found(options):
     assert not result.complete and result.depth >= order.trace_length
 
 
-def test_the_depth_of_a_search_that_a_limit_ends():
+def test_a_search_stopped_by_a_limit_reports_the_depth_it_reached():
     found = check_model("ks", engine="states", limits=Limits(states=2))
     assert (found.distinct_states, found.depth) == (10, 1)

@@ -115,7 +115,7 @@ def test_differences_are_paired_by_seed() -> None:
     assert estimate_paired(one, other, "x", lambda a, b: a - b) == estimate_mean([1.0, 1.0, 1.0])
 
 
-def test_exponents_and_crossings() -> None:
+def test_exponents_are_fitted_and_crossings_are_interpolated() -> None:
     assert fit_exponent([10, 20, 40], [3 * n**1.5 for n in (10, 20, 40)]) == pytest.approx(1.5)
     assert find_crossing([10, 20, 30], [0.5, 0.9, 1.1]) == pytest.approx(25)
     assert find_crossing([10, 20, 30], [1.5, 1.9, 2.1]) is None
@@ -147,8 +147,8 @@ def test_every_form_of_prs_is_compared_with_the_same_rst_and_jang(tmp_path: Path
     found, forms = [], [" ".join(form) for form in PRS_VARIANTS]
     for r in paper_rows().rows:
         for at, form in enumerate(forms if r["algorithm"] == "prs" else ["base"]):
-            grown = 1 + at / 10
-            found.append(r | {"group": form, "units": r["units"] * grown, "bytes": r["bytes"] * grown})
+            factor = 1 + at / 10
+            found.append(r | {"group": form, "units": r["units"] * factor, "bytes": r["bytes"] * factor})
     groups = claim_groups("prs", ResultRows(found))
     assert sorted(groups) == sorted(forms)
     assert verdicts(groups[forms[0]]) == dict.fromkeys(NAMES, HOLDS)
@@ -160,7 +160,7 @@ def test_every_form_of_prs_is_compared_with_the_same_rst_and_jang(tmp_path: Path
     }  # fmt: skip
 
 
-def test_thresholds() -> None:
+def test_sa_thresholds_follow_their_formulas() -> None:
     assert sa_thresholds(4) == {"n+1": (5,), "2n": (8,), "n^2/2": (8,), "n^2": (16,), "mixed": (5, 16, 5, 16)}
 
 

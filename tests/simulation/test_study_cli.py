@@ -55,11 +55,11 @@ def test_plots_are_drawn_from_the_finished_points(begun: Path, capsys: pytest.Ca
 def test_base_only_runs_just_the_base_group(
     begun: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asked: list[Point] = []
-    monkeypatch.setattr(job, "run_points", lambda points, *rest: asked.extend(points) or 0)
+    requested_points: list[Point] = []
+    monkeypatch.setattr(job, "run_points", lambda points, *rest: requested_points.extend(points) or 0)
     command = ["study", "jang", "--out", str(begun), "--scale", "0.0002", "--seeds", "1", "--base-only"]
     assert run(command) == 3
-    assert len(asked) == 30 and {point.group for point in asked} == {"base"}
+    assert len(requested_points) == 30 and {point.group for point in requested_points} == {"base"}
     assert "30 points" in capsys.readouterr().out
 
 
@@ -128,7 +128,7 @@ def test_a_folder_of_another_study_is_refused(begun: Path, tmp_path: Path, capsy
 
 def test_one_run_is_printed(capsys: pytest.CaptureFixture[str]) -> None:
     assert run(["study", "simulate", "ks", "--processes", "4", "--measured", "20", "--json", "-"]) == 0
-    slow = json.loads(capsys.readouterr().out)
-    assert set(slow) == {"format", "version", *(name for name in SIMULATION.fields if name.isidentifier())}
+    model_result = json.loads(capsys.readouterr().out)
+    assert set(model_result) == {"format", "version", *(name for name in SIMULATION.fields if name.isidentifier())}
     assert run(["study", "simulate", "ks", "--processes", "4", "--measured", "20", "--engine", "kernel"]) == 0
-    assert f"{slow['figures']['bytes']:,.6g}" in capsys.readouterr().out
+    assert f"{model_result['figures']['bytes']:,.6g}" in capsys.readouterr().out

@@ -55,13 +55,13 @@ def compare(tmp_path, monkeypatch, capsys):
 
 
 @pytest.mark.parametrize("name", costs.KERNEL_BY_MODEL)
-def test_a_kernel_gives_the_figures_of_its_model(name):
+def test_a_kernel_gives_the_same_measurements_as_its_model(name):
     load = {"delay": 0.3} | ({"channel": "fifo", "dependence": 0.5} if name == "gk" else {})
     model, kernel = measure_model(name, **load), measure_model(name, "kernel", **load)
     assert [kernel[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])
 
 
-def test_rst_has_the_same_figures_when_its_matrices_are_not_computed(monkeypatch):
+def test_rst_has_the_same_measurements_when_its_matrices_are_not_computed(monkeypatch):
     monkeypatch.setattr(costs, "MAX_RST_PROCESSES", 0)
     model, derived = measure_model("rst", delay=0.3), measure_model("rst", "kernel", delay=0.3)
     assert [derived[x] for x in COMPARED_METRICS] == pytest.approx([model[x] for x in COMPARED_METRICS])

@@ -56,8 +56,8 @@ def whole(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def test_points_run_on_spark_and_only_those_that_are_missing(whole: Path, tmp_path: Path, spark: SparkSession) -> None:
     seen: list[tuple[int, int]] = []
-    ran = run_points(POINTS, tmp_path, session=spark, report=lambda done, every, _: seen.append((done, every)))
-    assert ran == len(POINTS)
+    run_count = run_points(POINTS, tmp_path, session=spark, report=lambda done, every, _: seen.append((done, every)))
+    assert run_count == len(POINTS)
     assert stable_rows(tmp_path) == stable_rows(whole)
     assert seen[-1] == (len(POINTS), len(POINTS))
     lost = points_folder(tmp_path) / f"{KEYS[2]}.parquet"
@@ -77,14 +77,14 @@ def test_points_run_on_spark_and_only_those_that_are_missing(whole: Path, tmp_pa
 def test_a_group_is_finished_before_the_next_and_the_heavy_points_go_first(
     name: str, first: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asked: list[Point] = []
+    run_order: list[Point] = []
     monkeypatch.setattr(job, "spark_session", lambda *given: nullcontext())
-    monkeypatch.setattr(job, "_run", lambda session, missing, *rest: asked.extend(missing))
+    monkeypatch.setattr(job, "_run", lambda session, missing, *rest: run_order.extend(missing))
     points = StudySettings(name, 0.001, 2).points()
-    assert run_points(points, tmp_path) == len(points) == len(asked)
-    groups = [group for group, _ in groupby(asked, key=lambda point: point.group)]
+    assert run_points(points, tmp_path) == len(points) == len(run_order)
+    groups = [group for group, _ in groupby(run_order, key=lambda point: point.group)]
     assert groups[0] == first and len(groups) == len(set(groups)), "each group is one stretch"
-    in_first = [point.cost for point in asked if point.group == first]
+    in_first = [point.cost for point in run_order if point.group == first]
     assert in_first == sorted(in_first, reverse=True)
 
 
@@ -116,14 +116,16 @@ def test_a_killed_study_resumes(tmp_path: Path) -> None:
         time.sleep(0.05)
     running.send_signal(signal.SIGKILL)
     running.wait()
-    kept = {key: (points_folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished_keys(out)}
+    mtimes = {key: (points_folder(out) / f"{key}.parquet").stat().st_mtime_ns for key in finished_keys(out)}
     everything = StudySettings("jang", 0.001).points()
-    assert 5 <= len(kept) < len(everything)
-    read_points(out, kept)
-    some = sorted(everything, key=lambda point: point.cost)[:10]
-    ran = run_points([*some, *(p for p in everything if p.key in kept)], out, master="local[1]", memory=2**30)
-    assert ran == len({point.key for point in some} - kept.keys())
-    assert all((points_folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in kept.items())
+    assert 5 <= len(mtimes) < len(everything)
+    read_points(out, mtimes)
+    cheapest = sorted(everything, key=lambda point: point.cost)[:10]
+    run_count = run_points(
+        [*cheapest, *(p for p in everything if p.key in mtimes)], out, master="local[1]", memory=2**30
+    )
+    assert run_count == len({point.key for point in cheapest} - mtimes.keys())
+    assert all((points_folder(out) / f"{key}.parquet").stat().st_mtime_ns == at for key, at in mtimes.items())
     with pytest.raises(ProcessLookupError):
         os.kill(running.pid, 0)
 

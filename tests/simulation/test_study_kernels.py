@@ -104,13 +104,13 @@ def test_a_kernel_matches_its_model_on_random_workloads(
 
 
 @pytest.mark.parametrize("K", [1, 6, 10, 25])
-def test_thresholds_of_sa(K: int) -> None:
+def test_the_sa_kernel_matches_its_model_for_each_threshold(K: int) -> None:
     _, slow, fast = run_model_and_kernel("sa", workload_for("sa", load="unicast", delay=0.2), K=K)
     assert_same(slow, fast)
 
 
 @pytest.mark.parametrize("form", PRS_VARIANTS, ids=" ".join)
-def test_forms_of_prs(form: tuple[str, ...]) -> None:
+def test_the_prs_kernel_matches_its_model_in_each_form(form: tuple[str, ...]) -> None:
     schedule = generate_schedule(workload_for("prs", delay=0.2))
     letters = {name: reading[-1] for name, reading in zip(("barrier", "steps", "carried"), form, strict=True)}
     slow = Simulation(CATALOG["prs"](**letters), schedule, "causal").run()
@@ -119,7 +119,7 @@ def test_forms_of_prs(form: tuple[str, ...]) -> None:
     assert form == PRS_VARIANTS[0] or not np.array_equal(plain.units, slow.units), "the reading changes what is carried"
 
 
-def test_different_thresholds_of_sa() -> None:
+def test_the_sa_kernel_matches_its_model_with_mixed_thresholds() -> None:
     schedule = generate_schedule(workload_for("sa", processes=4, load="unicast", delay=0.2))
     slow = Simulation(MixedSA(), schedule, "causal").run()
     assert_same(slow, simulate("sa", schedule, "causal", detailed=True, thresholds=(5, 16, 5, 16)))
@@ -134,7 +134,7 @@ def test_causal_order_algorithms_deliver_the_same_copies_at_the_same_times() -> 
         assert (outcome.free_since < 0).all(), "no wait is needless"
 
 
-def test_more_extra_messages_in_transit_than_messages() -> None:
+def test_the_sa_kernel_copes_with_more_signals_in_transit_than_messages() -> None:
     schedule = generate_schedule(Workload(20, "unicast", warmup=20, measured=40, delay=1.0))
     fast = simulate("sa", schedule, thresholds=(21,))
     sent, received = np.sort(fast.signal_times[:, 0]), np.sort(fast.signal_times[:, 1][fast.signal_times[:, 1] >= 0])

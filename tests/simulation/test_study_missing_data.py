@@ -45,7 +45,7 @@ RUN_WITHOUT_SENDS = [
 ]
 
 
-def test_a_run_without_sends_in_the_time_measured_has_no_figure_per_send(capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_run_without_measured_sends_has_no_per_send_metrics(capsys: pytest.CaptureFixture[str]) -> None:
     assert run([*RUN_WITHOUT_SENDS, "--engine", "kernel", "--json", "-"]) == 0
     found = json.loads(capsys.readouterr().out)["figures"]
     assert found["sends"] == 0 and found["units"] > 0
@@ -70,7 +70,7 @@ def test_placeholder_zeros_of_an_earlier_version_are_read_as_null() -> None:
     assert {row["senders"] for row in found.rows} == {10.0}
 
 
-def test_a_claim_whose_figure_no_run_has_measured_says_so() -> None:
+def test_a_claim_whose_metric_no_run_has_measured_says_so() -> None:
     found = paper_rows()
     for row in found.rows:
         row["copies_per_send"] = None
@@ -102,9 +102,9 @@ def test_a_claim_is_not_decided_on_a_part_of_its_points() -> None:
 def write_dummy_points(out: Path, points: list[Point]) -> None:
     """Mark these points as finished, with arbitrary measurements."""
     points_folder(out).mkdir(exist_ok=True)
-    (some,) = read_points(STORED, [next(iter(points_folder(STORED).glob("*unicast*"))).stem])
+    (template,) = read_points(STORED, [next(iter(points_folder(STORED).glob("*unicast*"))).stem])
     for point in points:
-        write_point(out, some | {"key": point.key, **point.as_dict()})
+        write_point(out, template | {"key": point.key, **point.as_dict()})
 
 
 def test_a_study_of_the_base_only_is_complete_when_the_base_is(
@@ -160,7 +160,7 @@ def test_a_line_looks_the_same_in_every_panel(tmp_path: Path, monkeypatch: pytes
     monkeypatch.setattr("precede.checker.simulation.plotting.style_of", lambda name, names: seen.append(
         {name: style_of(name, names)["color"]}) or style_of(name, names))  # fmt: skip
     found = paper_rows().rows
-    some = ResultRows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])
-    study_plots.draw_figures("jang", some, tmp_path)
+    partial_rows = ResultRows([row for row in found if (row["algorithm"], row["load"]) != ("rst", "unicast")])
+    study_plots.draw_figures("jang", partial_rows, tmp_path)
     colours = {name: {style[name] for style in seen if name in style} for name in ("RST", "PRS", "Jang")}
     assert all(len(used) == 1 for used in colours.values()) and len(set.union(*colours.values())) == 3

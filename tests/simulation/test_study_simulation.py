@@ -31,23 +31,23 @@ def simulate_model(name: str, **changes: object) -> tuple[Schedule, Outcome]:
 
 def count_violations(schedule: Schedule, outcome: Outcome) -> int:
     """Count the deliveries that overtake a causally earlier message to the same process."""
-    happened = [(schedule.sent[m], 0, m) for m in range(len(schedule.sent))]
-    happened += [(outcome.delivered[c], 1 + k, c) for k, c in enumerate(outcome.order)]
-    known: list[set[int]] = [set() for _ in range(schedule.processes)]
-    before: dict[int, set[int]] = {}
-    here: list[set[int]] = [set() for _ in range(schedule.processes)]
-    to = [set(schedule.message[schedule.dest == d].tolist()) for d in range(schedule.processes)]
+    events = [(schedule.sent[m], 0, m) for m in range(len(schedule.sent))]
+    events += [(outcome.delivered[c], 1 + k, c) for k, c in enumerate(outcome.order)]
+    process_past: list[set[int]] = [set() for _ in range(schedule.processes)]
+    message_past: dict[int, set[int]] = {}
+    delivered_at: list[set[int]] = [set() for _ in range(schedule.processes)]
+    addressed_to = [set(schedule.message[schedule.dest == d].tolist()) for d in range(schedule.processes)]
     found = 0
-    for _, kind, what in sorted(happened):
+    for _, kind, index in sorted(events):
         if kind == 0:
-            i = schedule.sender[what]
-            before[what] = set(known[i])
-            known[i].add(what)
+            i = schedule.sender[index]
+            message_past[index] = set(process_past[i])
+            process_past[i].add(index)
         else:
-            j, m = int(schedule.dest[what]), int(schedule.message[what])
-            found += bool(before[m] & to[j] - here[j])
-            here[j].add(m)
-            known[j] |= before[m] | {m}
+            j, m = int(schedule.dest[index]), int(schedule.message[index])
+            found += bool(message_past[m] & addressed_to[j] - delivered_at[j])
+            delivered_at[j].add(m)
+            process_past[j] |= message_past[m] | {m}
     return found
 
 
@@ -57,7 +57,9 @@ def test_every_model_delivers_every_message(name: str) -> None:
     assert (outcome.delivered >= schedule.sent[schedule.message]).all()
     assert sorted(outcome.order.tolist()) == list(range(len(schedule.dest)))
     late_sends = name.startswith("serialised") or name == "mattern-fuenfrocken"
-    if "CausalOrder" in CATALOG[name].claims and not late_sends:  # these models transmit later than the scheduled send time
+    if (
+        "CausalOrder" in CATALOG[name].claims and not late_sends
+    ):  # these models transmit later than the scheduled send time
         assert count_violations(schedule, outcome) == 0
 
 
@@ -72,9 +74,9 @@ def test_null_violates_causal_order_as_often_as_the_simulation_counts() -> None:
 
 
 def test_waits_that_are_needless_are_found_where_there_are_any() -> None:
-    for name, some in (("ks", False), ("oracle", False), ("sa", True)):
+    for name, has_false_waits in (("ks", False), ("oracle", False), ("sa", True)):
         schedule, outcome = simulate_model(name, load="unicast", measured=60)
-        assert (compute_run_metrics(schedule, outcome)["falsely_buffered"] > 0) == some, name
+        assert (compute_run_metrics(schedule, outcome)["falsely_buffered"] > 0) == has_false_waits, name
 
 
 def test_semantic_order_waits_for_less() -> None:
@@ -110,7 +112,7 @@ def test_a_model_that_needs_rendezvous_or_fifo_is_refused_without_it() -> None:
         Simulation(CATALOG["gk"](), schedule)
 
 
-def test_figures_are_of_the_measured_copies() -> None:
+def test_metrics_cover_only_the_measured_copies() -> None:
     schedule, outcome = simulate_model("rst", measured=30)
     found = compute_run_metrics(schedule, outcome)
     assert found["copies"] == 4 * 30

@@ -28,8 +28,8 @@ def test_every_process_receives_its_measured_copies_and_nobody_its_own(load: str
     schedule = generate_schedule(replace(LOAD, load=load))
     for d in range(10):
         assert int(schedule.measured[schedule.dest == d].sum()) == 400
-        earlier = schedule.arrived[(schedule.dest == d)]
-        assert np.sort(earlier)[50] == schedule.arrived[(schedule.dest == d) & schedule.measured].min()
+        arrival_times = schedule.arrived[(schedule.dest == d)]
+        assert np.sort(arrival_times)[50] == schedule.arrived[(schedule.dest == d) & schedule.measured].min()
     assert (schedule.dest != schedule.sender[schedule.message]).all()
 
 
@@ -89,12 +89,12 @@ def test_multicasts_have_each_number_of_destinations_equally_often() -> None:
     found = np.bincount(destination_counts(schedule), minlength=9)[1:]
     assert destination_counts(schedule).mean() == pytest.approx(9 / 2, rel=0.02)
     assert found.max() / found.min() < 1.2
-    each = np.bincount(schedule.dest)
-    assert each.max() / each.min() < 1.05
+    copy_counts = np.bincount(schedule.dest)
+    assert copy_counts.max() / copy_counts.min() < 1.05
 
 
 @pytest.mark.parametrize(("kind", "mean"), [("half", 5.0), ("binomial", 9 / 2), ("with-none", 5.5 * 10 / 11)])
-def test_other_numbers_of_destinations(kind: str, mean: float) -> None:
+def test_each_distribution_of_destination_counts_has_its_mean(kind: str, mean: float) -> None:
     schedule = generate_schedule(Workload(10, warmup=100, measured=4000, destinations=kind))
     assert destination_counts(schedule).min() >= 1
     assert destination_counts(schedule).mean() == pytest.approx(mean, rel=0.1)
@@ -110,15 +110,15 @@ def test_the_interval_between_sends_has_its_mean() -> None:
 def test_fifo_channels_keep_the_order_of_sends_and_others_do_not() -> None:
     for channel, ordered in (("fifo", True), ("unordered", False)):
         s = generate_schedule(replace(LOAD, delay=0.5, channel=channel))
-        kept = []
+        is_in_order = []
         for i in range(10):
             for d in range(10):
                 on = (s.sender[s.message] == i) & (s.dest == d)
-                kept.append(bool((np.diff(s.arrived[on]) >= 0).all()))
-        assert all(kept) == ordered
+                is_in_order.append(bool((np.diff(s.arrived[on]) >= 0).all()))
+        assert all(is_in_order) == ordered
 
 
-def test_the_share_of_dependent_sends() -> None:
+def test_the_share_of_dependent_sends_is_as_requested() -> None:
     assert generate_schedule(replace(LOAD, dependence=0.3, measured=3000)).dependent.mean() == pytest.approx(
         0.3, abs=0.03
     )

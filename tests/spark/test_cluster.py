@@ -49,13 +49,13 @@ def run_command(code: int, *arguments: object) -> str:
     return done.stdout
 
 
-def test_a_study_has_the_figures_of_one_process(on_cluster: list[str], top: StoragePath) -> None:
+def test_a_study_gives_the_same_measurements_as_one_process(on_cluster: list[str], top: StoragePath) -> None:
     command = ["study", "jang", "--base-only", "--scale", "0.001", "--seeds", "1", "--out", top / "study", *on_cluster]
     assert "30 points, 30 of them run now" in run_command(0, *command)
     settings, rows, _ = load_rows(top / "study")
-    figures = ("key", "bytes", "wait", "deliveries")
-    for row, here in zip(rows.rows, map(run_point, settings.points()), strict=True):
-        assert [row[name] for name in figures] == [here[name] for name in figures]
+    columns = ("key", "bytes", "wait", "deliveries")
+    for row, local_row in zip(rows.rows, map(run_point, settings.points()), strict=True):
+        assert [row[name] for name in columns] == [local_row[name] for name in columns]
     assert len(list_entries(top / "study" / "figures", "*")) == 6
     assert "30 kept from before" in run_command(0, *command)
 
@@ -67,9 +67,9 @@ def test_an_audit_gives_the_same_result_as_one_process(on_cluster: list[str], to
             log_generator.write_log(file.with_name(name), log_generator.generate_traffic(600, 6, 3, 4, seed), name)
             file.with_name(name).replace(file)
     command = ["audit", top / "logs", "--json", "-"]
-    here = json.loads(run_command(12, *command))
-    there = json.loads(run_command(12, *command, "--out", top / "audit", *on_cluster))
-    assert there | {"engine": "one process"} == here != there
+    local_report = json.loads(run_command(12, *command))
+    cluster_report = json.loads(run_command(12, *command, "--out", top / "audit", *on_cluster))
+    assert cluster_report | {"engine": "one process"} == local_report != cluster_report
     assert (top / "audit" / "violations.parquet").is_file() and not list_entries(top / "audit", ".*")
     assert str(top / "logs" / "one.ndjson") in run_command(12, *command, "--out", top / "audit")
     assert len(list_entries(top / "audit" / "parts", "*")) == 1, "the second audit found everything done"

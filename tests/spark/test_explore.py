@@ -76,17 +76,17 @@ def test_counts_verdicts_and_lengths_are_those_of_the_engine(
 @pytest.mark.sweep
 def test_workers_find_what_the_driver_finds(spark: SparkSession, tmp_path: Path) -> None:
     bounds = Bounds(sends=3, dests="unicast")
-    here = on_spark(spark, NULL, bounds, tmp_path / "here")
-    there = on_spark(spark, NULL, bounds, tmp_path / "there", few=0)
-    assert comparable_fields(here) == comparable_fields(there) == comparable_fields(in_memory(NULL, bounds))
-    assert [p.witness for p in here.properties] == [p.witness for p in there.properties]
+    on_driver = on_spark(spark, NULL, bounds, tmp_path / "here")
+    on_workers = on_spark(spark, NULL, bounds, tmp_path / "there", few=0)
+    assert comparable_fields(on_driver) == comparable_fields(on_workers) == comparable_fields(in_memory(NULL, bounds))
+    assert [p.witness for p in on_driver.properties] == [p.witness for p in on_workers.properties]
     assert read_rows(tmp_path / "here", "states") == read_rows(tmp_path / "there", "states")
     assert read_rows(tmp_path / "here", "locals") == read_rows(tmp_path / "there", "locals")
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("name", CATALOG)
-def test_every_model_of_the_catalog(spark: SparkSession, tmp_path: Path, name: str) -> None:
+def test_every_built_in_model_gives_the_in_memory_result(spark: SparkSession, tmp_path: Path, name: str) -> None:
     model = CATALOG[name]()
     bounds = Bounds(sends=2, dests="multicast" if model.load == "groups" else model.load, channel=model.channel)
     result = on_spark(spark, model, bounds, tmp_path / "out", few=100)
@@ -217,9 +217,9 @@ def test_user_properties_are_checked(tmp_path: Path) -> None:
 
 def test_the_problem_is_stored_with_the_result(tmp_path: Path) -> None:
     on_spark(None, RST, Bounds(sends=1, dests="unicast"), tmp_path / "out")
-    kept = json.loads((tmp_path / "out" / "exploration.json").read_text())
-    assert (kept["format"], kept["version"], kept["bounds"]["sends"]) == ("precede-exploration", 1, 1)
-    assert calls_of(RST, Bounds(sends=1)).loaded.name == kept["model"]
+    stored = json.loads((tmp_path / "out" / "exploration.json").read_text())
+    assert (stored["format"], stored["version"], stored["bounds"]["sends"]) == ("precede-exploration", 1, 1)
+    assert calls_of(RST, Bounds(sends=1)).loaded.name == stored["model"]
 
 
 def read_rows(out: Path, name: str) -> list[dict[str, Any]]:
@@ -236,8 +236,8 @@ def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_pat
     assert with_stored_properties(problem, tmp_path) == (problem, ())
     values = describe_problem(problem.calls, problem.bounds, claimed, None, False)
     (tmp_path / "exploration.json").write_text(json.dumps(EXPLORATION.document(**values)))
-    begun, notes = with_stored_properties(problem, tmp_path)
-    assert list(begun.properties) == claimed and notes[0].startswith("Integrity: not judged")
+    stored_problem, notes = with_stored_properties(problem, tmp_path)
+    assert list(stored_problem.properties) == claimed and notes[0].startswith("Integrity: not judged")
     other = build_problem("ks", sends=2, duplicates=1, properties=["Integrity"])
     assert with_stored_properties(other, tmp_path) == (other, ())
 

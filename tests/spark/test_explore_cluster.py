@@ -33,14 +33,14 @@ def test_two_workers_give_the_same_result_as_check(tmp_path: Path) -> None:
     results = {}
     with cluster(tmp_path) as url:
         for name, problem in {"violated": PROBLEM_ARGUMENTS, "holds": ["rst", "--sends", "2"]}.items():
-            there, here = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
+            spark_file, check_file = tmp_path / f"{name}-there.json", tmp_path / f"{name}-here.json"
             out = tmp_path / name
             done = run_precede(
-                "explore", *problem, "--out", str(out), "--master", url, "--memory", "512M", "--json", str(there)
+                "explore", *problem, "--out", str(out), "--master", url, "--memory", "512M", "--json", str(spark_file)
             )
             assert done.stderr == ""
-            run_precede("check", *problem, "--engine", "states", "--json", str(here))
-            results[name] = [json.loads(file.read_text()) for file in (there, here)]
+            run_precede("check", *problem, "--engine", "states", "--json", str(check_file))
+            results[name] = [json.loads(file.read_text()) for file in (spark_file, check_file)]
         counted = run_precede(
             "query",
             str(tmp_path / "holds"),

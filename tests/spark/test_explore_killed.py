@@ -52,9 +52,9 @@ def test_a_cluster_of_two_workers_gives_the_same_result(tmp_path: Path) -> None:
         result = explore_on_spark(
             rst_calls(), BOUNDS, properties, tmp_path / "out", few=20, start=lambda: nullcontext(session)
         )
-    alone = explore(rst_calls(), BOUNDS, properties)
-    assert comparable_fields(result) == comparable_fields(alone)
-    assert result.labels == alone.labels
+    in_memory = explore(rst_calls(), BOUNDS, properties)
+    assert comparable_fields(result) == comparable_fields(in_memory)
+    assert result.labels == in_memory.labels
 
 
 @pytest.mark.sweep

@@ -60,9 +60,11 @@ def test_fixed_and_random_queries_give_the_same_results_without_spark(session: S
         sql: query_with_duckdb(folder, sql, None, 2**30)
         for sql in [*DUCKDB_QUERIES, *(random_query(rng) for _ in range(400))]
     }
-    quick = {sql: summary(sql, found) for sql, found in results.items() if found is not None}
-    assert len(quick) > 200
-    assert [sql for sql, found in quick.items() if found != summary(sql, collect_table(run_query(session, sql)))] == []
+    by_duckdb = {sql: summary(sql, found) for sql, found in results.items() if found is not None}
+    assert len(by_duckdb) > 200
+    assert [
+        sql for sql, found in by_duckdb.items() if found != summary(sql, collect_table(run_query(session, sql)))
+    ] == []
 
 
 def test_levels_add_up_to_the_search(folder: Path) -> None:

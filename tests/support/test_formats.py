@@ -179,26 +179,26 @@ def test_growth_writes_a_row_for_each_engine_and_bound(capsys):
 
 
 def test_growth_takes_the_median_of_engines_measured_in_turns(monkeypatch):
-    asked, seconds = [], iter([3.0, 30.0, 1.0, 10.0, 2.0, 20.0])
+    calls, seconds = [], iter([3.0, 30.0, 1.0, 10.0, 2.0, 20.0])
 
     def measured(model, readings, bounds, engine, limit):
-        asked.append((bounds.sends, engine))
-        return growth.GrowthRow(bounds.sends, engine, "holds", 5, 6, next(seconds), len(asked))
+        calls.append((bounds.sends, engine))
+        return growth.GrowthRow(bounds.sends, engine, "holds", 5, 6, next(seconds), len(calls))
 
     monkeypatch.setattr(growth, "_measure", measured)
     rows = list(
         growth.measure_growth("rst", (), Bounds(sends=4), ("histories", "states"), 60, print, first=4, rounds=3)
     )
-    assert asked == [(4, "histories"), (4, "states")] * 3
+    assert calls == [(4, "histories"), (4, "states")] * 3
     assert [(row.seconds, row.peak_memory_bytes) for row in rows] == [(2.0, 5), (20.0, 6)]
     assert [line[7] for line in growth.table_rows(rows)] == ["factor", "10.0 x", "1.0 x"]
 
 
 def test_growth_drops_an_engine_that_did_not_finish(monkeypatch):
-    asked = []
+    calls = []
 
     def measured(model, readings, bounds, engine, limit):
-        asked.append((bounds.sends, engine))
+        calls.append((bounds.sends, engine))
         verdict = "incomplete" if engine == "states" and bounds.sends == 2 else "holds"
         return growth.GrowthRow(bounds.sends, engine, verdict, 5, 6, 1.0, None)
 
@@ -206,7 +206,7 @@ def test_growth_drops_an_engine_that_did_not_finish(monkeypatch):
     rows = list(
         growth.measure_growth("rst", (), Bounds(sends=3), ("histories", "states"), 60, print, first=2, rounds=2)
     )
-    assert asked == [(2, "histories"), (2, "states"), (2, "histories"), (3, "histories"), (3, "histories")]
+    assert calls == [(2, "histories"), (2, "states"), (2, "histories"), (3, "histories"), (3, "histories")]
     assert [(row.sends, row.engine, row.verdict) for row in rows] == [
         (2, "states", "incomplete"), (2, "histories", "holds"), (3, "histories", "holds"),
     ]  # fmt: skip

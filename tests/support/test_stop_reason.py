@@ -22,13 +22,13 @@ from precede.checker.support.stop_reason import INTERRUPTED, StopReason, reason_
         ({}, None, None),
     ],
 )
-def test_a_result_has_the_reason_and_the_released_sentence(options, reason, sentence):
+def test_a_stopped_result_has_a_reason_and_the_message_of_earlier_releases(options, reason, sentence):
     result = check("rst", sends=2, **options)
     assert reason_of(result.stopped) is reason
     assert result.stopped == json.loads(json.dumps(result.json))["stopped"] == sentence
 
 
-def test_the_reason_survives_details_and_other_processes():
+def test_the_reason_survives_concatenation_and_serialisation():
     stopped = INTERRUPTED + "; the last call of the model was broken off"
     from_worker = deserialize_result(
         serialize_result(TaskResult("states", {}, None, 0.0, stopped=stopped)), None
@@ -37,5 +37,5 @@ def test_the_reason_survives_details_and_other_processes():
         assert (copy, reason_of(copy)) == (stopped, StopReason.INTERRUPT)
 
 
-def test_the_wording_decides_nothing():
+def test_the_reason_is_not_inferred_from_the_text():
     assert reason_of("interrupted") is StopReason.OTHER

@@ -38,9 +38,9 @@ def is_quick(broken):
 
 @pytest.mark.parametrize(("model", "readings", "bounds", "property", "length"), sweep_except(BROKEN, is_quick))
 def test_both_find_the_same_violation_after_as_many_steps(model, readings, bounds, property, length):
-    tlc_result, ours = tlc(model, bounds, readings), engine(model, bounds, readings)
+    tlc_result, engine_result = tlc(model, bounds, readings), engine(model, bounds, readings)
     assert (tlc_result.violated_property, tlc_result.trace_length) == (property, length)
-    rows = {row.what: row for row in compare_results(ours, tlc_result)}
+    rows = {row.what: row for row in compare_results(engine_result, tlc_result)}
     assert rows["trace length"].equal and rows["violated first"].equal and rows["verdict"].equal
 
 

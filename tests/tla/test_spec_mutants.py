@@ -53,5 +53,5 @@ def test_a_wrong_edit_changes_the_verdict_or_the_states(monkeypatch, tmp_path, m
 
 
 @pytest.mark.sweep
-def test_without_an_edit_they_agree():
+def test_tlc_and_the_engine_agree_on_the_unedited_specification():
     assert counts(tlc("ks", TWO_SENDS)) == counts(engine("ks", TWO_SENDS))

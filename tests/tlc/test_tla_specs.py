@@ -49,7 +49,7 @@ def test_a_specification_declares_readings_of_its_model_and_their_letters(model)
 @pytest.mark.parametrize(
     ("model", "reading_id", "letters"), [("rst", "RST-1", "abc"), ("ks", "KS-2", "ab"), ("jang", "J-7", "abcd")]
 )
-def test_the_letters_are_those_of_assume_in_its_order(model, reading_id, letters):
+def test_variant_letters_are_read_from_the_assume_clause_in_order(model, reading_id, letters):
     assert letters_in_tla(model, reading_id) == tuple(letters)
 
 

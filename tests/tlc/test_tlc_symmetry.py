@@ -27,18 +27,18 @@ MATRIX = "({0} :> ({0} :> 0 @@ {1} :> {4} @@ {2} :> 0) @@ {1} :> {3} @@ {2} :> {
 def format_state(sender: str, to: str, other: str, *, received: bool) -> str:
     """A state of RST after one send, as TLC prints it with model values for the processes."""
     zero = f"({sender} :> 0 @@ {to} :> 0 @@ {other} :> 0)"
-    nothing = f"({sender} :> {zero} @@ {to} :> {zero} @@ {other} :> {zero})"
-    one = MATRIX.format(sender, to, other, zero, 1)
+    zero_matrix = f"({sender} :> {zero} @@ {to} :> {zero} @@ {other} :> {zero})"
+    sent_matrix = MATRIX.format(sender, to, other, zero, 1)
     message = f"[sender |-> {sender}, number |-> 1, dests |-> {{{to}}}]"
     sent = f"{{[msg |-> {message}, past |-> {EMPTY}]}}"
-    mine = f"[sent |-> {sent}, delivered |-> {{}}]"
-    theirs = f"[sent |-> {sent}, delivered |-> {{<<<<{sender}, 1>>, {to}>>}}]" if received else EMPTY
+    sender_past = f"[sent |-> {sent}, delivered |-> {{}}]"
+    receiver_past = f"[sent |-> {sent}, delivered |-> {{<<<<{sender}, 1>>, {to}>>}}]" if received else EMPTY
     count = f"({sender} :> 1 @@ {to} :> 0 @@ {other} :> 0)" if received else zero
-    packet = f"[to |-> {to}, msg |-> {message}, control |-> {nothing}, past |-> {EMPTY}]"
+    packet = f"[to |-> {to}, msg |-> {message}, control |-> {zero_matrix}, past |-> {EMPTY}]"
     return (
-        f"/\\ SENT = ({sender} :> {one} @@ {to} :> {one if received else nothing} @@ {other} :> {nothing})\n"
+        f"/\\ SENT = ({sender} :> {sent_matrix} @@ {to} :> {sent_matrix if received else zero_matrix} @@ {other} :> {zero_matrix})\n"
         f"/\\ DELIV = ({sender} :> {zero} @@ {to} :> {count} @@ {other} :> {zero})\n"
-        f"/\\ past = ({sender} :> {mine} @@ {to} :> {theirs} @@ {other} :> {EMPTY})\n"
+        f"/\\ past = ({sender} :> {sender_past} @@ {to} :> {receiver_past} @@ {other} :> {EMPTY})\n"
         f"/\\ network = {{{'' if received else packet}}}\n"
     )
 

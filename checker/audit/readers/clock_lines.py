@@ -82,13 +82,13 @@ def infer_clock_layout(lines: Sequence[Line]) -> ClockLayout | None:
     """Infer the layout from a log's first lines. Return None if they have no clocks with hosts."""
     lines = _group_by_container(lines)
     parsed = ((i, one) for i, (_, line) in enumerate(lines) if (one := parse_clock_line(line)))
-    found = dict(islice(parsed, SAMPLE_SIZE))
-    by_type = {cls: [one for one in found.values() if isinstance(one.clock, cls)] for cls in (dict, list)}
+    sample = dict(islice(parsed, SAMPLE_SIZE))
+    by_type = {cls: [one for one in sample.values() if isinstance(one.clock, cls)] for cls in (dict, list)}
     scores = {(cls, at): _score_host_position(by_type[cls], at) for cls in by_type for at in HOST_POSITIONS}
     clock_type, position = max(scores, key=scores.__getitem__)
     if not scores[clock_type, position]:
         return None
-    good = {i: one for i, one in found.items() if isinstance(one.clock, clock_type) and one.has_host_at(position)}
+    good = {i: one for i, one in sample.items() if isinstance(one.clock, clock_type) and one.has_host_at(position)}
     rivals = (
         f"line {lines[i][0]:,}: both `{shorten(one.host(position))}` and `{shorten(one.host(other))}` fit as the host"
         for other in HOST_POSITIONS
@@ -116,7 +116,7 @@ def _group_by_container(lines: Sequence[Line]) -> Sequence[Line]:
 def _partition_by_host(lines: Sequence[ClockLine], position: HostPosition) -> list[int]:
     """Label each line with the index of the first line that has the same host, so that groupings can be compared."""
     first: dict[str, int] = {}
-    return [first.setdefault(one.host(position), i) for i, one in enumerate(lines)]
+    return [first.setdefault(line.host(position), i) for i, line in enumerate(lines)]
 
 
 def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> int:
@@ -124,14 +124,14 @@ def _score_host_position(lines: Sequence[ClockLine], position: HostPosition) -> 
     last: dict[str, dict[str | int, int]] = {}
     ticks: dict[str, Counter[str | int]] = {}
     score = 0
-    for one in (one for one in lines if one.has_host_at(position)):
-        host = one.host(position)
+    for line in (line for line in lines if line.has_host_at(position)):
+        host = line.host(position)
         now: dict[str | int, int]
-        now = {host: one.clock[host]} if isinstance(one.clock, dict) else dict(enumerate(one.clock))
+        now = {host: line.clock[host]} if isinstance(line.clock, dict) else dict(enumerate(line.clock))
         before, last[host] = last.get(host, {}), now
         ticks.setdefault(host, Counter()).update(k for k, count in now.items() if count == before.get(k, 0) + 1)
         score += all(count >= before.get(k, 0) for k, count in now.items())
-    if lines and isinstance(lines[0].clock, list) and len(last) > max(len(one.clock) for one in lines):
+    if lines and isinstance(lines[0].clock, list) and len(last) > max(len(line.clock) for line in lines):
         return 0
     return score + sum(max(counts.values(), default=0) for counts in ticks.values())
 
@@ -141,11 +141,11 @@ def read_entries(layout: ClockLayout, lines: Sequence[Line], words: Vocabulary, 
     lines = _group_by_container(lines) if layout.lines == 2 else lines
     records, good = {}, set()
     for i, (_, line) in enumerate(lines):
-        if (one := parse_clock_line(line)) and isinstance(one.clock, layout.clock_type):
-            host = one.host(layout.host_position)
-            text = " ".join(word for word in one.words[0] + one.words[1] if host not in (word, word.strip("[]:")))
-            records[i] = {"process": host, "clock": one.clock_text, "time": one.time, "text": text}
-            if one.has_host_at(layout.host_position) and not (layout.lines == 2 and text):
+        if (split := parse_clock_line(line)) and isinstance(split.clock, layout.clock_type):
+            host = split.host(layout.host_position)
+            text = " ".join(word for word in split.words[0] + split.words[1] if host not in (word, word.strip("[]:")))
+            records[i] = {"process": host, "clock": split.clock_text, "time": split.time, "text": text}
+            if split.has_host_at(layout.host_position) and not (layout.lines == 2 and text):
                 good.add(i)
     side = _text_offset(lines, good) if layout.lines == 2 else 0
     texts = {i + side for i in good} - good

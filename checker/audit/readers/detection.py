@@ -143,7 +143,7 @@ def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> Field
 
 def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -> LogFormat | None:
     """Return the format that parses most of these lines, or None if none fits. Raises EnvironmentProblem on a tie."""
-    found: list[tuple[tuple[bool, int], set[int], LogFormat]] = []
+    matches: list[tuple[tuple[bool, int], set[int], LogFormat]] = []
     for form in _candidate_formats(lines, options):
         entries = [entry for entry in form.read_entries(lines) if isinstance(entry[1], dict)]
         if options.format not in (None, form.format) or not entries:
@@ -153,13 +153,13 @@ def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -
         events = {number for number, record in entries if isinstance(record, dict) and _is_event(record, form)}
         explained = len(events) * (form.clock_layout.lines if form.clock_layout else 1)
         if events or form.format == NDJSON or 2 * len(entries) >= len(lines):
-            found.append(((bool(events), explained or len(entries)), events, form))
+            matches.append(((bool(events), explained or len(entries)), events, form))
         if events and len(entries) >= len(lines) - 1 and form.format != PAIRS:
             break
-    if not found:
+    if not matches:
         return None
-    score, events, best = max(found, key=lambda one: one[0])
-    for other_score, others, other in found:
+    score, events, best = max(matches, key=lambda one: one[0])
+    for other_score, others, other in matches:
         if other_score == score and events and events.isdisjoint(others):
             raise EnvironmentProblem(
                 f"{name}: two formats explain equally many lines, {best.format} (such as line {min(events):,}) and "

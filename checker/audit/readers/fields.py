@@ -100,7 +100,7 @@ def parse_process_list(value: Any) -> list[str] | None:
     if isinstance(value, str):
         return [name for part in re.split(r"[,;|]", value) if (name := part.strip(" \t\xa0[](){}'\""))]
     values = value if isinstance(value, list) else [value]
-    return [to_string(one).strip() for one in values] if all(type(one) in (str, int, float) for one in values) else None
+    return [to_string(v).strip() for v in values] if all(type(v) in (str, int, float) for v in values) else None
 
 
 def infer_layout(records: Sequence[Record], overrides: Mapping[str, str], words: Vocabulary) -> FieldLayout:

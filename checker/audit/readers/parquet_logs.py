@@ -73,8 +73,8 @@ def read_row_groups(
     """Yield `EVENTS` tables for a range of row groups (None: all). Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
         row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
-        wanted = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
-        for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=wanted):
+        names = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
+        for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=names):
             table = pa.Table.from_batches([batch])
             table.validate(full=True)  # strings from the file may be invalid UTF-8
             yield normalise_table(table, np.arange(row, row + table.num_rows), file, default, layout)

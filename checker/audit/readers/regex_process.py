@@ -79,15 +79,15 @@ def child() -> None:
 
 def _print_matches(text: str, expression: str, delimiter: str | None) -> None:
     pattern = re.compile(expression, re.MULTILINE | re.ASCII)
-    line, counted, shown = 1, 0, time.monotonic()
+    line, counted, flushed_at = 1, 0, time.monotonic()
     for name, begin, end in _split_executions(text, delimiter):
         for offset, found in _scan(pattern, text, begin, end):
             line += text.count("\n", counted, offset)
             counted = offset
             sys.stdout.write(json.dumps([name, line, found]) + "\n")
-            if time.monotonic() - shown > FLUSH_SECONDS:
+            if time.monotonic() - flushed_at > FLUSH_SECONDS:
                 sys.stdout.flush()
-                shown = time.monotonic()
+                flushed_at = time.monotonic()
 
 
 def _scan(pattern: re.Pattern[str], text: str, begin: int, end: int) -> Iterator[tuple[int, dict[str, str] | str]]:
@@ -114,11 +114,11 @@ def _split_executions(text: str, delimiter: str | None) -> list[tuple[str, int, 
     """Split the log into (name, begin, end) parts. The name is the delimiter's `trace` group, or the part's number."""
     if delimiter is None:
         return [("", 0, len(text))]
-    found: list[Any] = [m for m in re.compile(delimiter, re.MULTILINE | re.ASCII).finditer(text) if m.group()]
+    marks: list[Any] = [m for m in re.compile(delimiter, re.MULTILINE | re.ASCII).finditer(text) if m.group()]
     parts, used = [], {""}
-    if text[: found[0].start() if found else len(text)].strip():
-        parts.append(("", 0, found[0].start() if found else len(text)))
-    for number, (match, after) in enumerate(zip(found, [*found[1:], None], strict=False), 1):
+    if text[: marks[0].start() if marks else len(text)].strip():
+        parts.append(("", 0, marks[0].start() if marks else len(text)))
+    for number, (match, after) in enumerate(zip(marks, [*marks[1:], None], strict=False), 1):
         name = match.groupdict().get("trace") or str(number)
         while name in used:
             name += f" ({number})"

@@ -71,9 +71,9 @@ def resolve_parser(expression: str, delimiter: str | None) -> tuple[str, str | N
     if expression in KNOWN_PARSERS:
         known = KNOWN_PARSERS[expression]
         expression, delimiter = known[0], delimiter or known[1]
-    meant = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
-    missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in meant]
-    if missing and not {"process", "kind", "message"} <= meant:
+    captured_fields = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
+    missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in captured_fields]
+    if missing and not {"process", "kind", "message"} <= captured_fields:
         raise UsageError(
             f"--parser needs the named groups (?<host>...) and (?<clock>...), or (?<host>...), (?<kind>...) and "
             f"(?<message>...); it lacks {' and '.join(missing)}. Known by name: {', '.join(KNOWN_PARSERS)}"

@@ -115,4 +115,4 @@ def _parse_spans(value: Any) -> Iterator[Span]:
 
 
 def _parse_attributes(holder: Any) -> Record:
-    return {one["key"]: next(iter(one.get("value", {}).values()), None) for one in holder.get("attributes") or ()}
+    return {a["key"]: next(iter(a.get("value", {}).values()), None) for a in holder.get("attributes") or ()}

@@ -54,10 +54,10 @@ def _parse_time(text: str, date_order: str, thousands: str) -> float | None:
     if found is None:
         number = _parse_number(text, thousands)
         return _parse_date(text, date_order) if number is None else number
-    hour, minute, second, half, sign, zone_hours, zone_minutes = found.groups()
+    hour, minute, second, am_pm, sign, zone_hours, zone_minutes = found.groups()
     date = f"{text[: found.start()]} {text[found.end() :]}".strip()
     day = _parse_date(date, date_order) if date else 0.0
-    hours = int(hour) % 12 + 12 * (half in "Pp") if half else int(hour)
+    hours = int(hour) % 12 + 12 * (am_pm in "Pp") if am_pm else int(hour)
     zone = int(f"{sign}1") * (60 * int(zone_hours) + int(zone_minutes or 0)) if sign else 0
     seconds = 3600 * hours + 60 * (int(minute) - zone) + float((second or "0").replace(",", "."))
     return None if day is None else day + seconds

@@ -260,12 +260,12 @@ def _assign_lanes(bars: list[Bar]) -> list[Bar]:
 
 def _assign_slots(arrows: list[Arrow]) -> list[Arrow]:
     """Assign adjacent slots to the packets that are still in transit to one process at the end."""
-    taken: dict[int, int] = {}
+    next_slot: dict[int, int] = {}
     placed = []
     for arrow in arrows:
-        slot = taken.get(arrow.to, 0)
+        slot = next_slot.get(arrow.to, 0)
         placed.append(replace(arrow, slot=slot))
-        taken[arrow.to] = slot + arrow.is_in_transit
+        next_slot[arrow.to] = slot + arrow.is_in_transit
     return placed
 
 
@@ -288,7 +288,7 @@ class StepMark:
 
 def find_marks(trace: Trace) -> tuple[StepMark, ...]:
     """Return the marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
-    return tuple(found for i, step in enumerate(trace.steps) for found in _marks_of_step(i, step, trace.names))
+    return tuple(mark for i, step in enumerate(trace.steps) for mark in _marks_of_step(i, step, trace.names))
 
 
 def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMark]:
@@ -305,8 +305,8 @@ def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMar
     if step.kind == "receive":
         return [_receipt_mark(i, step, here, step.id, names)]
     assert step.id is not None
-    met = [p for p in step.packets if p.met and p.to != here]
-    receipts = [_receipt_mark(i, step, p.to, p.message, names) for p in met]
+    rendezvous_packets = [p for p in step.packets if p.met and p.to != here]
+    receipts = [_receipt_mark(i, step, p.to, p.message, names) for p in rendezvous_packets]
     return [StepMark(i, here, "send", delivered, shorten_name(names.message(step.id))), *receipts]
 
 
@@ -323,8 +323,8 @@ def _delivered_at(step: TraceStep, process: int) -> tuple[MessageId, ...]:
 
 
 def _format_names(messages: tuple[MessageId, ...], names: DisplayNames) -> str:
-    shown = [shorten_name(names.message(message)) for message in messages[:MAX_NAMES]]
-    return ",".join(shown) + ("..." if len(messages) > MAX_NAMES else "")
+    short_names = [shorten_name(names.message(message)) for message in messages[:MAX_NAMES]]
+    return ",".join(short_names) + ("..." if len(messages) > MAX_NAMES else "")
 
 
 Box = tuple[float, float, float, float]

@@ -163,16 +163,16 @@ _STEP_CAPTIONS = {
 def draw_legend(trace: Trace, layout: Layout) -> tuple[list[str], float]:
     """Return the legend's SVG elements, from y = 0 down, and its height. It lists only the symbols in use."""
     width = layout.width
-    found: list[str] = [line(MARGIN, 0, width - MARGIN, 0, stroke="#e4e7eb")]
+    elements: list[str] = [line(MARGIN, 0, width - MARGIN, 0, stroke="#e4e7eb")]
     x, y = float(MARGIN), float(LEGEND_ROW_HEIGHT)
     for mark, words in _legend_entries(trace, layout):
-        needed = SYMBOL_WIDTH + average_char_width(LEGEND_FONT_SIZE) * len(words) + 24
-        if x > MARGIN and x + needed > width - MARGIN:
+        entry_width = SYMBOL_WIDTH + average_char_width(LEGEND_FONT_SIZE) * len(words) + 24
+        if x > MARGIN and x + entry_width > width - MARGIN:
             x, y = float(MARGIN), y + LEGEND_ROW_HEIGHT
-        found.append(element("g", *mark, transform=f"translate({round(x, 1):g} {y:g})"))
-        found.append(text(x + SYMBOL_WIDTH, y + 4, words, font_size=LEGEND_FONT_SIZE, fill=TEXT_COLOUR))
-        x += needed
-    return found, y + LEGEND_ROW_HEIGHT / 2
+        elements.append(element("g", *mark, transform=f"translate({round(x, 1):g} {y:g})"))
+        elements.append(text(x + SYMBOL_WIDTH, y + 4, words, font_size=LEGEND_FONT_SIZE, fill=TEXT_COLOUR))
+        x += entry_width
+    return elements, y + LEGEND_ROW_HEIGHT / 2
 
 
 def _legend_entries(trace: Trace, layout: Layout) -> list[tuple[list[str], str]]:

@@ -53,27 +53,27 @@ MAX_HEADING_LENGTH = 500
 def _draw_background(trace: Trace, layout: Layout) -> list[str]:
     """Draw the process lines, a numbered grid line for each step, a lasso's loop, and the end of the run."""
     first, last, end = TOP_Y, layout.below - 16, layout.end
-    found = [text(end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
-    found.append(element("rect", x=end, y=first, width=layout.right - end, height=last - first, fill="#f5f7fa"))
-    found += _draw_loop(trace, layout, first, last)
+    parts = [text(end + 4, first - 7, "end", font_size=10.5, fill=MUTED_COLOUR)]
+    parts.append(element("rect", x=end, y=first, width=layout.right - end, height=last - first, fill="#f5f7fa"))
+    parts += _draw_loop(trace, layout, first, last)
     for i in range(len(trace.steps)):
-        found.append(line(layout.x(i), first, layout.x(i), last, stroke="#eef1f4"))
-        found.append(text(layout.x(i), first - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
+        parts.append(line(layout.x(i), first, layout.x(i), last, stroke="#eef1f4"))
+        parts.append(text(layout.x(i), first - 7, str(i + 1), font_size=10.5, fill=MUTED_COLOUR, text_anchor="middle"))
     for p, y in enumerate(layout.rows, 1):
         for x1, x2, is_down in _process_line_segments(trace, layout, p):
             dashes: Attributes = {"stroke_dasharray": "1 7"} if is_down else {}
-            found.append(line(x1, y, x2, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, **dashes))
-        found.append(
+            parts.append(line(x1, y, x2, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, **dashes))
+        parts.append(
             line(end, y, layout.right, y, stroke=PROCESS_LINE_COLOUR, stroke_width=1.6, stroke_dasharray="2 4")
         )
         name = shorten_name(trace.names.process(p))
-        found.append(text(MARGIN, y + 4.5, name, font_size=LABEL_FONT_SIZE, font_weight="600", fill=TEXT_COLOUR))
+        parts.append(text(MARGIN, y + 4.5, name, font_size=LABEL_FONT_SIZE, font_weight="600", fill=TEXT_COLOUR))
     for i, step in enumerate(trace.steps):
         if step.kind == "joint":
             ends = (layout.y(step.processes[0]), layout.y(step.processes[-1]))
-            found += [line(layout.x(i) + d, ends[0], layout.x(i) + d, ends[1], stroke=MUTED_COLOUR) for d in (-2, 2)]
-    found.append(text(MARGIN, first - 7, "step", font_size=10.5, fill=MUTED_COLOUR))
-    return found
+            parts += [line(layout.x(i) + d, ends[0], layout.x(i) + d, ends[1], stroke=MUTED_COLOUR) for d in (-2, 2)]
+    parts.append(text(MARGIN, first - 7, "step", font_size=10.5, fill=MUTED_COLOUR))
+    return parts
 
 
 def _process_line_segments(trace: Trace, layout: Layout, process: int) -> list[tuple[float, float, bool]]:
@@ -139,7 +139,7 @@ def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
     """Return the heading's elements, wrapped to the width of the picture, and their height."""
     lines = heading_lines(trace)
     violated = next((i for i, content in enumerate(lines) if trace.violation and content.startswith("violates ")), -1)
-    found: list[str] = []
+    elements: list[str] = []
     y = 14.0
     for i, content in enumerate(lines):
         size = 17 if i == 0 else 14 if i == violated else 12.5
@@ -148,8 +148,8 @@ def _draw_heading(trace: Trace, width: float) -> tuple[list[str], float]:
             y += HEADING_LINE_HEIGHT + (3 if i in (0, violated) else 0)
             fill = TEXT_COLOUR if i in (0, violated) else MUTED_COLOUR
             weight = "600" if i in (0, violated) else "400"
-            found.append(text(MARGIN, y, part, font_size=size, fill=fill, font_weight=weight))
-    return found, round(y + 14)
+            elements.append(text(MARGIN, y, part, font_size=size, fill=fill, font_weight=weight))
+    return elements, round(y + 14)
 
 
 def _draw_body(trace: Trace, layout: Layout) -> list[str]:
@@ -207,11 +207,11 @@ def _draw_step(trace: Trace, layout: Layout, i: int, labels: PlacedLabels) -> st
             parts += _draw_mark(trace, layout, mark, label)
     step = trace.steps[i]
     if step.taken is not None and step.kind in ("duplicate", "lose"):
-        taken = layout.arrow_of(step.taken)
+        arrow = layout.arrow_of(step.taken)
         if step.kind == "duplicate":
-            parts += duplicate_mark(*layout.position_at(taken, i))
-        elif not taken.waits:
-            parts += lost_mark(*layout.arrow_end(taken))
+            parts += duplicate_mark(*layout.position_at(arrow, i))
+        elif not arrow.waits:
+            parts += lost_mark(*layout.arrow_end(arrow))
     return group(_step_tooltip(trace, i), *parts, class_="event")
 
 
@@ -224,8 +224,8 @@ def _draw_mark(trace: Trace, layout: Layout, mark: StepMark, label: Label) -> li
     parts = [] if is_delivery else MARKS[mark.shape](x, y, role)
     parts += delivery_squares(x, y, roles, is_delivery)
     if mark.text:
-        named = [role, *roles] if mark.shape in ("send", "arrival") else [*roles, ORDINARY]
-        parts.append(_draw_label(label, next((r for r in named if r is not ORDINARY), ORDINARY)))
+        label_roles = [role, *roles] if mark.shape in ("send", "arrival") else [*roles, ORDINARY]
+        parts.append(_draw_label(label, next((r for r in label_roles if r is not ORDINARY), ORDINARY)))
     baseline = y - 11 - (NAME_LINE_HEIGHT if mark.text else 0)
     style: Attributes = {"font_size": CAPTION_FONT_SIZE, "fill": MUTED_COLOUR, "text_anchor": "middle", **halo(3)}
     for number, words in enumerate(reversed(wrap_caption(mark.caption, layout.column))):

@@ -123,8 +123,8 @@ def _not_a_model_message(name: str) -> str:
 
 
 def _unknown_model_message(spec: str) -> str:
-    near = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
-    hint = f"did you mean {near[0]}?" if near else f"choose one of {', '.join(CATALOG)}."
+    matches = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
+    hint = f"did you mean {matches[0]}?" if matches else f"choose one of {', '.join(CATALOG)}."
     return f"no model is called {spec!r}: {hint} A model of your own is given as path/to/file.py:Class"
 
 
@@ -157,8 +157,8 @@ def _find_model_class(module: ModuleType, path: str, name: str) -> type[Model]:
         raise UsageError(f"{path}: which class? Give {path}:Class, where Class is {choice}")
     cls = getattr(module, name, None)
     if cls is None:
-        near = get_close_matches(name, models or classes, 1, 0.5)
-        hint = f" Did you mean {near[0]}?" if near else ""
+        matches = get_close_matches(name, models or classes, 1, 0.5)
+        hint = f" Did you mean {matches[0]}?" if matches else ""
         raise UsageError(f"{path} has no class {name!r}; its classes: {format_names(models or classes)}.{hint}")
     if not isinstance(cls, type) or not issubclass(cls, Model):
         raise SpecificationError(f"{path}: {_not_a_model_message(name)}")
@@ -180,25 +180,25 @@ def _check_class(cls: type[Model], path: str) -> None:
         raise SpecificationError(f"{where}.channel is {cls.channel!r}: give one of {', '.join(CHANNELS)}")
     for method, parameters in REQUIRED_METHODS.items():
         function = getattr(cls, method)
-        wanted = f"def {method}(self, {', '.join(parameters)})"
+        expected_def = f"def {method}(self, {', '.join(parameters)})"
         if function is getattr(Model, method):
-            raise SpecificationError(f"{where} does not define {method}: write `{wanted}`")
+            raise SpecificationError(f"{where} does not define {method}: write `{expected_def}`")
         if not inspect.isfunction(function):
-            raise SpecificationError(f"{where}.{method} is not a plain method: write `{wanted}`")
+            raise SpecificationError(f"{where}.{method} is not a plain method: write `{expected_def}`")
         signature = inspect.signature(function)
         try:
             signature.bind(None, *parameters)
         except TypeError:
-            raise SpecificationError(f"{where} has `def {method}{signature}`: write `{wanted}`") from None
+            raise SpecificationError(f"{where} has `def {method}{signature}`: write `{expected_def}`") from None
         if inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function):
-            raise SpecificationError(f"{where}.{method} is async: write a plain `{wanted}`")
+            raise SpecificationError(f"{where}.{method} is async: write a plain `{expected_def}`")
 
 
 def _instantiate(cls: type[Model], letters: dict[str, str], values: dict[str, Any]) -> Model:
-    chosen = values | {f.name: letters[reading_id] for reading_id, (f, _) in cls.readings().items()}
+    arguments = values | {f.name: letters[reading_id] for reading_id, (f, _) in cls.readings().items()}
     try:
         with redirect_stdout_to_stderr():
-            model = cls(**chosen)
+            model = cls(**arguments)
             hash(model)
     except BaseException as error:
         raise_if_stop(error)

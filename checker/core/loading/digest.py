@@ -44,10 +44,10 @@ def model_digest(model: Model) -> str:
     """
     if isinstance(model, Program):
         return model.digest
-    total = hashlib.sha256(_format_configuration(model).encode())
+    hasher = hashlib.sha256(_format_configuration(model).encode())
     for file in sorted(_source_files(model), key=lambda path: path.name):
-        total.update(file.name.encode() + b"\0" + file.read_bytes() + b"\0")
-    return total.hexdigest()[:16]
+        hasher.update(file.name.encode() + b"\0" + file.read_bytes() + b"\0")
+    return hasher.hexdigest()[:16]
 
 
 def _format_configuration(model: Model) -> str:
@@ -65,7 +65,7 @@ def _format_configuration(model: Model) -> str:
 
 def _source_files(model: Model) -> set[Path]:
     """Return the source files of a model, of the models that it wraps, and of the sibling modules that they use."""
-    found: set[Path] = set()
+    files: set[Path] = set()
     visited: set[int] = set()
     stack: list[tuple[Mapping[str, Any], Path | None]] = [
         (namespace, None) for part in _nested_models(model) for namespace in _method_globals(type(part))
@@ -77,9 +77,9 @@ def _source_files(model: Model) -> set[Path]:
         visited.add(id(namespace))
         path = _source_path(namespace)
         if path is not None and (importer is None or path.parent in (importer.parent, MODELS_FOLDER)):
-            found.add(path)
+            files.add(path)
             stack += [(used, path) for used in _referenced_namespaces(namespace) if id(used) not in visited]
-    return found
+    return files
 
 
 def _nested_models(model: Model) -> Iterator[Model]:

@@ -99,13 +99,13 @@ def _instrument_cached(source: str, filename: str) -> tuple[CodeType, ModuleLabe
 
 def _find_labels(source: str) -> dict[int, str]:
     """Return the labels in trailing comments, by line number."""
-    found = {}
+    labels = {}
     for token in tokenize.generate_tokens(io.StringIO(source).readline):
         text = token.string.lstrip("#").strip()
-        behind_code = token.line[: token.start[1]].strip()
-        if token.type == tokenize.COMMENT and behind_code and LABEL.fullmatch(text):
-            found[token.start[0]] = text
-    return found
+        code_before = token.line[: token.start[1]].strip()
+        if token.type == tokenize.COMMENT and code_before and LABEL.fullmatch(text):
+            labels[token.start[0]] = text
+    return labels
 
 
 class _Instrumenter:
@@ -117,14 +117,14 @@ class _Instrumenter:
 
     def instrument_body(self, body: list[ast.stmt], owner: str | None, in_function: bool) -> None:
         """Instrument the statements of `body` recursively. Labels count only if `in_function`."""
-        marked: list[ast.stmt] = []
+        new_body: list[ast.stmt] = []
         for statement in body:
             label = self._take_label(statement) if in_function else None
             for inner, is_function in _child_blocks(statement):
                 name = statement.name if isinstance(statement, ast.ClassDef) and owner is None else owner
                 self.instrument_body(inner, name, in_function or is_function)
-            marked.extend([statement] if label is None else self._instrument_statement(statement, label, owner))
-        body[:] = marked
+            new_body.extend([statement] if label is None else self._instrument_statement(statement, label, owner))
+        body[:] = new_body
 
     def _take_label(self, statement: ast.stmt) -> str | None:
         lines = list(_header_lines(statement))

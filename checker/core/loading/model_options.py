@@ -50,20 +50,20 @@ def _parse_reading(name: str, model: type[Model], text: str) -> tuple[str, str]:
     if not form:
         example = next((f"{r.id}{letter}" for r in readings.values() for letter in r.variants), "J-3a")
         raise UsageError(f"--reading {text}: write the id and the letter, such as {example}")
-    wanted = form[1].upper()
-    own = [reading for reading in readings.values() if reading.id.upper() in (wanted, text.upper())]
-    if own:
-        longest = max(own, key=lambda reading: len(reading.id))
+    given_id = form[1].upper()
+    matching = [reading for reading in readings.values() if reading.id.upper() in (given_id, text.upper())]
+    if matching:
+        longest = max(matching, key=lambda reading: len(reading.id))
         variants = "; ".join(f"{letter}: {meaning}" for letter, meaning in longest.variants.items())
         letter = text[len(longest.id) :]
         which = f"{longest.id} has no variant {letter!r}" if letter else f"which variant of {longest.id}?"
         raise UsageError(f"--reading {text}: {which} ({variants})")
-    others = [other for other, cls in CATALOG.items() if wanted in cls.readings()]
+    others = [other for other, cls in CATALOG.items() if given_id in cls.readings()]
     if others:
-        raise UsageError(f"--reading {text}: {wanted} is a reading of {join_with_and(others)}, not of {name}")
-    near = get_close_matches(wanted, readings, 1, 0.6)
-    hint = f"did you mean {near[0]}?" if near else f"{name} has {', '.join(readings) or 'no readings'}"
-    raise UnknownReading(f"--reading {text}: there is no reading {wanted}: {hint}", wanted)
+        raise UsageError(f"--reading {text}: {given_id} is a reading of {join_with_and(others)}, not of {name}")
+    similar = get_close_matches(given_id, readings, 1, 0.6)
+    hint = f"did you mean {similar[0]}?" if similar else f"{name} has {', '.join(readings) or 'no readings'}"
+    raise UnknownReading(f"--reading {text}: there is no reading {given_id}: {hint}", given_id)
 
 
 def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dict[str, Any]:
@@ -73,14 +73,14 @@ def select_settings(name: str, model: type[Model], chosen: Sequence[str]) -> dic
     for text in chosen:
         key, _, value = (part.strip() for part in text.partition("="))
         if key not in parameters:
-            near = get_close_matches(key, parameters, 1, 0.5)
-            having = f"{name} has {', '.join(parameters)}" if parameters else f"{name} has no parameters"
+            similar = get_close_matches(key, parameters, 1, 0.5)
+            hint = f"{name} has {', '.join(parameters)}" if parameters else f"{name} has no parameters"
             if not parameters and not model.__module__.startswith("precede."):
-                having += (
+                hint += (
                     f'; declare one in a @dataclass(frozen=True) class as `{key}: int = parameter(1, "its meaning")`, '
                     "with `parameter` from precede.models"
                 )
-            raise UsageError(f"--set {text}: {f'did you mean {near[0]}?' if near else having}")
+            raise UsageError(f"--set {text}: {f'did you mean {similar[0]}?' if similar else hint}")
         field, _ = parameters[key]
         if isinstance(field.default, int):
             if not NUMBER_PATTERN.fullmatch(value):

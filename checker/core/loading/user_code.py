@@ -163,8 +163,8 @@ def raise_if_stop(error: BaseException) -> None:
 
     A plain KeyboardInterrupt counts only if Python's default SIGINT handler is active; else the user code raised it.
     """
-    by_python = signal.getsignal(signal.SIGINT) is signal.default_int_handler
-    if isinstance(error, Stop) or (by_python and isinstance(error, KeyboardInterrupt)):
+    has_default_handler = signal.getsignal(signal.SIGINT) is signal.default_int_handler
+    if isinstance(error, Stop) or (has_default_handler and isinstance(error, KeyboardInterrupt)):
         raise error
 
 

@@ -100,9 +100,9 @@ def _analyse_assignment(statement: ast.Assign | ast.AnnAssign, value: ast.expr, 
 
     def ranks(known: Environment) -> Ranks:
         others = {(name, levels) for name, levels in known if name not in names}
-        found = _rank_expression(value, known)
-        is_step = found != {DELIVERS} or _is_step_constructor(value)
-        return after(frozenset(others | ({(name, found) for name in names} if is_step else set())))
+        value_ranks = _rank_expression(value, known)
+        is_step = value_ranks != {DELIVERS} or _is_step_constructor(value)
+        return after(frozenset(others | ({(name, value_ranks) for name in names} if is_step else set())))
 
     return ranks
 

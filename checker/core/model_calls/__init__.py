@@ -238,8 +238,8 @@ class ModelCalls(ContractChecker):
         marks, counts = self._marks, self._mark_counts
         marks[:] = self._no_marks
         result = validate(self._evaluate(method, arguments), *arguments)
-        now = bytes(marks)
-        counts[now] = counts.get(now, 0) + 1
+        flags = bytes(marks)
+        counts[flags] = counts.get(flags, 0) + 1
         return result
 
     def _call_twice(self, method: str, validate: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:

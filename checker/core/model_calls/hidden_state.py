@@ -78,13 +78,13 @@ class HiddenStateDetector:
         if call.method == "start" or self.initial.is_current():
             self._next_test = self._count + self.initial.size // ITEMS_PER_CALL
             return None
-        began = time.process_time()
-        found = self._find_unrepeatable_call(call)
-        seconds = time.process_time() - began
+        start_time = time.process_time()
+        dependent = self._find_unrepeatable_call(call)
+        seconds = time.process_time() - start_time
         self._seconds += seconds
         if self._seconds > FULL_TEST_SECONDS:
             self._next_test = self._count + int(seconds / SECONDS_PER_CALL)
-        return found
+        return dependent
 
     def clear_cached_messages(self) -> None:
         """Clear each `functools` cache with a new key that holds a message tagged with its sender's restart: the cache
@@ -108,8 +108,8 @@ class HiddenStateDetector:
                 return call
         self._tests += 1
         repeats_all = self._tests <= 16 or self._tests.bit_count() == 1
-        earlier = self._calls if repeats_all else [self._calls[self._tests * 37 % len(self._calls)]]
-        return next((old for old in earlier if old.method != "start" and not self._repeats(old)), None)
+        old_calls = self._calls if repeats_all else [self._calls[self._tests * 37 % len(self._calls)]]
+        return next((old for old in old_calls if old.method != "start" and not self._repeats(old)), None)
 
 
 _WRAPPER_ATTRIBUTES = {

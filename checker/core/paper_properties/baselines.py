@@ -56,15 +56,15 @@ def leaves_are_bounded(state: PsyncState) -> bool:
 @psync_claim("C-B-5-msg", "a copy names at most one message of each participant")
 def names_one_message_per_sender(packet: Packet) -> bool:
     """Check the same bound on a packet, which does not reveal the number of participants."""
-    named: frozenset[Message] = packet.control
-    return len({m.sender for m in named}) == len(named)
+    predecessors: frozenset[Message] = packet.control
+    return len({m.sender for m in predecessors}) == len(predecessors)
 
 
 @claim("C-BSS-1", "bss-groups", "bss-changed", statement="V_g[x] counts the known messages of x in g")
 def group_clocks_count_known_messages(state: BSSGroupsState | BSSChangedState, past: Past) -> bool:
     """Check the invariant behind the delivery condition (step d1), for the groups whose vectors are stored."""
-    kept = {g for g, _ in state.V}
-    return nonzero_components(state.V) == {(g, x): c for (g, x), c in count_by_group(past.sent).items() if g in kept}
+    stored = {g for g, _ in state.V}
+    return nonzero_components(state.V) == {(g, x): c for (g, x), c in count_by_group(past.sent).items() if g in stored}
 
 
 @claim(
@@ -75,15 +75,15 @@ def group_clocks_count_known_messages(state: BSSGroupsState | BSSChangedState, p
 def omitted_vectors_are_unchanged(model: BSSChanged, packet: Packet, past: Past) -> bool:
     """Check a packet against the previous message to the same destination, or in the same group (reading BSS-4)."""
     sent = Sent(packet.message, past)
-    earlier = [
+    earlier_sends = [
         s
         for s in past.sent
         if s.message.sender == packet.sender
         and (packet.to in s.message.dests if model.since == "a" else s.message.dests == packet.message.dests)
     ]
-    before = full_group_counts(max(earlier, key=lambda s: s.message.number)) if earlier else {}
-    carried = {g for g, _ in packet.control}
-    left_out = {(g, x): c for (g, x), c in before.items() if g not in carried}
+    before = full_group_counts(max(earlier_sends, key=lambda s: s.message.number)) if earlier_sends else {}
+    packet_groups = {g for g, _ in packet.control}
+    left_out = {(g, x): c for (g, x), c in before.items() if g not in packet_groups}
     return left_out | nonzero_components(packet.control) == full_group_counts(sent)
 
 
@@ -133,8 +133,8 @@ def descendants(G: Graph, message: Message) -> frozenset[Message]:
 
 def count_by_sender(sent: frozenset[Sent], n: int) -> Vector:
     """Count the messages in `sent` for each of the `n` senders."""
-    of = Counter(s.message.sender for s in sent)
-    return tuple(of[k] for k in range(1, n + 1))
+    counts = Counter(s.message.sender for s in sent)
+    return tuple(counts[k] for k in range(1, n + 1))
 
 
 def full_vector(sent: Sent, n: int) -> Vector:

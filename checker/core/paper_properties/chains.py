@@ -24,11 +24,11 @@ def chain_predecessors(sent: Sent, length: int) -> Iterator[Sent]:
 
 def respects_chains(process: int, past: Past, length: int) -> bool:
     """Return whether the deliveries at `process` respect all causal chains of at most `length` messages."""
-    here = past.delivered_at(process)
+    delivered_here = past.delivered_at(process)
     return all(
-        m.id in here
+        m.id in delivered_here
         for sent in past.sent
-        if sent.id in here
+        if sent.id in delivered_here
         for m in chain_predecessors(sent, length)
         if process in m.message.dests
     )

@@ -92,8 +92,8 @@ def model_computes_MCV(process: int, state: GKState, past: Past) -> bool:
 def MCV_does_not_decrease(process: int, before: GKState, after: GKState, past: Past) -> bool:
     """Property 2, for the MCV of Definition 5 and for the MCV and PREV that the model stores."""
     *_, old, new = event_clocks(process, past)
-    kept = all(a <= b for a, b in zip(before.MCV, after.MCV, strict=True))
-    return vector_leq(old.MCV, new.MCV) and kept and matrix_leq(as_counts(before.PREV), as_counts(after.PREV))
+    is_monotonic = all(a <= b for a, b in zip(before.MCV, after.MCV, strict=True))
+    return vector_leq(old.MCV, new.MCV) and is_monotonic and matrix_leq(as_counts(before.PREV), as_counts(after.PREV))
 
 
 @gk_claim("C-GK-L2", "SENT_PREV + SENT_CONC = SENT_ECV")

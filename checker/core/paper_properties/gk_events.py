@@ -74,16 +74,16 @@ def semantic_past(process: int, past: Past, number: int) -> frozenset[Event]:
 @lru_cache(maxsize=100_000)
 def event_clocks(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
     """Return the vectors of the initial event and of each later event of `process`; MCV by Definition 4 or 5."""
-    found = [Clocks({}, {})]
+    clocks = [Clocks({}, {})]
     for number, event in enumerate(past.events, 1):
-        ECV, MCV = {**found[-1].ECV, process: number}, found[-1].MCV
+        ECV, MCV = {**clocks[-1].ECV, process: number}, clocks[-1].MCV
         if event.kind == "delivery" and event.sent:
             at_send = event_clocks(event.sent.message.sender, past_after_send(event.sent), definition)[-1]
             ECV, MCV = vector_max(ECV, at_send.ECV), vector_max(MCV, at_send.MCV)
         elif any(p > MCV.get(q, 0) for q, p in semantic_past(process, past, number) if q == process or definition == 4):
             MCV = ECV
-        found.append(Clocks(ECV, MCV))
-    return tuple(found)
+        clocks.append(Clocks(ECV, MCV))
+    return tuple(clocks)
 
 
 def vector_max(left: Vector, right: Vector) -> dict[int, int]:

@@ -135,8 +135,8 @@ def smallest_MCV_does_not_decrease(process: int, past: Past) -> bool:
     sends = [number for number, event in enumerate(past.events, 1) if event.kind == "send"]
     if len(sends) < 2 or sends[-1] != len(past.events):
         return True
-    earlier = past._replace(events=past.events[: sends[-2]])
-    return vector_leq(smallest_MCV(process, earlier), smallest_MCV(process, past))
+    previous_past = past._replace(events=past.events[: sends[-2]])
+    return vector_leq(smallest_MCV(process, previous_past), smallest_MCV(process, past))
 
 
 @gk_claim("C-GK-DS-smallest", "the smallest MC of a send holds the sends of its deliveries")

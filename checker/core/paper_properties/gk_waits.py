@@ -21,11 +21,11 @@ from .registry import gk_claim
 
 def awaited_messages(SP: tuple[tuple[int, ...], ...], d: int, past: Past) -> frozenset[MessageId]:
     """Return the messages that the matrix `SP` makes `d` wait for: the first SP[k][d] from each k to d in `past`."""
-    found: set[MessageId] = set()
+    awaited: set[MessageId] = set()
     for k, row in enumerate(SP, 1):
         of_k = sorted(id for id in past.to(d) if id[0] == k)
-        found |= set(of_k[: row[d - 1]])
-    return frozenset(found)
+        awaited |= set(of_k[: row[d - 1]])
+    return frozenset(awaited)
 
 
 def false_waits(model: Any, before: GKState, event: Any, past: Past) -> dict[int, frozenset[MessageId]]:

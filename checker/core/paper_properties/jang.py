@@ -172,8 +172,8 @@ def has_latest_tuples(CI: Tuples, past: Past) -> bool:
 
 def has_no_duplicates(CI: Tuples) -> bool:
     """Return whether each destination is in at most one tuple of each sender."""
-    named = [(k, d) for k, _, D in CI for d in D]
-    return len(named) == len(set(named))
+    pairs = [(k, d) for k, _, D in CI for d in D]
+    return len(pairs) == len(set(pairs))
 
 
 def largest_component_size(CI: Tuples) -> int:

@@ -50,13 +50,13 @@ def respects_chains_of_five(process: int, past: Past) -> bool:
 def constraints_are_predecessors(model: Any, packet: Packet, past: Past) -> bool:
     """Theorem 2: every message that m_x waits for precedes it. It is addressed to i, so the proof's set contains it,
     whether that set holds the messages undelivered at i (reading J-18a) or those undelivered anywhere (J-18b)."""
-    named: frozenset[Any] = model.tested(packet)
-    return named <= past.to(packet.to)
+    awaited: frozenset[Any] = model.tested(packet)
+    return awaited <= past.to(packet.to)
 
 
 @jang_claim("C-J-T2-DLV", "where DLV_i[k] < t, message t of k is not delivered at i")
 def awaited_message_is_undelivered(process: int, state: Any, past: Past) -> bool:
     """Theorem 2: every message that m_x waits for is undelivered."""
     numbers = {s.id: s.shown.number for s in past.sent}
-    here = past.delivered_at(process)
-    return all(has_reached(state.DLV[id[0] - 1], numbers[id]) for id in here if id in numbers)
+    delivered = past.delivered_at(process)
+    return all(has_reached(state.DLV[id[0] - 1], numbers[id]) for id in delivered if id in numbers)

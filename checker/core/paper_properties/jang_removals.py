@@ -30,12 +30,12 @@ class Removal(NamedTuple):
 
 def find_removals(model: Jang, process: int, before: JangState, event: Any, past: Past) -> Iterator[Removal]:
     """Yield the facts that each step of an event removes, in each alternative. `past` is the past after the event."""
-    found: Iterator[tuple[str, frozenset[Fact]]] = iter(())
+    by_step: Iterator[tuple[str, frozenset[Fact]]] = iter(())
     if isinstance(event, Message):
-        found = removed_by_send(model, before, event)
+        by_step = removed_by_send(model, before, event)
     elif isinstance(event, Packet):
-        found = removed_by_receive(model, before, event)
-    for step, facts in found:
+        by_step = removed_by_receive(model, before, event)
+    for step, facts in by_step:
         yield from (Removal(step, fact, redundancy_type(fact, process, past)) for fact in sorted(facts))
 
 

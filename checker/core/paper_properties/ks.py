@@ -54,8 +54,8 @@ def destinations_are_in_one_entry_of_a_copy(packet: Packet) -> bool:
 @state_claim("C-KS-L2", "TS(i, LOG) is always defined and never decreases")
 def ts_never_decreases(before: Any, after: Any) -> bool:
     """Lemma 2: every step keeps, for each sender, an entry at least as new as before."""
-    earlier, later = newest_clocks(before.LOG), newest_clocks(after.LOG)
-    return all(earlier.get(i, -1) >= 0 and later.get(i, -1) >= earlier[i] for i in range(1, len(before.SR) + 1))
+    old_ts, new_ts = newest_clocks(before.LOG), newest_clocks(after.LOG)
+    return all(old_ts.get(i, -1) >= 0 and new_ts.get(i, -1) >= old_ts[i] for i in range(1, len(before.SR) + 1))
 
 
 @state_claim("C-KS-L3", "TS(i, LOG) is the number of the newest message of i in the causal past")
@@ -73,24 +73,24 @@ def ts_of_a_copy_is_the_newest_known(packet: Packet, past: Past) -> bool:
 @state_claim("C-KS-L4", "once inserted an entry only shrinks; once deleted it does not come back")
 def entries_only_shrink(process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 4: an entry is inserted when its message enters the past, and never later."""
-    earlier, known = dict(before.LOG), known_before_event(process, event, past)
-    return all(earlier[st] >= D if st in earlier else st not in known for st, D in after.LOG)
+    old_log, known = dict(before.LOG), known_before_event(process, event, past)
+    return all(old_log[st] >= D if st in old_log else st not in known for st, D in after.LOG)
 
 
 @ks_claim("C-KS-L5", "no event adds a destination to an entry, in LOG or on a copy")
 def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
     """Lemma 5, from LOG to the copies, from a copy to LOG, and from LOG to LOG. A missing entry counts as empty."""
-    earlier, sent = dict(before.LOG), find_sent(event, past)
+    old_log, sent = dict(before.LOG), find_sent(event, past)
     if isinstance(event, Message):
-        earlier[event[:2]] = event.dests
+        old_log[event[:2]] = event.dests
         edges = outgoing_entries(model, before, event)
-        return all(earlier.get(st, frozenset()) >= D for edge in edges for st, D in edge)
+        return all(old_log.get(st, frozenset()) >= D for edge in edges for st, D in edge)
     if not isinstance(event, Packet) or sent is None:
         return True
-    brought, later = {**dict(event.control), sent.id: event.message.dests}, dict(after.LOG)
+    copy_entries, new_log = {**dict(event.control), sent.id: event.message.dests}, dict(after.LOG)
     on_the_copy = {s.id for s in sent.past.sent} | {sent.id}
-    sources = [(earlier, known_before_event(process, event, past)), (brought, on_the_copy)]
-    return all(later.get(st, frozenset()) <= source.get(st, frozenset()) for source, known in sources for st in known)
+    sources = [(old_log, known_before_event(process, event, past)), (copy_entries, on_the_copy)]
+    return all(new_log.get(st, frozenset()) <= source.get(st, frozenset()) for source, known in sources for st in known)
 
 
 @ks_claim("C-KS-L6", "a fact that an event is the first to drop was in LOG just before the event")
@@ -102,9 +102,9 @@ def first_dropped_facts_were_stored(model: Any, process: int, before: Any, event
     if isinstance(event, Message):
         passed_on = frozenset.intersection(*map(facts_of_entries, outgoing_entries(model, before, event)))
         return sent.past.required() - passed_on <= facts_of_entries(before.LOG)
-    brought = facts_of_entries({**dict(event.control), sent.id: event.message.dests}.items())
+    copy_facts = facts_of_entries({**dict(event.control), sent.id: event.message.dests}.items())
     known = known_before_event(process, event, past)
-    return all(m in known or d == process or (m, d) in facts_of_entries(after.LOG) for m, d in brought)
+    return all(m in known or d == process or (m, d) in facts_of_entries(after.LOG) for m, d in copy_facts)
 
 
 @state_claim("C-KS-L7", "an empty entry is the newest of its sender in LOG")
@@ -260,8 +260,8 @@ def differential_encoding_is_exact(model: Any, state: Any, past: Past) -> bool:
 @state_claim("C-KS-T4", "a process delivers a message only after all causally earlier messages addressed to it")
 def deliveries_are_ordered(process: int, past: Past) -> bool:
     """Theorem 4: the deliveries at `process` are in causal order."""
-    here = past.delivered_at(process)
-    return all(s.past.to(process) <= here for s in past.sent if s.id in here)
+    delivered = past.delivered_at(process)
+    return all(s.past.to(process) <= delivered for s in past.sent if s.id in delivered)
 
 
 @state_claim("C-KS-FP", "fixed points of one fact are concurrent: no later send to d precedes its delivery")

@@ -63,8 +63,8 @@ def restrict_to_copy(facts: Facts, packet: Packet) -> Facts:
 def enforces_causal_order(packet: Packet, past: Past, demanded: Callable[[Past], Facts]) -> bool:
     """Return whether the Delivery Condition, on the facts that `demanded` puts on a copy, delivers all earlier messages
     to its destination first. By induction (Theorem 1) an awaited message follows all its own predecessors."""
-    first = {(m, d) for m, d in demanded(past) if d == packet.to}
-    waited_for = {s for s in past.sent if (s.id, packet.to) in first | past.delivered}
+    awaited = {(m, d) for m, d in demanded(past) if d == packet.to}
+    waited_for = {s for s in past.sent if (s.id, packet.to) in awaited | past.delivered}
     ordered = {s.id for s in waited_for}.union(*(s.past.to(packet.to) for s in waited_for))
     return past.to(packet.to) <= ordered
 

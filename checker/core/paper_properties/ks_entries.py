@@ -65,8 +65,8 @@ def removed_from_older_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) and SND(4), as Section 4.3 states them (KS-12b)."""
     if not isinstance(event, Message):
         return True
-    left = facts_of_entries(after.LOG)
-    return all((event[:2], d) in left and (st, d) not in left for st, d in duplicate_destinations(before, event))
+    facts = facts_of_entries(after.LOG)
+    return all((event[:2], d) in facts and (st, d) not in facts for st, d in duplicate_destinations(before, event))
 
 
 @ks_claim("C-KS-SND3-newer", "if a send leaves two entries of the sender that name d, d is removed from the newer")
@@ -74,8 +74,8 @@ def removed_from_newer_entry(before: Any, event: Any, after: Any) -> bool:
     """SND(3) as the proof of Lemma 1 cites it (KS-12a)."""
     if not isinstance(event, Message):
         return True
-    left = facts_of_entries(after.LOG)
-    return all((event[:2], d) not in left for st, d in duplicate_destinations(before, event))
+    facts = facts_of_entries(after.LOG)
+    return all((event[:2], d) not in facts for st, d in duplicate_destinations(before, event))
 
 
 @ks_claim("C-KS-SND3-newer-T3", "LOG would keep all required facts if d were removed from the newer entry")
@@ -83,6 +83,6 @@ def removal_from_newer_entry_is_safe(before: Any, event: Any, after: Any, past: 
     """Check whether Theorem 3 would survive one step under reading KS-12a."""
     if not isinstance(event, Message):
         return True
-    twice = set(duplicate_destinations(before, event))
-    left = (facts_of_entries(after.LOG) | twice) - {(event[:2], d) for _, d in twice}
-    return past.required() <= left
+    duplicates = set(duplicate_destinations(before, event))
+    facts = (facts_of_entries(after.LOG) | duplicates) - {(event[:2], d) for _, d in duplicates}
+    return past.required() <= facts

@@ -18,14 +18,14 @@ Entries = Iterable[tuple[MessageId, frozenset[int]]]
 
 def stored_facts(model: Any, state: Any) -> frozenset[Fact]:
     """Return the facts that a state's LOG holds explicitly, according to the model."""
-    found: frozenset[Fact] = model.state_facts(state)
-    return found
+    facts: frozenset[Fact] = model.state_facts(state)
+    return facts
 
 
 def carried_facts(model: Any, packet: Packet) -> frozenset[Fact]:
     """Return the facts that a packet's O_M holds explicitly, according to the model."""
-    found: frozenset[Fact] = model.packet_facts(packet)
-    return found
+    facts: frozenset[Fact] = model.packet_facts(packet)
+    return facts
 
 
 def newest_clocks(entries: Entries) -> dict[int, int]:
@@ -100,12 +100,12 @@ def find_sent(event: Any, past: Past) -> Sent | None:
 
 def known_before_event(process: int, event: Any, past: Past) -> frozenset[MessageId]:
     """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
-    this, earlier = find_sent(event, past), []
+    current, local_sends = find_sent(event, past), []
     for s in past.sent:
-        sent_here = s.message.sender == process and (s != this or isinstance(event, Packet))
-        if sent_here or (s != this and (s.id, process) in past.delivered):
-            earlier.append(s)
-    return frozenset(known.id for s in earlier for known in s.past.sent | {s})
+        sent_here = s.message.sender == process and (s != current or isinstance(event, Packet))
+        if sent_here or (s != current and (s.id, process) in past.delivered):
+            local_sends.append(s)
+    return frozenset(known.id for s in local_sends for known in s.past.sent | {s})
 
 
 def outgoing_entries(model: Any, before: Any, message: Message) -> Iterator[Entries]:

@@ -32,9 +32,9 @@ def intermediate_logs(model: Any, before: Any, event: Any) -> Iterator[list[Log]
     """Yield, per outcome, LOG before the event and after each step that changes it: SND(3) to (5), or RCV(4), (5)."""
     LOG: Log = dict(before.LOG)
     if isinstance(event, Message):
-        struck = {st: D - event.dests for st, D in LOG.items()}
-        added = {**struck, event[:2]: event.dests}
-        yield [LOG, struck, added, model.purged(added)]
+        pruned = {st: D - event.dests for st, D in LOG.items()}
+        added = {**pruned, event[:2]: event.dests}
+        yield [LOG, pruned, added, model.purged(added)]
     elif isinstance(event, Packet):
         for _, merged in after_RCV4(model, before, event):
             yield [LOG, merged.LOG, model.purged(merged.LOG)]
@@ -51,10 +51,10 @@ def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[Receiv
     LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
     delete = marked if model.deletion == "a" else in_place
     for deleted in delete(model.redundant(LOG, O_M)):
-        one = ReceiveSnapshot(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
-        rest = {mt: D for mt, D in one.O_M.items() if mt not in one.LOG}
+        loop1 = ReceiveSnapshot(*({st: D for st, D in entries.items() if st not in deleted} for entries in (LOG, O_M)))
+        rest = {mt: D for mt, D in loop1.O_M.items() if mt not in loop1.LOG}
         merged = replace(model, null_entries="c").merged(before.j, LOG, O_M, deleted)
-        yield one, ReceiveSnapshot(merged, rest)
+        yield loop1, ReceiveSnapshot(merged, rest)
 
 
 def only_newest_is_empty(entries: Log) -> bool:

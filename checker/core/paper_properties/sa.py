@@ -83,19 +83,19 @@ def delivered_are_counted(model: SA, process: int, event: Event, after: SAState)
     if isinstance(event, Message) or (isinstance(event, Signal) and not counts_extras(model)):
         return True
     i = event.sender
-    before_it: Vector = carried_column(event)
-    return after.DELIV[i - 1] >= before_it[i - 1] + 1
+    carried_counts: Vector = carried_column(event)
+    return after.DELIV[i - 1] >= carried_counts[i - 1] + 1
 
 
 @sa_claim("C-SA-P5-user", "if DELIV_j[i] < x, the x-th user message i -> j has not been delivered at j")
 def delivered_user_messages_are_counted(process: int, state: SAState, past: Past) -> bool:
     """Proposition 5, for user messages only (SA-16b)."""
-    here = past.delivered_at(process)
+    delivered_ids = past.delivered_at(process)
     return all(
         x <= delivered
         for i, delivered in enumerate(state.DELIV, 1)
         for x, id in enumerate(user_messages(past, i, process), 1)
-        if id in here
+        if id in delivered_ids
     )
 
 
@@ -166,8 +166,8 @@ def transmitted_by(model: SA, before: SAState, event: Any, after: SAState) -> Tr
         steps = model.receive(before, event)
     elif isinstance(event, Signal):
         steps = model.signal(before, event)
-    found: Iterable[Step] = [steps] if isinstance(steps, Step) else steps or ()
-    return next((step.packets for step in found if step.state == after), None)
+    alternatives: Iterable[Step] = [steps] if isinstance(steps, Step) else steps or ()
+    return next((step.packets for step in alternatives if step.state == after), None)
 
 
 def demanded_deliveries(
@@ -196,8 +196,8 @@ def counts_extras(model: SA) -> bool:
 def extras_possible(model: SA, past: Past, n: int) -> bool:
     """Return whether the messages of `past` use enough channels to make some process send an extra message."""
     channels = {(s.message.sender, d) for s in past.sent for d in s.message.dests}
-    least = min(model.threshold(p, n) for p in range(1, n + 1))
-    return len(channels) > least or (len(channels) == least and model.exceeded == "b")
+    min_K = min(model.threshold(p, n) for p in range(1, n + 1))
+    return len(channels) > min_K or (len(channels) == min_K and model.exceeded == "b")
 
 
 def user_messages(past: Past, i: int, j: int) -> list[tuple[int, int]]:

@@ -25,7 +25,7 @@ def zeroed_cells_stay_zero(model: SA, process: int, before: SAState, event: Any,
         return True
     known = known_before_event(process, event, past)
     for k, (old, new) in enumerate(zip(before.M, after.M, strict=True), 1):
-        for d, (was, x) in enumerate(zip(old, new, strict=True), 1):
-            if x and not was and user_messages(past, k, d)[x - 1] in known:
+        for d, (old_count, count) in enumerate(zip(old, new, strict=True), 1):
+            if count and not old_count and user_messages(past, k, d)[count - 1] in known:
                 return False
     return True

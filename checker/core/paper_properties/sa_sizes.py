@@ -24,10 +24,10 @@ def grouped_bytes(M: Matrix) -> int:
     destinations that have it, plus destination and count for every other entry."""
     size = 0
     for row in M:
-        found = Counter(x for x in row if x)
-        if found:
-            usual = max(found.values())
-            size += 2 + 4 + 2 * usual + 6 * (found.total() - usual)
+        frequencies = Counter(x for x in row if x)
+        if frequencies:
+            top = max(frequencies.values())
+            size += 2 + 4 + 2 * top + 6 * (frequencies.total() - top)
     return size
 
 

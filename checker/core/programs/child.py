@@ -116,11 +116,11 @@ class ChildProcess:
         import psutil
 
         try:
-            first = psutil.Process(self._process.pid)
-            family = [first, *first.children(recursive=True)]
+            root = psutil.Process(self._process.pid)
+            family = [root, *root.children(recursive=True)]
             before = [each.cpu_times() for each in family]
             time.sleep(0.2)
-            return before != [each.cpu_times() for each in family] or first.status() == psutil.STATUS_RUNNING
+            return before != [each.cpu_times() for each in family] or root.status() == psutil.STATUS_RUNNING
         except psutil.Error:  # one of them has just ended
             return True
 

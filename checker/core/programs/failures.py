@@ -84,11 +84,11 @@ def diagnose_failure(
     if not isinstance(violation, NondeterministicReply | MalformedReply) and not exited_after_others:
         return build_program_error(command, violation, request)
     answers = []
-    for tried in (request, *earlier[-1:], request):
+    for attempt in (request, *earlier[-1:], request):
         child = start()
         try:
-            path = tried.before.path() if tried.before else ()
-            for index, step in enumerate([*map(Request.leading_to, path), tried]):
+            path = attempt.before.path() if attempt.before else ()
+            for index, step in enumerate([*map(Request.leading_to, path), attempt]):
                 answer = parse_reply(child.request(step.line)).line
                 time.sleep(EXTRA_LINE_WAIT_SECONDS if index < MAX_EXTRA_LINE_WAITS else 0)
                 if child.read() or child.lines:
@@ -103,5 +103,5 @@ def diagnose_failure(
     addition = f", and {RESET_ADVICE}"
     if not isinstance(violation, NondeterministicReply):
         addition = f"; these inputs alone do not cause it, so the file has earlier ones too ({RESET_ADVICE})"
-    lines = [line for asked in (*earlier, request) for line in asked.lines()]
+    lines = [line for sent in (*earlier, request) for line in sent.lines()]
     return build_program_error(command, ProtocolViolation(violation.what, violation.advice + addition), request, lines)

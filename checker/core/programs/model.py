@@ -69,13 +69,13 @@ class Program(Model):
     @cached_property
     def digest(self) -> str:
         """Sixteen hexadecimal digits that change with the command and with the files that it names."""
-        total = hashlib.sha256(os.fsencode(self.command))
+        hasher = hashlib.sha256(os.fsencode(self.command))
         for path in map(Path, self.words):
             with suppress(OSError, ValueError):
                 if path.is_file():
                     with path.open("rb") as file:
-                        total.update(hashlib.file_digest(file, "sha256").digest())
-        return total.hexdigest()[:16]
+                        hasher.update(hashlib.file_digest(file, "sha256").digest())
+        return hasher.hexdigest()[:16]
 
     def __enter__(self) -> Program:
         return self
@@ -137,8 +137,8 @@ def build_program(
 ) -> Program | None:
     """Build the `Program` that the user's options describe; None without a command. Raises UsageError."""
     if program is None:
-        given = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
-        for option, value in given.items():
+        options = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
+        for option, value in options.items():
             if value is not None:
                 raise UsageError(f"{option} is about a program: give --program COMMAND")
         return None

@@ -58,8 +58,8 @@ class Pool:
         self, requests: Sequence[Request], on_reply: ReplyHandler, interrupted: Callable[[], bool] = lambda: False
     ) -> None:
         """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
-        wanted = 1 + len(requests) // REQUESTS_PER_CHILD
-        while requests and (count := len(self._instances)) < wanted and count < min(MAX_CHILDREN, portable.cpu_count()):
+        target = 1 + len(requests) // REQUESTS_PER_CHILD
+        while requests and (count := len(self._instances)) < target and count < min(MAX_CHILDREN, portable.cpu_count()):
             self._instances.append(_Instance(self._start()))
         index = 0
         try:
@@ -68,9 +68,9 @@ class Pool:
                     self.close()
                     return
                 for instance in self._instances:
-                    more = requests[index : index + MAX_PENDING - len(instance.pending)]
-                    index += len(more)
-                    self._write(instance, more)
+                    batch = requests[index : index + MAX_PENDING - len(instance.pending)]
+                    index += len(batch)
+                    self._write(instance, batch)
                 busy = [instance for instance in self._instances if instance.pending]
                 self._wait(busy)
                 for instance in busy:
@@ -95,7 +95,7 @@ class Pool:
 
     def _read(self, instance: _Instance, on_reply: ReplyHandler) -> None:
         """Handle the complete replies of one instance, and check the repeated ones against the originals."""
-        has_news = instance.child.read()
+        has_new_lines = instance.child.read()
         lines, index = instance.child.lines, 0
         request = instance.pending[0][0]
         try:
@@ -117,7 +117,7 @@ class Pool:
             del lines[:index]
             if lines and not instance.pending:
                 raise extra_line_violation(lines[0])
-            if not has_news:
+            if not has_new_lines:
                 instance.child.require_alive()
         except ProtocolViolation as violation:
             self.close()

@@ -111,38 +111,38 @@ def is_same_json(one: bytes, other: bytes) -> bool:
     return one == other or json.dumps(json.loads(one), sort_keys=True) == json.dumps(json.loads(other), sort_keys=True)
 
 
-def _require_known_fields(found: dict[str, Any], fields: tuple[str, ...], what: str) -> None:
-    for name in found:
+def _require_known_fields(data: dict[str, Any], fields: tuple[str, ...], what: str) -> None:
+    for name in data:
         if name not in fields:
             near = get_close_matches(name[:40].lower(), fields, 1)
             hint = f'did you mean "{near[0]}"?' if near else f"its fields are {', '.join(fields)}, and {LOGGING_ADVICE}"
             raise TypeError(f'{what} has no field "{excerpt(name, 40)}": {hint}')
 
 
-def _parse_list(found: dict[str, Any], name: str) -> list[Any]:
-    items = found.get(name)
+def _parse_list(data: dict[str, Any], name: str) -> list[Any]:
+    items = data.get(name)
     if items is not None and (not isinstance(items, list) or len(items) > MAX_ITEMS):
         raise TypeError(f'"{name}" must be a list of at most {MAX_ITEMS} items')
     return items or []
 
 
-def _parse_flag(found: dict[str, Any], name: str) -> bool | None:
-    flag = found.get(name)
+def _parse_flag(data: dict[str, Any], name: str) -> bool | None:
+    flag = data.get(name)
     if flag is not None and not isinstance(flag, bool):
         raise TypeError(f'"{name}" must be true or false')
     return flag
 
 
-def _parse_packet(found: Any) -> OutgoingPacket:
-    if isinstance(found, dict):
-        _require_known_fields(found, PACKET_FIELDS, "a packet")
-    if not isinstance(found, dict) or type(found.get("to")) is not int or "body" not in found:
+def _parse_packet(data: Any) -> OutgoingPacket:
+    if isinstance(data, dict):
+        _require_known_fields(data, PACKET_FIELDS, "a packet")
+    if not isinstance(data, dict) or type(data.get("to")) is not int or "body" not in data:
         raise TypeError('a packet is {"to": the number of one process, "body": any value}')
-    message, ack = found.get("message"), bool(_parse_flag(found, "ack"))
+    message, ack = data.get("message"), bool(_parse_flag(data, "ack"))
     if ack and message is not None:
         raise TypeError('a packet with "ack" carries no "message": name the acknowledged message in its body')
-    require_short(body := _compact_json(found["body"]))
-    return OutgoingPacket(found["to"], body, None if message is None else _parse_message_id(message), ack)
+    require_short(body := _compact_json(data["body"]))
+    return OutgoingPacket(data["to"], body, None if message is None else _parse_message_id(message), ack)
 
 
 def _parse_message_id(name: Any) -> MessageId:

@@ -45,8 +45,8 @@ def record_program(program: Program, states: Iterable[Iterable[object]]) -> Reco
 def _collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
     """Yield, step by step, the exchanges that led each process from its previous state to its new one."""
     latest: dict[int, Node] = {}
-    for number, made in enumerate(states):
-        for node in made:
+    for number, step_states in enumerate(states):
+        for node in step_states:
             if isinstance(node, Node):
                 new = list(takewhile(lambda n: n is not latest.get(n.me), node.ancestors())) or [node]
                 yield from (Exchange(number, n.me, n.line.decode(), n.reply.line.decode()) for n in reversed(new))

@@ -86,8 +86,8 @@ class ReplyCache:
         """
         twins = self._representatives
         pairs = [(n, twins[n], e) for n, e in wanted if twins.get(n, n) is not n] if twins else []
-        asked = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
-        requests = [self._make_request(node, key[1]) for key, node in asked.items() if key not in self.steps]
+        nodes = {(id(node), event): node for node, event in (*wanted, *(pair[1:] for pair in pairs))}
+        requests = [self._make_request(node, key[1]) for key, node in nodes.items() if key not in self.steps]
         if requests and _is_livelocked(requests[-1].before):
             advice = "do its packets cause each other without end? With --merge-states such a circle closes"
             violation = ProtocolViolation("still transmits, and delivers nothing new,", advice)
@@ -113,19 +113,19 @@ class ReplyCache:
 
         The search notices such a delivery, but does not know the inputs that led to it.
         """
-        brings: dict[Input, set[MessageId]] = {}
+        ids_in_packet: dict[Input, set[MessageId]] = {}
         known: dict[int, set[MessageId]] = {}
         for step in self.steps.values():
             node = node_of(step)
-            new = {node.event[:2]} if isinstance(node.event, Message) else brings.get(node.event, set())
-            here = known[id(node)] = known.get(id(node.parent), set()) | new
+            new = {node.event[:2]} if isinstance(node.event, Message) else ids_in_packet.get(node.event, set())
+            known_ids = known[id(node)] = known.get(id(node.parent), set()) | new
             for message in step.delivered:
-                if message[:2] not in here:
+                if message[:2] not in known_ids:
                     violation = unknown_message_violation("delivered", message[:2])
                     raise build_program_error(self.command, violation, Request.leading_to(node))
             for packet in step.packets:
                 if isinstance(packet, Packet):
-                    brings.setdefault(packet, set()).update(here)
+                    ids_in_packet.setdefault(packet, set()).update(known_ids)
 
     @property
     def sends_extra_packets(self) -> bool:
@@ -149,10 +149,10 @@ class ReplyCache:
         return reply
 
     def _handle_reply(self, request: Request, line: bytes) -> None:
-        me, before, event, asked = request
+        me, before, event, input_line = request
         assert before is not None
         reply = self._replies.get(line) or self._parse_and_cache(line)
-        node = self._node_class(me, before.processes, before, event, asked, reply)
+        node = self._node_class(me, before.processes, before, event, input_line, reply)
         self._note_multicasts(node)
         step = build_step(node)
         if self._node_class is MergingNode:

@@ -287,12 +287,12 @@ def required_arrivals(
     and, with `channel` "fifo", over the order of each channel.
     """
     pairs = set(_arrival_pairs(scenario, process, channel))
-    found: set[MessageId] = set()
+    ids: set[MessageId] = set()
     frontier = {message}
     while frontier:
-        frontier = {x for x, y in pairs if y in frontier} - found
-        found |= frontier
-    return tuple(sorted(found))
+        frontier = {x for x, y in pairs if y in frontier} - ids
+        ids |= frontier
+    return tuple(sorted(ids))
 
 
 def _arrival_pairs(scenario: Scenario, process: int, channel: str) -> list[tuple[MessageId, MessageId]]:

@@ -55,8 +55,8 @@ class Run(System):
 
     def apply(self, event: Event) -> StepTaken:
         """Execute one event. Raises ImpossibleStep, with the reason, if it is not enabled."""
-        taken = self.take(event)
-        return taken._replace(waiting=self.waiting_packets(), held=self.held(), down=self.down)
+        step = self.take(event)
+        return step._replace(waiting=self.waiting_packets(), held=self.held(), down=self.down)
 
     def take(self, event: Event) -> StepTaken:
         """Execute one event like `apply`, but leave `waiting`, `held` and `down` of the result empty."""
@@ -90,13 +90,13 @@ class Run(System):
         if event.alternative not in combinations:
             raise _impossible(label, refusals[0] if refusals else f"it has no alternative {event.alternative}")
         send, *receipts = combinations[event.alternative]
-        taken = self._apply_effect(StepTaken(event, message), *send)
-        met = frozenset(transit.number for transit in taken.transmitted if transit.sent)
-        for number in met:
+        result = self._apply_effect(StepTaken(event, message), *send)
+        received = frozenset(transit.number for transit in result.transmitted if transit.sent)
+        for number in received:
             del self.in_transit[number]
         for receipt in receipts:
-            taken = self._apply_effect(taken, *receipt)
-        return taken._replace(met=met)
+            result = self._apply_effect(result, *receipt)
+        return result._replace(met=received)
 
     def _receive(self, event: ReceiveEvent) -> StepTaken:
         label, p = describe(event), event.process
@@ -115,13 +115,13 @@ class Run(System):
 
     def _internal(self, event: InternalEvent) -> StepTaken:
         p, label = event.process, describe(event)
-        none = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
-        step = _choose_step(self._internal_steps(p), event.alternative, label, none)
+        reason = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
+        step = _choose_step(self._internal_steps(p), event.alternative, label, reason)
         return self._apply_effect(StepTaken(event, called=step.name), p, after_internal(self.locals[p], p, step))
 
     def _joint(self, event: JointEvent) -> StepTaken:
-        none = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
-        joint = _choose_step(self._joint_steps(), event.alternative, describe(event), none)
+        reason = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
+        joint = _choose_step(self._joint_steps(), event.alternative, describe(event), reason)
         states = tuple(zip(self.processes, joint.states, strict=True))
         for p, state in states:
             self.locals[p] = self.locals[p]._replace(state=state)
@@ -132,34 +132,34 @@ class Run(System):
         if event.kind not in FAULT_KINDS:
             raise _impossible(f"fault {event.kind}", f"faults are {', '.join(FAULT_KINDS)}")
         if event.kind in ("crash", "restart"):
-            taken = StepTaken(event)
+            step = StepTaken(event)
         else:
             transit = self._find_packet(event, f"to {event.kind} a packet to {p}")
-            taken = StepTaken(event, transit.sent.message if transit.sent else None, transit)
+            step = StepTaken(event, transit.sent.message if transit.sent else None, transit)
         if reason := self._why_not_fault(event):
-            raise _impossible(describe(event, taken.message), reason)
+            raise _impossible(describe(event, step.message), reason)
         self.faults[event.kind] += 1
-        if taken.taken is None:
+        if step.taken is None:
             local = self.locals[p]
             self.locals[p] = local = local.after_restart(self.calls.start(p)) if local.down else local.after_crash()
-            return taken._replace(states=((p, local.state),))
+            return step._replace(states=((p, local.state),))
         if event.kind == "duplicate":
-            return taken._replace(transmitted=(self._transmit(taken.taken),))
-        del self.in_transit[taken.taken.number]
-        return taken
+            return step._replace(transmitted=(self._transmit(step.taken),))
+        del self.in_transit[step.taken.number]
+        return step
 
-    def _apply_effect(self, taken: StepTaken, process: int, effect: Effect) -> StepTaken:
+    def _apply_effect(self, step: StepTaken, process: int, effect: Effect) -> StepTaken:
         """Apply `effect` at `process`, and return `step` extended by it."""
         self.locals[process] = effect.local
         if effect.delivered:
             old = self.deliveries
             self.deliveries = (*old[: process - 1], old[process - 1] + effect.delivered, *old[process:])
-        states = dict(taken.states) | {process: effect.local.state}
-        return taken._replace(
-            transmitted=taken.transmitted + tuple(map(self._transmit, effect.transmitted)),
-            deliveries=taken.deliveries + tuple((message, process) for message in effect.delivered),
+        states = dict(step.states) | {process: effect.local.state}
+        return step._replace(
+            transmitted=step.transmitted + tuple(map(self._transmit, effect.transmitted)),
+            deliveries=step.deliveries + tuple((message, process) for message in effect.delivered),
             states=tuple(sorted(states.items(), key=lambda item: item[0])),
-            wrong=taken.wrong | effect.violated,
+            wrong=step.wrong | effect.violated,
         )
 
     def _transmit(self, transit: Transit) -> Transit:

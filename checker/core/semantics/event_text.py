@@ -51,8 +51,8 @@ class DisplayNames:
 
     def reworded(self, text: str) -> str:
         """Replace message ids such as "1.2" in `text` by the names of the messages."""
-        named = {format_message_id(message): own for message, own in self.messages.items()}
-        return re.sub(r"(?<![\w.])\d+\.\d+(?!\w|\.\d)", lambda found: named.get(found[0], found[0]), text)
+        by_id = {format_message_id(message): own for message, own in self.messages.items()}
+        return re.sub(r"(?<![\w.])\d+\.\d+(?!\w|\.\d)", lambda found: by_id.get(found[0], found[0]), text)
 
 
 NO_NAMES = DisplayNames()

@@ -35,16 +35,16 @@ def explain_user_violation(item: UserProperty, values: Mapping[str, Any]) -> str
     text = f"{item.name} does not hold"
     text += f" at process {values['process']}" if "process" in values else ""
     text += f' ("{_truncate(item.words)}")' if item.words else ""
-    seen = []
+    arguments = []
     for parameter in PARAMETERS_BY_KIND[item.kind]:
         if parameter in item.needs - {"model", "process"}:
             value = decode_program_value(values[parameter])
             if item.kind == "global":
                 parts = (f"{_truncate(_format_value(part))} at process {p}" for p, part in enumerate(value, 1))
-                seen.append(f"{parameter} = {', '.join(parts)}")
+                arguments.append(f"{parameter} = {', '.join(parts)}")
             else:
-                seen.append(f"{parameter} = {_truncate(_format_value(value))}")
-    return f"{text}; it saw {'; '.join(seen)}" if seen else text
+                arguments.append(f"{parameter} = {_truncate(_format_value(value))}")
+    return f"{text}; it saw {'; '.join(arguments)}" if arguments else text
 
 
 def _format_value(value: Any) -> str:
@@ -109,9 +109,9 @@ def explain_lasso(run: Run, property: str, schedule: Schedule, stem: int) -> Cou
         has, lacks, message = disagreement.has, disagreement.lacks, disagreement.message[:2]
         text += f" process {lacks} never delivers {format_message_id(message)}, which process {has} has delivered"
         return Counterexample(schedule, text, lacks, message, loop=stem)
-    left = run.undelivered()
-    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in left)
-    return Counterexample(schedule, f"{text} these are never delivered: {listed}", left[0][1], left[0][0], loop=stem)
+    rest = run.undelivered()
+    listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in rest)
+    return Counterexample(schedule, f"{text} these are never delivered: {listed}", rest[0][1], rest[0][0], loop=stem)
 
 
 def _describe_refused_send(run: Run, process: int, dests: frozenset[int]) -> str:
@@ -150,14 +150,14 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
         return Counterexample(schedule, text, process, getattr(schedule[-1], "message", None))
     if property == "NoNeedlessDelay":
         p, message = next(_find_needless_delays(run))
-        shown = format_message_id(message)
-        text = f"process {p} holds {shown} back although every message to it that must precede {shown} is delivered"
+        name = format_message_id(message)
+        text = f"process {p} holds {name} back although every message to it that must precede {name} is delivered"
         return Counterexample(schedule, f"{text} there", p, message)
     if property == "Delivery":
-        left = run.undelivered()
-        listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in left)
+        pending = run.undelivered()
+        listed = ", ".join(f"{format_message_id(message)} to {to}" for message, to in pending)
         text = f"nothing can happen any more, and these are not delivered: {listed}"
-        return Counterexample(schedule, text, left[0][1], left[0][0])
+        return Counterexample(schedule, text, pending[0][1], pending[0][0])
     if property == "Minimality":
         return _explain_minimality(run, schedule)
     acting = getattr(schedule[-1], "process", None) if schedule else None
@@ -187,9 +187,9 @@ def _explain_early_delivery(run: Run, schedule: Schedule, last: StepTaken | None
         missing = (sent.must_precede() & sent.past.to(p)) - set(order[: order.index(message)])
         if missing:
             first = min(missing)
-            behind = "in the causal past of" if sent.depends_on is None else "on which depends"
+            link = "in the causal past of" if sent.depends_on is None else "on which depends"
             early = format_message_id(sent.id)
-            text = f"process {p} delivers {early} although {format_message_id(first)}, sent to it {behind} {early}"
+            text = f"process {p} delivers {early} although {format_message_id(first)}, sent to it {link} {early}"
             return Counterexample(schedule, f"{text}, is not delivered there", p, sent.id, first)
     raise AssertionError("the last step delivers no message too early")
 

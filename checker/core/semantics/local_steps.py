@@ -138,16 +138,16 @@ def _apply_step(
     past, violated, delivered = local.past, set(), []
     for message in step.delivered:
         candidates = _matching_sends(message, known, process, "delivers")
-        found = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
-        delivered.append(found.message)
-        is_stray = process not in found.message.dests
-        if is_stray and found.message.number > local.earlier:
+        chosen_send = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
+        delivered.append(chosen_send.message)
+        is_stray = process not in chosen_send.message.dests
+        if is_stray and chosen_send.message.number > local.earlier:
             raise ModelError(f"process {process} delivers its own message, which is not addressed to it")
-        if is_stray or (found.id, process) in past.delivered:
+        if is_stray or (chosen_send.id, process) in past.delivered:
             violated.add("Integrity")
-        elif not is_deliverable(found, past, process):
+        elif not is_deliverable(chosen_send, past, process):
             violated.add("CausalOrder")
-        past = past.after_delivery(found, process, depends_on)
+        past = past.after_delivery(chosen_send, process, depends_on)
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     transmitted = tuple(
         Transit(p, _matching_sends(p.message, known, process, "transmits")[0] if isinstance(p, Packet) else None)
@@ -159,13 +159,13 @@ def _apply_step(
 
 def _matching_sends(message: Message, known: Sequence[Sent], process: int, verb: str) -> list[Sent]:
     """Return the sends that `message` can refer to, in the order of `known`. Raises ModelError if there is none."""
-    found = [sent for sent in known if can_refer_to(message, sent, process)]
-    if not found:
+    matches = [sent for sent in known if can_refer_to(message, sent, process)]
+    if not matches:
         raise ModelError(
             f"process {process} {verb} {message.sender}.{message.number}, which it neither sends nor takes in this "
             "step, which has not arrived there, and which does not lie in its causal past"
         )
-    return found
+    return matches
 
 
 def _choose_send(candidates: list[Sent], current: Sent | None, held: frozenset[Sent], past: Past, at: int) -> Sent:

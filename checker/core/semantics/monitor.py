@@ -56,14 +56,14 @@ class Monitor:
         return "Delivery" in self.names and bool(run.undelivered()) and not run.moves()
 
     def _state_violations(self, run: Run, processes: list[int]) -> Iterator[str]:
-        up = [p for p in processes if not run.locals[p].down]
+        live = [p for p in processes if not run.locals[p].down]
         yield from (name for name in GLOBAL_PROPERTIES if name in self.names and is_violated_in_state(run, name))
-        if "Minimality" in self.names and any(state_violates_minimality(run, p) for p in up):
+        if "Minimality" in self.names and any(state_violates_minimality(run, p) for p in live):
             yield "Minimality"
-        if "NoNeedlessDelay" in self.names and self._has_needless_delay(run, up):
+        if "NoNeedlessDelay" in self.names and self._has_needless_delay(run, live):
             yield "NoNeedlessDelay"
         for item in self._user_properties:
-            if item.kind == "state" and not all(self._holds_in_state(item, run, p) for p in up):
+            if item.kind == "state" and not all(self._holds_in_state(item, run, p) for p in live):
                 yield item.name
             if item.kind == "global" and not self._holds_globally(item, run):
                 yield item.name
@@ -77,21 +77,21 @@ class Monitor:
         if "Minimality" in self.names and any(packet_violates_minimality(run, t) for t in transmitted):
             yield "Minimality"
         if "NoNeedlessDelay" in self.names:
-            left = [t for t in transmitted if not run.locals[t.packet.to].down]
-            if any(is_waiting_needlessly(run, t) for t in left if not run.offers(t)):
+            to_live = [t for t in transmitted if not run.locals[t.packet.to].down]
+            if any(is_waiting_needlessly(run, t) for t in to_live if not run.offers(t)):
                 yield "NoNeedlessDelay"
         for item in self._user_properties:
             if item.kind == "packet" and not all(self._holds_for_packet(item, run, t) for t in transmitted):
                 yield item.name
 
-    def _step_violations(self, run: Run, before: Locals, taken: StepTaken) -> Iterator[str]:
+    def _step_violations(self, run: Run, before: Locals, step: StepTaken) -> Iterator[str]:
         """Yield the user properties that a local step violates; `step.taken` is the packet that it received, if any."""
-        if isinstance(taken.event, JointEvent) or len(taken.states) != 1:
+        if isinstance(step.event, JointEvent) or len(step.states) != 1:
             return
-        ((p, after),) = taken.states
+        ((p, after),) = step.states
         if run.locals[p].down or before[p].down:
             return
-        event = taken.taken.packet if taken.taken else taken.message
+        event = step.taken.packet if step.taken else step.message
         values = {"process": p, "before": before[p].state, "event": event, "after": after, "past": run.locals[p].past}
         for item in self._user_properties:
             if item.kind == "step" and not self._evaluate(item, values | {"model": run.calls.model}):

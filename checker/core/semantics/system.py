@@ -39,7 +39,7 @@ def combine_receipts(
     receipt. Alternative s of S, followed by r1 of R1, r2 of R2, ..., has the number s + S * (r1 + R1 * (r2 + ...)).
     Raises ModelError beyond `MAX_COMBINATIONS`.
     """
-    found = {}
+    outcomes = {}
     stack = [(number, len(sends), outcome, packets) for number, (outcome, packets) in enumerate(sends)]
     while stack:
         number, product, outcome, packets = stack.pop()
@@ -49,8 +49,8 @@ def combine_receipts(
             ways = receive(outcome, packets[0])
             stack += [(number + product * r, product * len(ways), way, packets[1:]) for r, way in enumerate(ways)]
         else:
-            found[number] = outcome
-    return dict(sorted(found.items()))
+            outcomes[number] = outcome
+    return dict(sorted(outcomes.items()))
 
 
 FAULT_KINDS = ("duplicate", "lose", "crash", "restart")
@@ -245,9 +245,9 @@ class System:
             return None
         if scripted_dests(self.scenario, process, local.sent + 1) != dests:
             return f"scenario {self.scenario.name} does not say so"
-        here = local.past.delivered_at(process)
+        delivered = local.past.delivered_at(process)
         for id in required_deliveries(self.scenario, process, local.sent + 1):
-            if id not in here:
+            if id not in delivered:
                 return f"scenario {self.scenario.name} wants {format_message_id(id)} delivered first"
         return None
 
@@ -291,8 +291,8 @@ class System:
             return f"process {at} is down"
         if not self._receive_steps(transit):
             return "its delivery condition does not hold" if transit.sent else "the model does not take it now"
-        if (ahead := self._blocking_packet(transit)) is not None:
-            return f"channel {self.bounds.channel} wants {format_message_or_signal(ahead.message)} received first"
+        if (older := self._blocking_packet(transit)) is not None:
+            return f"channel {self.bounds.channel} wants {format_message_or_signal(older.message)} received first"
         if self.scenario is not None and transit.sent is not None:
             for other in required_arrivals(self.scenario, at, transit.sent.id, self.bounds.channel):
                 if not self._has_arrived(other, at):

@@ -43,14 +43,14 @@ def common_messages(deliveries: Deliveries) -> Iterator[tuple[int, int, list[Mes
 
     If a message is delivered twice, the first delivery counts.
     """
-    for (p, here), (q, there) in combinations(enumerate(map(dict.fromkeys, deliveries), 1), 2):
-        yield p, q, [m for m in here if m in there], [m for m in there if m in here]
+    for (p, at_p), (q, at_q) in combinations(enumerate(map(dict.fromkeys, deliveries), 1), 2):
+        yield p, q, [m for m in at_p if m in at_q], [m for m in at_q if m in at_p]
 
 
 def find_inversion(deliveries: Deliveries) -> Inversion | None:
     """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds."""
-    for p, q, here, there in common_messages(deliveries):
-        for first, second in zip(here, there, strict=True):
+    for p, q, at_p, at_q in common_messages(deliveries):
+        for first, second in zip(at_p, at_q, strict=True):
             if first != second:
                 return Inversion(p, q, first, second)
     return None
@@ -136,10 +136,10 @@ class LoopMonitor:
 
     def is_fair_violation(self, run: Run) -> bool:
         """Return whether the run is back at the loop start, after a weakly fair loop that violates the property."""
-        waiting = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
+        evidence = {"Agreement": find_disagreement(run.deliveries, run.down), "SendProgress": self.refused}
         is_fair = self._always_enabled <= self._executed and not run.stopped_timers()
         is_closed = run.global_state() == self._start_state
-        return is_closed and bool(waiting.get(self._property, run.undelivered())) and is_fair
+        return is_closed and bool(evidence.get(self._property, run.undelivered())) and is_fair
 
 
 def _enabled_fair_actions(run: Run) -> Iterator[FairAction]:

@@ -63,23 +63,23 @@ class _ConsistencyChecker:
 
     def _check_actors(self, step: TraceStep) -> None:
         """Check that the right processes take part, and that each is up or down as the step requires."""
-        here = [state.process for state in step.states]
-        if len(set(here)) < len(here) or here != sorted(here):
+        ids = [state.process for state in step.states]
+        if len(set(ids)) < len(ids) or ids != sorted(ids):
             raise TraceFormatError("states must hold each process once, in order")
-        wanted = {
+        expected = {
             "joint": set(self.processes),
             "duplicate": set(),
             "lose": set(),
             "send": {step.process} | {packet.to for packet in step.packets if packet.met},
         }.get(step.kind, {step.process})
-        if set(here) != wanted:
+        if set(ids) != expected:
             raise TraceFormatError("states must hold the processes that take part")
         is_restart, is_crash = step.kind == "restart", step.kind == "crash"
         for state in step.states:
             if (state.process in self.down) != is_restart or state.down != is_crash:
                 raise TraceFormatError(f"process {state.process} is {'down' if state.process in self.down else 'up'}")
-        self.down = (self.down | set(here)) if is_crash else self.down - set(here)
-        if step.delivered and not {at for _, at in step.delivered} <= set(here):
+        self.down = (self.down | set(ids)) if is_crash else self.down - set(ids)
+        if step.delivered and not {at for _, at in step.delivered} <= set(ids):
             raise TraceFormatError("only a process that takes part can deliver")
 
     def _check_send(self, step: TraceStep) -> None:

@@ -103,8 +103,8 @@ class TraceStep:
     @property
     def processes(self) -> tuple[int, ...]:
         """The processes that the step involves."""
-        here = {state.process for state in self.states}
-        return tuple(sorted(here if self.process is None else here | {self.process}))
+        changed = {state.process for state in self.states}
+        return tuple(sorted(changed if self.process is None else changed | {self.process}))
 
     @property
     def id(self) -> MessageId | None:
@@ -204,8 +204,8 @@ class Trace:
 
     def state_before(self, number: int, process: int) -> Value:
         """Return the state of a process just before step `number` (counted from 0)."""
-        for earlier in range(number - 1, -1, -1):
-            for new in self.steps[earlier].states:
+        for index in range(number - 1, -1, -1):
+            for new in self.steps[index].states:
                 if new.process == process:
                     return new.state
         return self.initial[process - 1]

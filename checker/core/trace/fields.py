@@ -62,13 +62,13 @@ class JsonFields:
 
     def lists_of_integers(self, name: str, max_length: int, low: int, high: int) -> list[list[int]]:
         """Read a list of at most `max_length` lists of integers from `low` to `high`."""
-        found = []
+        lists = []
         for i, numbers in enumerate(self._list(name, max_length)):
             where = f"{self._path_of(name)}[{i}]"
             if not isinstance(numbers, list) or len(numbers) > high - low + 1:
                 raise TraceFormatError(f"{where}: must be a list of at most {high - low + 1}")
-            found.append([_check_integer(number, low, high, where) for number in numbers])
-        return found
+            lists.append([_check_integer(number, low, high, where) for number in numbers])
+        return lists
 
     def boolean(self, name: str) -> bool:
         """Read a Boolean."""
@@ -107,14 +107,14 @@ class JsonFields:
         return self._data[name]
 
     def _list(self, name: str, max_length: int) -> list[Any]:
-        found = self._get(name)
-        if not isinstance(found, list) or len(found) > max_length:
+        items = self._get(name)
+        if not isinstance(items, list) or len(items) > max_length:
             raise TraceFormatError(f"{self._path_of(name)}: must be a list of at most {max_length}")
-        return found
+        return items
 
     def _path_of(self, name: str) -> str:
-        shown = printable(name[:60])
-        return f"{self.where}.{shown}" if self.where else shown
+        label = printable(name[:60])
+        return f"{self.where}.{label}" if self.where else label
 
 
 def check_value(value: Value, where: str) -> None:

@@ -75,15 +75,15 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
 
 def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
     """Return all intervals in which a message is held, by process and time."""
-    found: list[HoldInterval] = []
+    intervals: list[HoldInterval] = []
     since: dict[Delivery, int] = {}
     for i, step in enumerate(trace.steps):
         for message, process in [held for held in since if held not in step.held]:
-            found.append(HoldInterval(message, process, since.pop((message, process)), i))
+            intervals.append(HoldInterval(message, process, since.pop((message, process)), i))
         for held in step.held:
             since.setdefault(held, i)
-    found += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
-    return tuple(sorted(found, key=lambda hold: (hold.process, hold.since, hold.message)))
+    intervals += [HoldInterval(message, process, i, None) for (message, process), i in since.items()]
+    return tuple(sorted(intervals, key=lambda hold: (hold.process, hold.since, hold.message)))
 
 
 def in_transit_at_end(trace: Trace) -> list[TracePacket]:

@@ -116,11 +116,11 @@ def _parse_program(fields: JsonFields, bounds: Bounds, steps: int) -> Recording:
 
 
 def _parse_display_names(fields: JsonFields, processes: int) -> DisplayNames:
-    named = fields.objects("processes", processes)
-    if named and [one.integer("process", 1, processes) for one in named] != list(range(1, processes + 1)):
+    items = fields.objects("processes", processes)
+    if items and [one.integer("process", 1, processes) for one in items] != list(range(1, processes + 1)):
         raise TraceFormatError(f"names.processes: must be empty, or hold the processes 1 to {processes}, in order")
     messages = {m.message("message", processes): _parse_display_name(m) for m in fields.objects("messages", MAX_COPIES)}
-    return DisplayNames(tuple(map(_parse_display_name, named)), messages)
+    return DisplayNames(tuple(map(_parse_display_name, items)), messages)
 
 
 def _parse_display_name(fields: JsonFields) -> str:
@@ -150,24 +150,24 @@ def _parse_violation(top: JsonFields, bounds: Bounds, is_version_1: bool) -> Vio
 
 
 def _parse_initial_states(top: JsonFields, bounds: Bounds) -> tuple[Any, ...]:
-    found = top.objects("initial", bounds.processes)
-    if [f.integer("process", 1, bounds.processes) for f in found] != list(range(1, bounds.processes + 1)):
+    entries = top.objects("initial", bounds.processes)
+    if [f.integer("process", 1, bounds.processes) for f in entries] != list(range(1, bounds.processes + 1)):
         raise TraceFormatError(f"initial: must hold the processes 1 to {bounds.processes}, in order")
-    return tuple(f.value("state") for f in found)
+    return tuple(f.value("state") for f in entries)
 
 
 def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
     event, message = _parse_event(fields, bounds)
-    taken = fields.optional_integer("packet", 1, MAX_PACKETS)
+    number = fields.optional_integer("packet", 1, MAX_PACKETS)
     takes_packet = isinstance(event, ReceiveEvent) or (isinstance(event, FaultEvent) and event.kind in FAULT_KINDS[:2])
-    if (taken is not None) != takes_packet:
+    if (number is not None) != takes_packet:
         raise TraceFormatError(
             f"{fields.where}.packet: must name the packet of a step that takes one, and else be null"
         )
     return TraceStep(
         event=event,
         message=message,
-        taken=taken,
+        taken=number,
         called=fields.string("name"),
         packets=tuple(_parse_packet(p, bounds) for p in fields.objects("packets", MAX_COPIES)),
         delivered=_parse_deliveries(fields, "delivered", bounds),

@@ -47,9 +47,9 @@ def record_trace(
     run = Run(calls, bounds, scenario)
     initial = [run.locals[p].state for p in run.processes]
     steps = list(map(run.apply, schedule))
-    states = [initial, *([state for _, state in taken.states] for taken in steps)]
+    states = [initial, *([state for _, state in step.states] for step in steps)]
     if classes is None:
-        controls = (transit.packet.control for taken in steps for transit in taken.transmitted)
+        controls = (transit.packet.control for step in steps for transit in step.transmitted)
         classes = find_ambiguous_classes(() if calls.loaded.built_in or calls.program else chain(*states, controls))
     names = DisplayNames(messages={m.id: m.name for m in scenario.messages} if scenario else {})
     return Trace(
@@ -63,7 +63,7 @@ def record_trace(
         violation=_record_violation(property, witness, names),
         names=names,
         initial=tuple(encode(state, classes=classes) for state in initial),
-        steps=tuple(record_step(calls.model, taken, classes) for taken in steps),
+        steps=tuple(record_step(calls.model, step, classes) for step in steps),
         program=record_program(calls.program, states) if calls.program else None,
         digest=model_digest(calls.model),
         settings={name: encode(getattr(calls.model, name)) for name in sorted(type(calls.model).parameters())},
@@ -87,17 +87,17 @@ def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozen
     )
 
 
-def _record_packet(model: Model, transit: Transit, met: bool, classes: frozenset[str]) -> TracePacket:
+def _record_packet(model: Model, transit: Transit, is_rendezvous: bool, classes: frozenset[str]) -> TracePacket:
     packet = transit.packet
     control = encode(packet.control, classes=classes)
     units, size = packet_size(model, "units", packet), packet_size(model, "bytes", packet)
-    return TracePacket(transit.number, packet.sender, packet.to, transit.message, control, units, size, met)
+    return TracePacket(transit.number, packet.sender, packet.to, transit.message, control, units, size, is_rendezvous)
 
 
-def _record_violation(property: str | None, found: Counterexample | None, names: DisplayNames) -> Violation | None:
+def _record_violation(property: str | None, witness: Counterexample | None, names: DisplayNames) -> Violation | None:
     if property is None:
         return None
-    if found is None:
+    if witness is None:
         return Violation(property, "")
-    explanation = names.reworded(found.explanation)
-    return Violation(property, explanation, found.process, found.message, found.before, found.loop)
+    explanation = names.reworded(witness.explanation)
+    return Violation(property, explanation, witness.process, witness.message, witness.before, witness.loop)

@@ -79,9 +79,9 @@ def replay(trace: Trace, model: str | Program | LoadedModel | None = None) -> Re
     loaded = model if isinstance(model, LoadedModel) else load_trace_model(trace, model)
     scenario = None if trace.scenario is None else parse_scenario(trace.scenario[1], printable(trace.scenario[0]))
     run = Run(ModelCalls(loaded, trace.bounds), trace.bounds, scenario)
-    found = _replay_and_compare(trace, run)
+    state = _replay_and_compare(trace, run)
     is_changed = trace.digest is not None and trace.digest != model_digest(loaded.model)
-    return _build_result(trace, found, _violation_status(trace, run, found), is_changed)
+    return _build_result(trace, state, _violation_status(trace, run, state), is_changed)
 
 
 def load_trace_model(trace: Trace, model: str | Program | None = None) -> LoadedModel:
@@ -111,33 +111,33 @@ def load_trace_model(trace: Trace, model: str | Program | None = None) -> Loaded
 
 def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
     """Execute the steps of `trace` on `run`, and collect the first difference and the violated properties."""
-    found, classes = _ReplayState(), trace.stored_classes()
+    state, classes = _ReplayState(), trace.stored_classes()
     for process, recorded in enumerate(trace.initial, 1):
         now = encode(run.locals[process].state, classes=classes)
         if not is_same_value(now, recorded):
             difference = describe_state_difference(recorded, now)
-            found.note_difference(0, f"the initial state of process {process}: {difference}")
+            state.note_difference(0, f"the initial state of process {process}: {difference}")
     property = trace.violation.property if trace.violation else ""
-    monitor, found.loop = _make_monitor(trace, run), LoopMonitor(property)
-    found.violated = monitor.wrong_at_start(run)
-    found.is_state_violated = is_violated_in_state(run, property)
+    monitor, state.loop = _make_monitor(trace, run), LoopMonitor(property)
+    state.violated = monitor.wrong_at_start(run)
+    state.is_state_violated = is_violated_in_state(run, property)
     if trace.loop == 0:
-        found.loop.observe(run, None)
+        state.loop.observe(run, None)
     for number, old in enumerate(trace.steps, 1):
         before = dict(run.locals)
         try:
-            taken = run.apply(old.event)
+            step = run.apply(old.event)
         except ImpossibleStep as error:
-            found.note_difference(number, str(error))
-            found.finished = False
-            return found
+            state.note_difference(number, str(error))
+            state.finished = False
+            return state
         if number <= trace.violated_after:
-            found.violated |= taken.wrong | monitor.wrong_after(run, before, taken)
-            found.is_state_violated = is_violated_in_state(run, property) if number == trace.violated_after else None
+            state.violated |= step.wrong | monitor.wrong_after(run, before, step)
+            state.is_state_violated = is_violated_in_state(run, property) if number == trace.violated_after else None
         if trace.loop is not None and number >= trace.loop:
-            found.loop.observe(run, taken if number > trace.loop else None)
-        found.note_difference(number, describe_step_difference(old, record_step(run.calls.model, taken, classes)))
-    return found
+            state.loop.observe(run, step if number > trace.loop else None)
+        state.note_difference(number, describe_step_difference(old, record_step(run.calls.model, step, classes)))
+    return state
 
 
 def _make_monitor(trace: Trace, run: Run) -> Monitor:
@@ -148,30 +148,30 @@ def _make_monitor(trace: Trace, run: Run) -> Monitor:
     return Monitor(select_properties([property], run.calls.model, trace.model))
 
 
-def _violation_status(trace: Trace, run: Run, found: _ReplayState) -> str:
+def _violation_status(trace: Trace, run: Run, state: _ReplayState) -> str:
     if trace.violation is None:
         return "none recorded"
-    if not found.finished:
+    if not state.finished:
         return "not judged"
     property = trace.violation.property
     if property in DELIVERY_STEP_PROPERTIES or property in CLAIMS:
-        return "there" if property in found.violated else "gone"
-    broken = found.is_state_violated
-    if broken is not None and trace.loop is not None:
-        broken = found.loop.is_fair_violation(run) if property in LIVENESS else None
-    return "not judged" if broken is None else "there" if broken else "gone"
+        return "there" if property in state.violated else "gone"
+    is_violated = state.is_state_violated
+    if is_violated is not None and trace.loop is not None:
+        is_violated = state.loop.is_fair_violation(run) if property in LIVENESS else None
+    return "not judged" if is_violated is None else "there" if is_violated else "gone"
 
 
-def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed: bool) -> ReplayResult:
-    is_same = found.difference is None
+def _build_result(trace: Trace, state: _ReplayState, violation: str, is_changed: bool) -> ReplayResult:
+    is_same = state.difference is None
     if is_same and not trace.steps:
         text = "the same initial states; the trace has no steps, so nothing else was compared"
     elif is_same:
         steps = pluralize(len(trace.steps), "step")
         text = f"the same: all {steps} give the recorded packets, deliveries, waits and states"
     else:
-        label = f"step {found.step} ({trace.steps[found.step - 1].label})" if found.step else "the start"
-        text = f"different from {label} on: {found.difference}"
+        label = f"step {state.step} ({trace.steps[state.step - 1].label})" if state.step else "the start"
+        text = f"different from {label} on: {state.difference}"
         if is_changed:
             text += f"; the {'program' if trace.program else 'model'} was changed since the run was recorded"
     if trace.violation is not None:
@@ -182,7 +182,7 @@ def _build_result(trace: Trace, found: _ReplayState, violation: str, is_changed:
             "not judged": f"; {property} could not be judged on this run",
         }[violation]
     code = HOLDS if is_same and violation != "gone" else VIOLATED
-    return ReplayResult(is_same, len(trace.steps), found.step, found.difference, violation, text, code)
+    return ReplayResult(is_same, len(trace.steps), state.step, state.difference, violation, text, code)
 
 
 def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedModel:
@@ -193,8 +193,8 @@ def with_settings(loaded: LoadedModel, settings: Mapping[str, Value]) -> LoadedM
     known = type(loaded.model).parameters()
     for name in settings:
         if name not in known:
-            having = f"it has {', '.join(known)}" if known else "it has none"
-            raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {having}")
+            hint = f"it has {', '.join(known)}" if known else "it has none"
+            raise ConfigurationError(f"{loaded.name} has no parameter {printable(name)[:60]!r}; {hint}")
     values = {k: tuple(frozenset(s["set"]) for s in v) if isinstance(v, list) else v for k, v in settings.items()}
     try:
         with redirect_stdout_to_stderr():
@@ -253,5 +253,5 @@ def _format_destinations(packets: Sequence[TracePacket]) -> str:
 
 def _format_deliveries(copies: Sequence[Delivery], step: TraceStep | None = None) -> str:
     """Format messages with their processes. Omit the process if `step` has only one."""
-    alone = step is not None and len(step.states) == 1
-    return ", ".join(format_message_id(message) + ("" if alone else f" at {at}") for message, at in copies) or "nothing"
+    local = step is not None and len(step.states) == 1
+    return ", ".join(format_message_id(message) + ("" if local else f" at {at}") for message, at in copies) or "nothing"

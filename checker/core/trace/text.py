@@ -151,9 +151,9 @@ def _format_deliveries(step: TraceStep, names: DisplayNames) -> str:
         return f"delivers its own copy of {names.message(step.id)} at once"
     if not step.delivered:
         return "delivers nothing" if step.kind == "receive" and step.message is not None else ""
-    alone = len(step.states) == 1
+    is_local = len(step.states) == 1
     return "delivers " + ", ".join(
-        names.message(message) + ("" if alone else f" at {names.place(at)}") for message, at in step.delivered
+        names.message(message) + ("" if is_local else f" at {names.place(at)}") for message, at in step.delivered
     )
 
 
@@ -170,8 +170,8 @@ def _final_lines(trace: Trace) -> list[str]:
     lines = [_format_violation(violation)] if trace.violated_after == len(trace.steps) else []
     if trace.loop is not None:
         lines.append(f"{describe_loop(trace)}, for ever")
-    left = [f"{trace.names.message(p.message)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]
-    return [*lines, f"Still in transit: {', '.join(sorted(left))}"] if left else lines
+    pending = [f"{trace.names.message(p.message)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]
+    return [*lines, f"Still in transit: {', '.join(sorted(pending))}"] if pending else lines
 
 
 def _format_violation(violation: Violation) -> str:

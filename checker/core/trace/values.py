@@ -111,11 +111,11 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
             elif isinstance(value, tuple | list | Set | Mapping):
                 inner += value.items() if isinstance(value, Mapping) else value
         level, depth = inner, depth + 1
-    found = set()
+    ambiguous = set()
     for kinds in alike.values():
         if len(kinds) > 1:
-            found |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
-    return frozenset(_class_name(kind) for kind in found if not kind.__module__.startswith("precede."))
+            ambiguous |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
+    return frozenset(_class_name(kind) for kind in ambiguous if not kind.__module__.startswith("precede."))
 
 
 def stored_classes(value: Value) -> frozenset[str]:
@@ -175,15 +175,15 @@ def diff_values(before: Value, after: Value) -> list[tuple[str, str]]:
     Vectors and matrices are compared element by element, counted from 1 as the papers do; sets by their elements.
     """
     old, new = _as_record(before), _as_record(after)
-    found: list[tuple[str, str]] = []
+    changes: list[tuple[str, str]] = []
     for name in [*old, *(n for n in new if n not in old)]:
         if name not in old:
-            found.append((name, f"new: {format_value(new[name])}"))
+            changes.append((name, f"new: {format_value(new[name])}"))
         elif name not in new:
-            found.append((name, f"{format_value(old[name])} -> gone"))
+            changes.append((name, f"{format_value(old[name])} -> gone"))
         else:
-            found += _diff_field(name, old[name], new[name])
-    return found
+            changes += _diff_field(name, old[name], new[name])
+    return changes
 
 
 def printable(text: str) -> str:
@@ -240,8 +240,8 @@ def _format_tagged(value: dict[str, Value]) -> str | None:
 
 def _join_values(values: list[Value]) -> str:
     """Join values with ", " if all are lists or all are objects, such as the rows of a matrix; else with ","."""
-    apart = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
-    return (", " if apart else ",").join(map(format_value, values))
+    is_nested = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
+    return (", " if is_nested else ",").join(map(format_value, values))
 
 
 def _sort_key(value: Value) -> tuple[Any, ...]:

@@ -158,17 +158,17 @@ def trace_from_dump(calls: ModelCalls, bounds: Bounds, states: list[dict[str, An
     run, schedule = Run(calls, bounds), list[Event]()
     if not _matches(states[0], map_run_state(run)):
         raise SpecificationError(f"TLC's initial state is not that of {calls.loaded.name}")
-    for wanted in states[1:]:
-        event, run = _find_step(run, wanted, len(schedule) + 1)
+    for target in states[1:]:
+        event, run = _find_step(run, target, len(schedule) + 1)
         schedule.append(event)
     return record_trace(calls, bounds, tuple(schedule), source="TLC")
 
 
-def _find_step(run: Run, wanted: dict[str, Any], number: int) -> tuple[Event, Run]:
+def _find_step(run: Run, target: dict[str, Any], number: int) -> tuple[Event, Run]:
     for event in run.enabled():
         after = run.branch()
         after.take(event)
-        if _matches(wanted, map_run_state(after)):
+        if _matches(target, map_run_state(after)):
             return event, after
     raise SpecificationError(f"step {number} of TLC's counterexample is no step of {run.calls.loaded.name}")
 

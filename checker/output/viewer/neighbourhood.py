@@ -121,19 +121,19 @@ class _Graph:
         for event in (*(other.event for other in enabled_except_sends(run)), *sends):
             after = run.branch()
             try:
-                taken = after.take(event)
+                step = after.take(event)
             except ImpossibleStep:
                 continue
-            move = self.replayed.recorder.record_move(taken, run.locals)
-            edge = move, self.add_node(after), *self._step_violations(run, after, taken)
+            move = self.replayed.recorder.record_move(step, run.locals)
+            edge = move, self.add_node(after), *self._step_violations(run, after, step)
             yield NEW_SEND_COST if isinstance(event, SendEvent) and event not in scripted else 1, edge
 
-    def _step_violations(self, before: Run, after: Run, taken: StepTaken) -> Iterator[int]:
-        for property in sorted(taken.wrong):
-            yield self._store_violation(property, explain_violation(after, property, (taken.event,), taken))
+    def _step_violations(self, before: Run, after: Run, step: StepTaken) -> Iterator[int]:
+        for property in sorted(step.wrong):
+            yield self._store_violation(property, explain_violation(after, property, (step.event,), step))
         claim = self.replayed.claim
-        if claim is not None and holds_at_end(claim, after, before.locals, taken) is False:
-            yield self._store_violation(claim.name, explain_violation(after, claim.name, (taken.event,)))
+        if claim is not None and holds_at_end(claim, after, before.locals, step) is False:
+            yield self._store_violation(claim.name, explain_violation(after, claim.name, (step.event,)))
 
     def _store_violation(self, property: str, counterexample: Counterexample) -> int:
         explanation = apply_names(self.trace, counterexample.explanation)
@@ -157,9 +157,9 @@ class _Graph:
         bad, unexplored = [], []
         for number, node in enumerate(self.nodes):
             broken = list(node.violations)
-            for _, target, *wrong in node.edges or ():
+            for _, target, *of_step in node.edges or ():
                 sources[target].append(number)
-                broken += wrong
+                broken += of_step
             if any(self.pool.values[index]["property"] == violation.property for index in broken):
                 bad.append(number)
             elif node.edges is None or not self.all_sends:

@@ -76,23 +76,23 @@ class Pool:
         states = [[new.process, self.intern(new.state)] for new in step.states]
         return self.intern([index, taken, [self.add_packet(p) for p in step.packets], states, self.intern(list(ran))])
 
-    def add_wait(self, packet: int, ran: Sequence[int] = (), blocked_by: Sequence[Any] = ()) -> int:
+    def add_wait(self, packet: int, statements: Sequence[int] = (), blocked_by: Sequence[Any] = ()) -> int:
         """Store a wait as [packet, statements at which it waits, blockers] and return its index."""
-        return self.intern([packet, self.intern(list(ran)), self.intern(list(blocked_by))])
+        return self.intern([packet, self.intern(list(statements)), self.intern(list(blocked_by))])
 
     def add_pending(self, waits: Sequence[int], held: Sequence[tuple[MessageId, int]]) -> int:
         """Store a state's [waits, buffered [message, process] pairs] and return the index."""
         return self.intern([list(waits), [[format_message_id(message), at] for message, at in held]])
 
 
-def violation_record(property: str, found: Violation | Counterexample) -> dict[str, Any]:
+def violation_record(property: str, violation: Violation | Counterexample) -> dict[str, Any]:
     """Return a violation as a JSON object: property, explanation, process and messages."""
     return {
         "property": property,
-        "explanation": clarify_quiescence(found.explanation),
-        "process": found.process,
-        "message": _optional_name(found.message),
-        "before": _optional_name(found.before),
+        "explanation": clarify_quiescence(violation.explanation),
+        "process": violation.process,
+        "message": _optional_name(violation.message),
+        "before": _optional_name(violation.before),
     }
 
 
@@ -120,10 +120,10 @@ class Recorder:
             is_semantic = self.calls.model.semantic
             after = [format_message_id(m) for m in sorted(sent.must_precede())] if sent and is_semantic else None
             if self.calls.program:
-                ran = self._record_exchanges(taken, before)
+                statements = self._record_exchanges(taken, before)
             else:
-                ran = self._record_statements(self._executed_statements(taken, before))
-            self._moves[key] = self.pool.add_move(step, packet, ran, after)
+                statements = self._record_statements(self._executed_statements(taken, before))
+            self._moves[key] = self.pool.add_move(step, packet, statements, after)
         return self._moves[key]
 
     def record_pending(self, run: Run) -> int:
@@ -137,42 +137,42 @@ class Recorder:
     def _record_wait(self, state: State, transit: Transit) -> int:
         key = freeze(state), self._packet_index(transit)
         if key not in self._waits:
-            ran = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
+            refusals = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
             explain = len(self._waits) < MAX_EXPLAINED_WAITS
-            found = find_blockers(self.calls.model, state, transit.packet) if explain else []
-            self._waits[key] = self.pool.add_wait(key[1], self._record_statements(ran), found)
+            blockers = find_blockers(self.calls.model, state, transit.packet) if explain else []
+            self._waits[key] = self.pool.add_wait(key[1], self._record_statements(refusals), blockers)
         return self._waits[key]
 
-    def _record_statements(self, ran: Sequence[ExecutedLabel]) -> list[int]:
+    def _record_statements(self, statements: Sequence[ExecutedLabel]) -> list[int]:
         """Store each statement as [label, whether it changed its variable, its Python lines]."""
         texts = self._texts
         return [
             self.pool.intern([one.label, one.changed, list(dict.fromkeys(texts[n] for n in one.lines if n in texts))])
-            for one in ran
+            for one in statements
         ]
 
-    def _record_exchanges(self, taken: StepTaken, before: Mapping[int, LocalState]) -> list[int]:
+    def _record_exchanges(self, step: StepTaken, before: Mapping[int, LocalState]) -> list[int]:
         """Store the lines that an external program read and wrote in a step, in the form of statements."""
         assert self.calls.program is not None
-        states = [before[p].state for p, _ in taken.states], [state for _, state in taken.states]
+        states = [before[p].state for p, _ in step.states], [state for _, state in step.states]
         new = [one for one in record_program(self.calls.program, states).exchanges if one.step]
         lines = [("reads", [one.input for one in new]), ("answers", [one.answer for one in new])]
         return [self.pool.intern([label, None, texts]) for label, texts in lines if texts]
 
-    def _executed_statements(self, taken: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
+    def _executed_statements(self, step: StepTaken, before: Mapping[int, LocalState]) -> tuple[ExecutedLabel, ...]:
         """Return the statements that a step executed. For a send, add those of any receipt in the same step."""
-        event = taken.event
+        event = step.event
         if isinstance(event, SendEvent):
             local = before[event.process]
             number = local.sent + 1 - local.earlier
             message = self.calls.build_message(event.process, number, event.dests, local.earlier)
-            ran = self.calls.ran_in_send(local.state, message)
-            for transit in taken.transmitted:
-                if transit.number in taken.met:
-                    ran += self.calls.ran_in_receive(before[transit.packet.to].state, transit.packet)
-            return ran
-        if isinstance(event, ReceiveEvent) and taken.taken is not None:
-            return self.calls.ran_in_receive(before[event.process].state, taken.taken.packet)
+            statements = self.calls.ran_in_send(local.state, message)
+            for transit in step.transmitted:
+                if transit.number in step.met:
+                    statements += self.calls.ran_in_receive(before[transit.packet.to].state, transit.packet)
+            return statements
+        if isinstance(event, ReceiveEvent) and step.taken is not None:
+            return self.calls.ran_in_receive(before[event.process].state, step.taken.packet)
         return self.calls.ran_in_internal(before[event.process].state) if isinstance(event, InternalEvent) else ()
 
 

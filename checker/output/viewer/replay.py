@@ -120,16 +120,16 @@ class _Replayer:
         last: StepTaken | None = None
         for i, step in enumerate(self.trace.steps):
             before = dict(self.run.locals)
-            taken = self.run.apply(step.event)
-            if difference := describe_step_difference(step, record_step(self.calls.model, taken, self.classes)):
+            executed = self.run.apply(step.event)
+            if difference := describe_step_difference(step, record_step(self.calls.model, executed, self.classes)):
                 return ReplayFailure(f"the current model behaves differently in step {i + 1}: {printable(difference)}")
-            self.result.moves.append(self.result.recorder.record_move(taken, before))
+            self.result.moves.append(self.result.recorder.record_move(executed, before))
             self.result.pending.append(self.result.recorder.record_pending(self.run))
-            self.pasts.update({(i + 1, p): self.run.locals[p] for p, _ in taken.states})
-            self.sent.update({t.number: t for t in taken.transmitted})
-            self.violated |= taken.wrong
-            self._record_state(taken, before)
-            last = taken
+            self.pasts.update({(i + 1, p): self.run.locals[p] for p, _ in executed.states})
+            self.sent.update({t.number: t for t in executed.transmitted})
+            self.violated |= executed.wrong
+            self._record_state(executed, before)
+            last = executed
         self.result.counterexample = self._locate_violation(last)
         self._explain_facts()
         return self.result
@@ -144,14 +144,14 @@ class _Replayer:
         is_violated = property in last.wrong if is_per_step else is_violated_in_state(self.run, property)
         return explain_violation(self.run, property, self.trace.schedule, last) if is_violated else None
 
-    def _record_state(self, taken: StepTaken | None, before: dict[int, LocalState]) -> None:
+    def _record_state(self, step: StepTaken | None, before: dict[int, LocalState]) -> None:
         """Record the current state and its property values. Minimality is computed later from the facts."""
         truths: dict[str, bool | None] = {}
         for property in self.result.properties:
             if property in DELIVERY_STEP_PROPERTIES:
                 truths[property] = property not in self.violated
             elif self.claim is not None and property == self.claim.name:
-                truths[property] = holds_at_end(self.claim, self.run, before, taken)
+                truths[property] = holds_at_end(self.claim, self.run, before, step)
             elif property in ("Delivery", "NoNeedlessDelay", *GLOBAL_PROPERTIES):
                 truths[property] = not is_violated_in_state(self.run, property)
             else:

@@ -133,10 +133,10 @@ class Outcome:
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
         loaded, bounds = self.question.calls.loaded, self.question.bounds
-        chosen = [f"{id}{letter}" for id, letter in loaded.readings.items()]
-        about = [loaded.model.title, chosen and f"readings {' '.join(chosen)}"]
-        about += [f"{name}={value}" for name, value in loaded.settings.items()]
-        yield f"{loaded.name}: {', '.join(str(part) for part in about if part)}".removesuffix(": ")
+        readings = [f"{id}{letter}" for id, letter in loaded.readings.items()]
+        details = [loaded.model.title, readings and f"readings {' '.join(readings)}"]
+        details += [f"{name}={value}" for name, value in loaded.settings.items()]
+        yield f"{loaded.name}: {', '.join(str(part) for part in details if part)}".removesuffix(": ")
         scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
         if self.long_runs and self.long_runs.violation:
             run = self.long_runs.runs[-1]
@@ -185,9 +185,9 @@ class Outcome:
     def _format_trusted_base(self) -> Iterator[str]:
         bounds = self.question.bounds
         yield "\nwhat the proof rests on"
-        but = f"; for {self.hard}, other seeds hit the resource limit" if self.hard else ""
-        shown = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
-        yield f"  Z3 proved {shown} with {self.seeds} seed{'s' * (self.seeds > 1)}{but}"
+        caveat = f"; for {self.hard}, other seeds hit the resource limit" if self.hard else ""
+        count_text = "1 condition" if self.conditions == 1 else f"{self.conditions} conditions, each"
+        yield f"  Z3 proved {count_text} with {self.seeds} seed{'s' * (self.seeds > 1)}{caveat}"
         yield "  trusted: Z3, precede's theory of pasts and channels, and its translation of the model into formulas"
         yield f"  the translation is not verified; it agreed with Python on {self.values:,} values in random runs"
         for count, what, sends in (

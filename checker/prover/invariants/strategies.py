@@ -122,9 +122,9 @@ class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
         interpreter = WeakPropertyInterpreter(self.loaded.model)
         return user_properties.translate_property(user_property, self.loaded.model, self.encoding, interpreter)
 
-    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+    def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretations under the proof plan that the search has chosen."""
-        return list(self.weak_search.build_interpretations(**about))
+        return list(self.weak_search.build_interpretations(**subject))
 
 
 class NetworkStrategy(Strategy[SymbolicProtocol]):

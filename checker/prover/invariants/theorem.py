@@ -123,8 +123,8 @@ class _ProofAttempt:
     def _model_check(
         self, problem: Problem, properties: Sequence[str | UserProperty], max_states: int | None = None
     ) -> CheckOutcome:
-        asked = replace(problem, properties=tuple(properties), limits=Limits(max_states, self._seconds_left()))
-        return check_problem(asked, lambda progress: self.on_text(format_progress(progress)))
+        limited = replace(problem, properties=tuple(properties), limits=Limits(max_states, self._seconds_left()))
+        return check_problem(limited, lambda progress: self.on_text(format_progress(progress)))
 
     def run(self) -> None:
         """Model-check the small bound, keep the best outcome of the strategies, then search larger runs."""
@@ -195,11 +195,11 @@ class _ProofAttempt:
     def _prove_by_induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
         """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
         outcome, model = self.outcome, self.loaded.model
-        own = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
-        wanted = {p.name: [strategy.translate_property(p)] for p in own}
-        hints = [conjunct for (conjunct,) in wanted.values()]
+        custom = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
+        required = {p.name: [strategy.translate_property(p)] for p in custom}
+        hints = [conjunct for (conjunct,) in required.values()]
         if "Minimality" in outcome.names and self.problem.calls.has_facts():
-            wanted["Minimality"] = user_properties.minimality_conjuncts(model, strategy.encoding)
+            required["Minimality"] = user_properties.minimality_conjuncts(model, strategy.encoding)
         search = strategy.create_search(samples, hints, self.effort, self.deadline)
         outcome.notes, outcome.lemmas = strategy.notes, strategy.lemmas
         outcome.lost, outcome.guessed, goals = search.dropped, search.candidates(), search.conditions.goals
@@ -207,10 +207,10 @@ class _ProofAttempt:
         queries: dict[Condition, Query] = {}
         with defer_signals():
             for name in outcome.names:
-                if name not in goals and name not in wanted:
+                if name not in goals and name not in required:
                     outcome.reasons[name] = "the model does not say what it asserts (state_facts, packet_facts)"
                     continue
-                proof = search.find_invariant(goals.get(name, ()), wanted.get(name, ()))
+                proof = search.find_invariant(goals.get(name, ()), required.get(name, ()))
                 if failed := proof.failed or search.recheck(proof, goals.get(name, ()), outcome.seeds):
                     outcome.reasons[name] = f"not shown at {failed.where}: {failed.text}"
                     queries.setdefault(failed, _export_query(search.conditions, failed, search.candidates(), "open"))
@@ -233,16 +233,16 @@ class _ProofAttempt:
     def _recheck_by_exploration(self, strategy: Strategy[Any], conjuncts: list[Conjunct]) -> bool:
         """Evaluate the invariant on the Python model in every run within the bound, without Z3 or the translation."""
 
-        def holds(holder: str, **about: Any) -> bool:
-            interpretations = strategy.build_interpretations(**about)
+        def holds(holder: str, **subject: Any) -> bool:
+            interpretations = strategy.build_interpretations(**subject)
             self.outcome.explored += 1
             return all(x.evaluate(c.formula) for x in interpretations for c in conjuncts if c.holder == holder)
 
-        wrong = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
+        error_text = f"the invariant that Z3 proved is false in a run; {INTERNAL_ERROR}"
         for is_true in strategy.check_global_states(conjuncts, self.outcome.global_sends):
             self.outcome.global_states += 1
             if not is_true:
-                self.outcome.stopped = wrong
+                self.outcome.stopped = error_text
                 return False
         if not any(map(strategy.is_local, conjuncts)):
             return True
@@ -253,7 +253,7 @@ class _ProofAttempt:
                          lambda packet, past: holds(CONTROL, copy=(packet, past))),
         ]).result  # fmt: skip
         if result.verdict != "holds":
-            self.outcome.stopped = wrong if result.verdict == "violated" else explain_incomplete(result)
+            self.outcome.stopped = error_text if result.verdict == "violated" else explain_incomplete(result)
         return result.verdict == "holds"
 
     def _holds_in_long_runs(self, proved: Sequence[str]) -> bool:

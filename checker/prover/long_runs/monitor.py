@@ -113,8 +113,8 @@ class Monitor:
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
         """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
-        if "NoNeedlessDelay" in self._names and (due := {m for m in self._held[p] if self._is_deliverable(m, p)}):
-            for message in sorted(due.difference(*(step.delivered for step in internal(p)))):
+        if "NoNeedlessDelay" in self._names and (ready := {m for m in self._held[p] if self._is_deliverable(m, p)}):
+            for message in sorted(ready.difference(*(step.delivered for step in internal(p)))):
                 raise Violation("NoNeedlessDelay", f"process {p} holds {_label(message)} back needlessly")
 
     def on_step(self, p: int, step: Step) -> None:

@@ -147,8 +147,8 @@ class Simulator:
             for q in senders:
                 # Offering the whole backlog after every delivery would take quadratic time.
                 size = len(inbox[q])
-                is_whole = size < 6 or size >= self.backlog or size % 32 == 0
-                probes = range(size - 1, 0, -1) if is_whole else (size - 1, self.random.randrange(size), 1)
+                scan_all = size < 6 or size >= self.backlog or size % 32 == 0
+                probes = range(size - 1, 0, -1) if scan_all else (size - 1, self.random.randrange(size), 1)
                 if any(self._offer(q, p, index) for index in probes):
                     return True
         for q in senders:

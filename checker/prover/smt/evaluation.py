@@ -171,9 +171,9 @@ def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
 
 def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
     op, binder = term.op, term.data
-    whole = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
-    whole = (*whole[:2], binder.bound[0]) if op == "group" else whole
-    found = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [whole]
+    case = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
+    case = (*case[:2], binder.bound[0]) if op == "group" else case
+    found = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [case]
     cases = []
     for bound, test, item in found:
         choices = compile_enumerator(bound, test, compile_term)

@@ -63,9 +63,9 @@ class SmallScope:
         """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
         switches = {self._selector(formula).get_id(): formula for formula in formulas}
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
-        ranges = sorted({one for name in names for one in self._ranges[name]} - self._asserted)
+        ranges = sorted({gate for name in names for gate in self._ranges[name]} - self._asserted)
         self._asserted.update(ranges)
-        self._lines += [f"(assert (and true {' '.join(f'r{one}' for one in ranges)}))"] * bool(ranges)
+        self._lines += [f"(assert (and true {' '.join(f'r{gate}' for gate in ranges)}))"] * bool(ranges)
         self._solver.add(self._parser.from_string("\n".join(self._lines)))
         self._lines = []
         try:
@@ -135,7 +135,7 @@ class SmallScope:
             for value, literal in cases.items():
                 if value or sort != BOOL:
                     ways[value].append(self._and_gate((*when, literal)))
-        found = {value: literal for value, some in ways.items() if (literal := self._or_gate(some)) != FALSE_LITERAL}
+        found = {value: literal for value, gates in ways.items() if (literal := self._or_gate(gates)) != FALSE_LITERAL}
         return _boolean_cases(found.get(True, FALSE_LITERAL)) if sort == BOOL else found
 
     def _encode(self, term: Term, values: dict[Term, int]) -> Cases:

@@ -25,9 +25,9 @@ def operator_axioms(term: Term) -> Iterator[Term]:
     elif term.op == "sum":
         yield from _sum_axioms(term)
     elif term.op == "group":
-        whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
-        (p,), test = terms.open_binder(whole)
-        yield forall([*whole.args, p], eq(terms.MEMBER(whole, p), test))
+        group = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
+        (p,), test = terms.open_binder(group)
+        yield forall([*group.args, p], eq(terms.MEMBER(group, p), test))
     elif term.data == PROCESS_OF:
         p, x = terms.fresh(terms.PROCESS), terms.fresh(terms.INT)
         yield forall([p], and_(le(ONE, RANK(p)), le(RANK(p), PROCESS_COUNT)))
@@ -48,15 +48,15 @@ def _maximum_axioms(greatest: Term) -> Iterator[Term]:
 
 def _sum_axioms(term: Term) -> Iterator[Term]:
     """Yield axioms: a sum without positive items is not positive; one without negative items bounds each item."""
-    whole = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
-    bound, item = terms.open_binder(whole)
-    yield forall(whole.args, implies(forall(bound, le(item, ZERO)), le(whole, ZERO)))
-    bounds_items = and_(le(ZERO, whole), forall(bound, le(item, whole)))
-    yield forall(whole.args, implies(forall(bound, le(ZERO, item)), bounds_items))
+    total = terms.with_args(term, [terms.fresh(a.sort) for a in term.args])
+    bound, item = terms.open_binder(total)
+    yield forall(total.args, implies(forall(bound, le(item, ZERO)), le(total, ZERO)))
+    bounds_items = and_(le(ZERO, total), forall(bound, le(item, total)))
+    yield forall(total.args, implies(forall(bound, le(ZERO, item)), bounds_items))
     if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:  # a size
         q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
         two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
-        yield forall(whole.args, and_(le(whole, PROCESS_COUNT), eq(terms.lt(ONE, whole), two)))
+        yield forall(total.args, and_(le(total, PROCESS_COUNT), eq(terms.lt(ONE, total), two)))
 
 
 PRELUDE = """(declare-sort Process 0) (declare-sort Group 0)

@@ -339,13 +339,13 @@ def expand(term: Term, definitions: Definitions) -> Term:
 
 def find_applications(term: Term, symbols: Iterable[Symbol]) -> Iterator[Term]:
     """Yield every application of one of these functions in the term, also inside quantifiers."""
-    wanted, seen, todo = frozenset(symbols), set(), [term]
+    targets, seen, todo = frozenset(symbols), set(), [term]
     while todo:
         t = todo.pop()
-        if t not in seen and not t.symbols.isdisjoint(wanted):
+        if t not in seen and not t.symbols.isdisjoint(targets):
             seen.add(t)
             todo.extend([open_binder(t)[1]] if isinstance(t.data, Binder) else t.args)
-            if t.op == "apply" and t.data in wanted:
+            if t.op == "apply" and t.data in targets:
                 yield t
 
 

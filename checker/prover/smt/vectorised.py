@@ -101,17 +101,17 @@ class InterpretationBatch:
             columns = columns if axes is None else [columns[i] for i in axes]
             keys, first = np.unique(_fingerprints([index, *columns]), return_index=True)
             self._sorted[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
-        (keys, values), wanted = self._sorted[symbol, axes], _fingerprints([interpretation, *args])
-        at = np.searchsorted(keys[:-1], wanted)
+        (keys, values), queries = self._sorted[symbol, axes], _fingerprints([interpretation, *args])
+        at = np.searchsorted(keys[:-1], queries)
         if symbol.sort == PROCESS and args:  # in the place of None, `shapes.to_cells` stores the process itself
-            return np.where((keys[at] == wanted) & (values[at] > 0), values[at], args[0])
-        return values[at] * (keys[at] == wanted)
+            return np.where((keys[at] == queries) & (values[at] > 0), values[at], args[0])
+        return values[at] * (keys[at] == queries)
 
     def _exists(self, binder: smt.Binder, interpretation: Any, args: list[Any]) -> Any:
         """Evaluate an existential quantifier in each row, searching once for each distinct tuple of arguments."""
-        _, first, back = np.unique(_fingerprints([interpretation, *args]), return_index=True, return_inverse=True)
+        _, first, inverse = np.unique(_fingerprints([interpretation, *args]), return_index=True, return_inverse=True)
         distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
         row = smt.fresh(INT)
         distinct.variables[row], found = np.arange(len(first)), np.zeros(len(first), bool)
         found[self.find_assignments(binder.bound, binder.body, distinct).variables[row]] = True
-        return found[back]
+        return found[inverse]

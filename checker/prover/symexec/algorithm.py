@@ -215,23 +215,23 @@ def _select_by_dependency(steps: Branch) -> Branch:
     return Branch((), test, sym.substitute(steps.item, solution))
 
 
-def _extract_control(interpreter: Interpreter, packets: Value, sent: SymTuple) -> Value:
+def _extract_control(interpreter: Interpreter, packets: Value, message: SymTuple) -> Value:
     """Return the control information of the copy to TO."""
     text, cases = "send transmits one copy of the message to each destination", list[tuple[Term, Value]]()
     for bound, test, item, _ in sym.branches(packets):
         if not sym.is_a(item, Packet):
             raise Unsupported(f"send transmits {sym.describe(item)}", "transmit one Packet for each destination")
         sender, to, copy, control = item.items
-        if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), sent)):
+        if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), message)):
             what = "a packet has a process or a message of another type"
             raise Unsupported(what, "pass the Message on as it was given")
-        fits = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(sent.items[2], to), sym.equal(copy, sent))
+        fits = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(message.items[2], to), sym.equal(copy, message))
         interpreter.require(smt.implies(test, fits), text)
-        solution, goes = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
+        solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):
             what = "the copies are not made by one loop over the destinations"
             raise Unsupported(what, "write `for d in message.dests`")
-        interpreter.require(smt.not_(smt.and_(goes, smt.or_(*(other for other, _ in cases)))), text)
-        cases.append((goes, sym.substitute(control, solution)))
-    interpreter.require(smt.implies(DEST(ME, NUMBER, TO), smt.or_(*(goes for goes, _ in cases))), text)
+        interpreter.require(smt.not_(smt.and_(is_for_to, smt.or_(*(other for other, _ in cases)))), text)
+        cases.append((is_for_to, sym.substitute(control, solution)))
+    interpreter.require(smt.implies(DEST(ME, NUMBER, TO), smt.or_(*(is_for_to for is_for_to, _ in cases))), text)
     return sym.merge_cases(cases) if cases else None

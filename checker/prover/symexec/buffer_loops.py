@@ -253,19 +253,19 @@ class _LoopTranslator:
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
         """Execute each path through the body from an arbitrary state; leave the variables as after the loop."""
-        scope, first = call.scope, call.initial_parts
+        scope, initial = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
         persistent = {str(at[0]) for at in (*self.homes, *self.lists)}
-        numbers = {at: x for at, x in first.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
+        numbers = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
         flags = {at: x for at, x in numbers.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - persistent}
-        kept = {*persistent, *(str(at[0]) for at, x in first.items() if at in numbers or _is_empty_set(x))}
-        gone = [name for name in modified_names(node) if name not in kept]
+        live = {*persistent, *(str(at[0]) for at, x in initial.items() if at in numbers or _is_empty_set(x))}
+        dead = [name for name in modified_names(node) if name not in live]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
         unknown: dict[PartPath, Value] = {}
-        unknown |= {(n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in gone}
-        start = {at: recast(self.fields[home], first[at]) for at, home in self.homes.items()}
+        unknown |= {(n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in dead}
+        start = {at: recast(self.fields[home], initial[at]) for at, home in self.homes.items()}
         any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.lists | flags
 
@@ -280,7 +280,7 @@ class _LoopTranslator:
                 if isinstance(node, ast.For):
                     iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
                 iteration.run()
-            for name in (name for name in before if name in kept):
+            for name in (name for name in before if name in live):
                 iteration.results |= loop_variables.split_like(iteration.look_up_name(name), before[name], (name,))
                 depth = min(owned.get(name, 0), scopes.mutable_depth(iteration.look_up_name(name)))
                 if name in mutated_names(node) and scope.owned.get(name, 0) < depth:
@@ -303,7 +303,7 @@ class _LoopTranslator:
         self.iterations = list(explore_paths(take))
         self._widen_probes()
         scope.variables, scope.owned = before, {n: min(depth, 1) * (n in persistent) for n, depth in owned.items()}
-        call.set_parts(self.probes | self._abstract_results(first) | unknown)
+        call.set_parts(self.probes | self._abstract_results(initial) | unknown)
 
     def _widen_probes(self) -> None:
         """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
@@ -338,19 +338,19 @@ class _LoopTranslator:
         self.require_no_duplicates(iteration, iteration.results)
         if iteration.offered:
             self._require_others_stay(iteration, iteration.offered, move.state)
-        whole = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
+        effects = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
         for one in iteration.obligations:
             self.interpreter.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
         heads = [x for choice in iteration.choices.made.values() for x in choice.names] if iteration.choices else []
-        bound = tuple(x for x in loop_variables.free_variables(whole) if x is not ME and x not in heads)
-        return replace(Move(bound, *whole.items), next_loop=self.handler if iteration.continues else None)
+        bound = tuple(x for x in loop_variables.free_variables(effects) if x is not ME and x not in heads)
+        return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
 
     def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
         if set(loop_variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
         after = {c.symbol: c.value for c in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)}
-        other, later = offered.freshen(), partial(smt.expand, definitions=after)
-        stays = smt.and_(later(other.test), sym.equal(other.item, sym.map_terms(other.item, later)))
+        other, in_next_state = offered.freshen(), partial(smt.expand, definitions=after)
+        stays = smt.and_(in_next_state(other.test), sym.equal(other.item, sym.map_terms(other.item, in_next_state)))
         with iteration.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, offered.bound)))):
             iteration.require(stays, OTHER_ENTRIES_STAY)
 

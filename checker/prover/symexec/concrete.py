@@ -123,5 +123,5 @@ class ValueReader:
             return AnyOrder(found.values())
         if shape.kind is not tuple:
             return tuple(sorted(found.values())) if shape.kind is sorted else frozenset(found.values())
-        places = {sum(bool(self._evaluate(order_symbol(shape, path).name, x + y)) for x in found): y for y in found}
-        return tuple(found[places[i]] for i in range(len(found)) if i in places)
+        by_rank = {sum(bool(self._evaluate(order_symbol(shape, path).name, x + y)) for x in found): y for y in found}
+        return tuple(found[by_rank[i]] for i in range(len(found)) if i in by_rank)

@@ -175,8 +175,8 @@ def add_decoded_values(
     """Return the wrapped model with its formulas; None unless the model decodes copies that arrive in order."""
     in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
     sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
-    prompt = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
-    if not (in_order and prompt and any(_per_sender_fields(protocol))):
+    sends_at_once = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
+    if not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
         return None
     try:
         for decoder in _find_decoders(model, load):
@@ -244,10 +244,10 @@ def _is_decoded(value: Value, path: str, shape: Vector) -> bool:
     except Unsupported:
         return False
     symbols = frozenset().union(*(term.symbols for term in sym.terms_of(value)))
-    own, carried = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
+    from_state, from_copy = ({s for s in symbols if _is_under(s, holder)} for holder in (path, CONTROL))
     return (
-        bool(own and carried)
-        and symbols <= own | carried | {RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data}
+        bool(from_state and from_copy)
+        and symbols <= from_state | from_copy | {RANK, smt.PROCESS_OF, smt.PROCESS_COUNT.data, smt.FIRST_PROCESS.data}
         and all(cell.value.free.keys() <= {ME, SENDER, NUMBER, *cell.symbol.axes} for cell in cells)
-        and all(read.args[0] is SENDER for cell in cells for read in smt.find_applications(cell.value, own))
+        and all(read.args[0] is SENDER for cell in cells for read in smt.find_applications(cell.value, from_state))
     )

@@ -113,15 +113,15 @@ class Expressions(Library):
                     result = self.merge_dicts(result, self.to_dict(more))
                 return result
             case ast.Subscript(owner, ast.Slice(lower, upper, None)):
-                whole = self.unwrap(self.evaluate(owner))
+                container = self.unwrap(self.evaluate(owner))
                 start, stop = (sym.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
-                return self.get_slice(whole, start, stop)
+                return self.get_slice(container, start, stop)
             case ast.Subscript(owner, index):
-                whole = self.unwrap(self.evaluate(owner))
-                if any(whole is kind for kind in (frozenset, set, tuple, list, dict)):
+                container = self.unwrap(self.evaluate(owner))
+                if any(container is kind for kind in (frozenset, set, tuple, list, dict)):
                     self._check_annotation(index)
-                    return whole[Any]
-                return self.item(whole, self.evaluate(index))
+                    return container[Any]
+                return self.item(container, self.evaluate(index))
             case ast.BinOp(left, op, right):
                 return self.binary(type(op), self.evaluate(left), self.evaluate(right))
             case ast.UnaryOp(ast.Not(), operand):
@@ -153,8 +153,8 @@ class Expressions(Library):
             case ast.Lambda():
                 return self.make_closure(node)
             case ast.Call(function, args, keywords) if all(k.arg for k in keywords):
-                callee, given = self.evaluate(function), self.evaluate_arguments(args)
-                return self.call_at(node, callee, given, {str(k.arg): self.evaluate(k.value) for k in keywords})
+                callee, arguments = self.evaluate(function), self.evaluate_arguments(args)
+                return self.call_at(node, callee, arguments, {str(k.arg): self.evaluate(k.value) for k in keywords})
         raise Unsupported(f"the expression `{ast.unparse(node)[:60]}` is not understood")
 
     def _evaluate_element(self, node: ast.expr) -> Value:
@@ -202,22 +202,23 @@ class Expressions(Library):
         first = self.evaluate(parts[0])
         if len(parts) == 1:
             return first
-        goes_on = sym.to_bool(first) if isinstance(op, ast.And) else smt.not_(sym.to_bool(first))
-        if goes_on is smt.FALSE:
+        needs_rest = sym.to_bool(first) if isinstance(op, ast.And) else smt.not_(sym.to_bool(first))
+        if needs_rest is smt.FALSE:
             return first
-        with self.assuming(goes_on):
+        with self.assuming(needs_rest):
             rest = self._short_circuit(op, parts[1:])
         if isinstance(first, Term) and first.sort == smt.BOOL:
             first = smt.constant(isinstance(op, ast.Or))
         elif isinstance(first, sym.Maybe) and isinstance(op, ast.Or):
             first = first.value
         try:
-            return sym.merge(goes_on, rest, first)
+            return sym.merge(needs_rest, rest, first)
         except Unsupported:
-            return sym.TruthOnly(smt.ite(goes_on, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
+            return sym.TruthOnly(smt.ite(needs_rest, sym.to_bool(rest), smt.constant(isinstance(op, ast.Or))))
 
     def _comprehension(self, loops: Sequence[ast.comprehension], element: Callable[[], Value]) -> Value:
         """Evaluate a comprehension in its own scope, as nested maps over its loops that are then flattened."""
+
         def passing(level: int, tests: Sequence[ast.expr]) -> Value:
             if tests:
                 holds = self.evaluate_test(tests[0])
@@ -282,13 +283,13 @@ class Expressions(Library):
             if name == "_replace" or owner.kind in (tuple, list, range, dict, *sym.SETS):
                 return BoundMethod(name, owner)
             return self._bind_member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
-        plain = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
-        if plain or type(owner) in (type, ModuleType):
+        is_model = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
+        if is_model or type(owner) in (type, ModuleType):
             member = inspect.getattr_static(owner, name, Unsupported)
             if not isinstance(owner, type) and vars(owner).get(name, SymTuple) is member:
                 return to_symbolic(member)
             if member is not Unsupported:
-                return self._bind_member(member, owner if plain else None, type(owner) if plain else owner)
+                return self._bind_member(member, owner if is_model else None, type(owner) if is_model else owner)
         raise Unsupported(f"the attribute {name} of {sym.describe(owner)} is read")
 
     def _bind_member(self, member: Any, instance: Value, kind: type) -> Value:

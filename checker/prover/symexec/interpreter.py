@@ -81,10 +81,10 @@ class Interpreter(Statements):
     def _only_accumulates(self, node: ast.For) -> bool:
         """Return whether no iteration affects another, so that the loop may be split into several."""
         changed = set(modified_names(node))
-        kept = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Unsupported)}
-        leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
+        live = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Unsupported)}
+        has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
         own = {*self._accumulators(node), *scopes.assigned_names([node.target])}
-        return not leaves and kept <= own and changed.isdisjoint(scopes.mentioned_names(node.iter))
+        return not has_exit and live <= own and changed.isdisjoint(scopes.mentioned_names(node.iter))
 
     def _execute_iteration(self, node: ast.For, item: Value) -> Flow:
         self.assign(node.target, item)
@@ -102,19 +102,19 @@ class Interpreter(Statements):
         """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
         are only added to; the other changed variables are loop-carried, and start with arbitrary values of their
         shapes."""
-        scope, prefix, noted = self.scope, f"loop{next(_serial)} ", len(self.obligations)
+        scope, prefix, checkpoint = self.scope, f"loop{next(_serial)} ", len(self.obligations)
         before, owned, changed = dict(scope.variables), dict(scope.owned), modified_names(node)
         if not items.branches:
             return smt.TRUE, []
-        collected = self._accumulators(node)
+        appended = self._accumulators(node)
         targets = scopes.assigned_names([node.target])
-        carried = _widen_shapes({n: None for n in changed if n in before and n not in (*collected, *targets)}, before)
+        carried = _widen_shapes({n: None for n in changed if n in before and n not in (*appended, *targets)}, before)
         unknown = {n: self.order_error(n) for n in changed}
         for _ in range(8):  # until the shapes, and what may be changed in place, reach a fixed point
-            del self.obligations[noted:]
+            del self.obligations[checkpoint:]
             scope.variables, scope.owned = before | unknown, dict(owned)
             scope.variables |= {n: shapes.arbitrary_value(shape, prefix + n) for n, shape in carried.items()}
-            for n in collected:
+            for n in appended:
                 scope.variables[n] = (SymCollection if before[n].kind in sym.SETS else SymTuple)(before[n].kind, ())
             if set(scopes.mentioned_names(node.iter)) & set(changed):  # Python may read the items while the loop runs
                 items = self.iterate(self.evaluate(node.iter))
@@ -127,32 +127,32 @@ class Interpreter(Statements):
                 stops = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
                 falls_through, returns = self._join_jumps(flow, ast.Break)
             wider = _widen_shapes(dict(carried), scope.variables)
-            still = {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
-            if (wider, still) == (carried, owned):
+            new_owned = {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
+            if (wider, new_owned) == (carried, owned):
                 break
-            carried, owned = wider, still
+            carried, owned = wider, new_owned
         else:
             raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
-        if (stops is not smt.FALSE and collected) or (returns and (stops is not smt.FALSE or YIELDED in collected)):
+        if (stops is not smt.FALSE and appended) or (returns and (stops is not smt.FALSE or YIELDED in appended)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
-        after = {n: self.look_up_name(n) for n in (*carried, *collected)}
+        after = {n: self.look_up_name(n) for n in (*carried, *appended)}
         with self.assuming(smt.and_(iteration.test, falls_through)):
             last = {n: list(shapes.to_cells(s, after[n], prefix + n, self.require)) for n, s in carried.items()}
         first = [c for n, s in carried.items() for c in shapes.to_cells(s, before[n], prefix + n, self.require)]
         summary = LoopSummary(iteration, first, last, stops)
-        body_obligations = self.obligations[noted:]
-        self.obligations[noted:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
+        body_obligations = self.obligations[checkpoint:]
+        self.obligations[checkpoint:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
         # This also checks that no iteration changes the item of another.
         test, _ = sym.map_terms(sym.tuple_of(iteration.test, iteration.item), summary.in_iteration).items
         scope.variables, scope.owned = before | unknown, owned
         for name, shape in carried.items():
             if name in summary.summarised:
                 self.bind(name, sym.map_terms(shapes.arbitrary_value(shape, prefix + name), summary.at_end))
-        for name in collected:
+        for name in appended:
             if not sym.is_a(after[name], before[name].kind):
                 raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
-            each = Branch(iteration.bound, test, sym.map_terms(after[name], summary.in_iteration), iteration.ahead)
-            more, old = flatten(replace(items, branches=(each,))), before[name]
+            added = Branch(iteration.bound, test, sym.map_terms(after[name], summary.in_iteration), iteration.ahead)
+            more, old = flatten(replace(items, branches=(added,))), before[name]
             if old.kind in sym.SETS:
                 self.bind(name, self.binary(ast.BitOr, old, self.to_set(more)))
             else:

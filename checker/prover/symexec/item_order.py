@@ -53,10 +53,10 @@ def as_integer(variable: Term) -> Term:
 def last_item(branch: Branch) -> Value:
     """Return the item of a branch at the greatest values of its variables; an arbitrary item if it is empty."""
     solution, test = smt.solve(branch.bound, branch.test)
-    item, left = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
-    for i, x in enumerate(left):
+    item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    for i, x in enumerate(unsolved):
         number = smt.fresh(smt.INT)
-        top = smt.greatest(number, smt.exists(left[i:], smt.and_(test, smt.eq(number, as_integer(x)))))
+        top = smt.greatest(number, smt.exists(unsolved[i:], smt.and_(test, smt.eq(number, as_integer(x)))))
         value = {x: smt.process_of(top) if x.sort == smt.PROCESS else sym.to_bool(top) if x.sort == smt.BOOL else top}
         test, item = smt.substitute(test, value), sym.substitute(item, value)
     return item
@@ -81,8 +81,8 @@ def flatten(collections: Value) -> Value:
         return SymCollection(tuple, flat, ordered=True)
     found = tuple(b for one in outer for b in flatten_branch(one))
     is_single = len(found) == len(outer) == 1
-    in_order = is_single and is_ordered_by_variables(collections) and is_ordered_by_variables(outer[0].item)
-    return SymCollection(tuple, found, ascending=in_order and begins_with_variables(found), by_variables=in_order)
+    keeps_order = is_single and is_ordered_by_variables(collections) and is_ordered_by_variables(outer[0].item)
+    return SymCollection(tuple, found, ascending=keeps_order and begins_with_variables(found), by_variables=keeps_order)
 
 
 class HeadChoice(NamedTuple):
@@ -140,9 +140,9 @@ class HeadChoices:
             return replace(queue, branches=(Branch((), sym.to_bool(queue), self.head(found)),))
         if start is smt.ZERO:
             return queue
-        rest, passed = [], smt.FALSE
+        rest, head_is_earlier = [], smt.FALSE
         for branch, (has, _) in zip(found, self._heads(found), strict=True):
-            stays = smt.or_(passed, smt.not_(smt.all_equal(branch.bound, self._head_key(branch))))
+            stays = smt.or_(head_is_earlier, smt.not_(smt.all_equal(branch.bound, self._head_key(branch))))
             rest.append(branch._replace(test=smt.and_(branch.test, stays)))
-            passed = smt.or_(passed, has)
+            head_is_earlier = smt.or_(head_is_earlier, has)
         return replace(queue, branches=tuple(b for b in rest if b.test is not smt.FALSE))

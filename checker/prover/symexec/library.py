@@ -126,10 +126,10 @@ class Aggregates(Operators):
         """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
         items = self.iterate(iterable)
         keys, found = self.sort_keys(items, key), sym.unordered_branches(items)
-        forwards = sym.to_int(reverse) is smt.ZERO
-        in_order = forwards and begins_with_variables(list(sym.branches(keys)))
-        ascending = not found or (key is None and forwards) or (in_order and begins_with_variables(found))
-        return SymCollection(list, found, ascending=ascending, by_variables=in_order)
+        is_forward = sym.to_int(reverse) is smt.ZERO
+        by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
+        ascending = not found or (key is None and is_forward) or (by_variables and begins_with_variables(found))
+        return SymCollection(list, found, ascending=ascending, by_variables=by_variables)
 
     def _min_or_max(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
         """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
@@ -164,15 +164,15 @@ class Aggregates(Operators):
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         """Return the item with the least (min) or the greatest (max) key, comparing tuples lexicographically."""
         keyed = self.map_items(items, lambda x: sym.tuple_of(_require_comparable(self._key_of(x, key)), x))
-        self.require(sortable_condition(self.map_items(keyed, lambda both: both.items[0])), COMPARABLE)
+        self.require(sortable_condition(self.map_items(keyed, lambda pair: pair.items[0])), COMPARABLE)
         if len({_nesting(b.item.items[0]) for b in sym.branches(keyed)}) > 1:
             raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
         found = _keep_best(op, list(sym.branches(keyed)), lambda b: leading_numbers(b.item.items[0]))
-        decided = all(isinstance(x, Term) for b in found for x in leaves(b.item.items[0]))
+        numeric_keys = all(isinstance(x, Term) for b in found for x in leaves(b.item.items[0]))
         best = tuple(b._replace(item=b.item.items[1]) for b in found)
-        if decided and item_order.is_ordered_by_variables(items):  # of several best items, Python takes the first
+        if numeric_keys and item_order.is_ordered_by_variables(items):  # of several best items, Python takes the first
             return self.head(SymCollection(tuple, best, by_variables=True))
-        return self.head(SymCollection(tuple, best, ordered=decided and sym.is_ordered(items)))
+        return self.head(SymCollection(tuple, best, ordered=numeric_keys and sym.is_ordered(items)))
 
     def _end_item(self, op: str, items: SymCollection) -> Value:
         """Return the first (min) or the last (max) item of a sorted sequence."""
@@ -225,6 +225,7 @@ def _require_comparable(value: Value) -> Value:
 
 def _best_number(op: str, found: list[Branch]) -> Term:
     """Return the least (min) or greatest (max) integer of the branches. A minimum is a negated maximum."""
+
     def signed(x: Term) -> Term:
         return x if op == "max" else smt.arithmetic("-", smt.ZERO, x)
 
@@ -273,8 +274,8 @@ class Library(Aggregates):
             return self.call_method(args[0], function.__name__, args[1:], keywords)
         if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
             get = self.item if isinstance(function, operator.itemgetter) else self._getattr
-            got = [get(args[0], to_symbolic(key)) for key in function.__reduce__()[1]]
-            return got[0] if len(got) == 1 else sym.tuple_of(*got)
+            values = [get(args[0], to_symbolic(key)) for key in function.__reduce__()[1]]
+            return values[0] if len(values) == 1 else sym.tuple_of(*values)
         # `functools.wraps` may redirect `__wrapped__` to a function that the cache does not call.
         if type(function) is CACHED_FUNCTION and function.__wrapped__ in gc.get_referents(function):
             preconditions.require_cacheable(function, sym.tuple_of(*args, *keywords.values()))
@@ -282,7 +283,7 @@ class Library(Aggregates):
             if any(isinstance(part, OneShotIterator) for part in components(result)):
                 raise Unsupported("an iterator is cached", "return a tuple")
             return result
-        known: dict[Any, Callable[..., Value]] = {
+        handlers: dict[Any, Callable[..., Value]] = {
             tuple: lambda x=EMPTY_TUPLE, /: self.iterate(x), list: lambda x=EMPTY_TUPLE, /: self.iterate(x, list),
             frozenset: lambda x=EMPTY_TUPLE, /: self.to_set(x), set: lambda x=EMPTY_TUPLE, /: self.to_set(x, set),
             dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: sym.to_bool, int: sym.to_int,
@@ -304,7 +305,7 @@ class Library(Aggregates):
             operator.le: partial(self.compare, ast.LtE), operator.lt: partial(self.compare, ast.Lt),
             operator.ge: partial(self.compare, ast.GtE), operator.gt: partial(self.compare, ast.Gt),
         }  # fmt: skip
-        found = next((ours for theirs, ours in known.items() if theirs is function), None)
+        found = next((handler for builtin, handler in handlers.items() if builtin is function), None)
         if found is None:
             advice = ADVICE.get(sym.describe(function), "use comprehensions with max, min, sum, any and all")
             raise Unsupported(f"{sym.describe(function)} is called", advice)
@@ -334,8 +335,8 @@ class Library(Aggregates):
                 self._run_formatters(value.kind, value)
                 self.format_values(list(value.items))
             elif isinstance(value, str | SymString):
-                for word in possible_words(value):  # there are finitely many, so Python itself can try them
-                    _try_formatting(word.member if isinstance(word, EnumWord) else word)
+                for text in possible_words(value):  # there are finitely many, so Python itself can try them
+                    _try_formatting(text.member if isinstance(text, EnumWord) else text)
             elif not isinstance(value, sym.FormattedString) and value is not STEP_NAME:
                 require_data(value, "formatted")
         return sym.FormattedString()
@@ -456,15 +457,15 @@ class Library(Aggregates):
 
     def _combinations(self, iterable: Value, size: Value, /) -> Value:
         """Evaluate `combinations` of all processes: one tuple for each set of processes of this size."""
-        items, whole = self.iterate(iterable), smt.fresh(smt.GROUP)
+        items, group = self.iterate(iterable), smt.fresh(smt.GROUP)
         if not sym.is_vector(items) or items.branches[0].item is not smt.RANK(*items.branches[0].bound):
             raise Unsupported("combinations are made of something other than all processes", "write nested loops")
         self.require(smt.le(smt.ZERO, size := sym.to_int(size)), "the size is not negative")
-        chosen = sym.group_members(whole, tuple)
-        fits = smt.eq(size, count := self._len(chosen))
+        members = sym.group_members(group, tuple)
+        fits = smt.eq(size, count := self._len(members))
         if p := smt.as_process(size):  # the same again, solved for the variable of a range
             fits = smt.and_(fits, smt.eq(p[0], smt.process_of(smt.plus(count, -p[1]))))
-        return self.make_iterator(SymCollection(tuple, (Branch((whole,), fits, chosen),)))
+        return self.make_iterator(SymCollection(tuple, (Branch((group,), fits, members),)))
 
     def _isinstance(self, value: Value, classes: Value, /) -> Term:
         kinds = classes.items if isinstance(classes, SymTuple) and classes.kind is tuple else (classes,)
@@ -548,15 +549,15 @@ class Library(Aggregates):
             self.require(sym.to_bool(value), "there is a first item")
             return self.get_slice(value, smt.ONE, None)
         if len(args) == 1 and not isinstance(args[0], StarArgument):
-            several = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
+            operands = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
             if sym.is_a(value, list) and name in ("append", "extend"):
-                return self.concatenate(list, (value, self.iterate(several)))
+                return self.concatenate(list, (value, self.iterate(operands)))
             if sym.is_a(value, set) and name in ("add", "update", "discard", "remove"):
                 if name == "remove":
                     self.require(sym.contains(value, args[0]), "the set has the item")
-                return self.binary(ast.BitOr if name in ("add", "update") else ast.Sub, value, self.to_set(several))
+                return self.binary(ast.BitOr if name in ("add", "update") else ast.Sub, value, self.to_set(operands))
             if sym.is_a(value, dict) and name == "update":
-                return self.merge_dicts(value, self.to_dict(several))
+                return self.merge_dicts(value, self.to_dict(operands))
         if sym.is_a(value, dict) and name == "pop" and len(args) in (1, 2):
             require_hashable(args[0])
             if len(args) == 1:

@@ -138,7 +138,7 @@ def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[B
 
     Raises Unsupported if the sequence has changed in another way.
     """
-    (own,), kept, added = before.branches, list[smt.Term](), list[Branch]()
+    (own,), keep_tests, added = before.branches, list[smt.Term](), list[Branch]()
     error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
     if not sym.is_a(after, before.kind):
         raise error
@@ -147,20 +147,20 @@ def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[B
             added.append(branch)
             continue
         test, item = sym.substitute(sym.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
-        earlier = smt.or_(*(smt.exists(own.bound, x) for x in kept), *(b.test for b in added))
+        is_preceded = smt.or_(*(smt.exists(own.bound, x) for x in keep_tests), *(b.test for b in added))
         is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(sym.equal(item, own.item)))
-        if not is_same or are_confusable(item, own.item) or not is_valid(smt.not_(smt.and_(earlier, test))):
+        if not is_same or are_confusable(item, own.item) or not is_valid(smt.not_(smt.and_(is_preceded, test))):
             raise error
-        kept.append(test)
-    return smt.or_(*kept), added
+        keep_tests.append(test)
+    return smt.or_(*keep_tests), added
 
 
 def appended_items(before: SymCollection, after: Value) -> list[Branch]:
     """Return the items that code has appended to an `opaque_sequence`. Raises Unsupported for any other change."""
     if not before.branches:
         return list(sym.branches(after))
-    kept, added = diff_sequence(before, after)
-    if not is_valid(smt.eq(kept, before.branches[0].test)):
+    keep_test, added = diff_sequence(before, after)
+    if not is_valid(smt.eq(keep_test, before.branches[0].test)):
         raise Unsupported("the loop removes or reorders results of earlier turns", "only append to the list of results")
     return added
 
@@ -227,4 +227,4 @@ class ResultLists:
                 found[path].append(Branch(tuple(x for x in branch.bound if x not in mark.args), test, item))
         if order != sorted(order) or -2 in order:
             raise Unsupported("the results of the loop are put into another order", RESULT_ADVICE)
-        return [SymCollection(tuple, tuple(some)) for some in found[:paths]]
+        return [SymCollection(tuple, tuple(branches)) for branches in found[:paths]]

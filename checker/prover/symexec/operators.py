@@ -162,8 +162,8 @@ class Operators:
         """Evaluate `{**old, **new}`."""
         require_one_type(self.to_set(old), self.to_set(new))
         added = tuple(sym.branches(new))
-        both = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, item.items[0])))
-        return deduplicate(both, self.require) if any(b.bound for b in both.branches) else both
+        union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, item.items[0])))
+        return deduplicate(union, self.require) if any(b.bound for b in union.branches) else union
 
     def unpack(self, value: Value, count: int, star: int | None = None) -> tuple[Value, ...]:
         """Return the values that `a, b = value` assigns; `star` is the index of a target such as `*rest`."""

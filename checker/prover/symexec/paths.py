@@ -173,9 +173,9 @@ class Iteration(PathInterpreter):
                     self.assign(target, entry)
                     return FALLS_THROUGH
         if isinstance(node, ast.For) and self.is_certain:
-            leaves = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
+            has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
             acts = self.scope is self._forking[0] and sum(name in self.persistent for name in modified_names(node)) > 1
-            if (leaves or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
+            if (has_exit or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
                 return self._execute_inner_loop(node, items)
         return super().execute(node)
 
@@ -186,18 +186,18 @@ class Iteration(PathInterpreter):
         watched = live.intersection(modified_names(node)).difference(targets)
         temporary = self._mark_unreadable([name for name in modified_names(node) if name not in watched])
         scope.variables |= temporary
-        acts, goes_on = self._find_effect(node, entry, watched)
-        any_acts = smt.exists(entry.bound, smt.and_(entry.test, acts))
-        if not self.fork(any_acts):
+        has_effect, continues = self._find_effect(node, entry, watched)
+        any_effect = smt.exists(entry.bound, smt.and_(entry.test, has_effect))
+        if not self.fork(any_effect):
             return self.execute_block(node.orelse)
-        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_acts))
-        if repeats := not is_valid(smt.not_(smt.and_(acts, goes_on))):
+        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
+        if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
             self._require_independence(node, items)
             self.offered = entry._replace(test=smt.and_(self.guard, entry.test))
             local = [name for name in modified_names(*self.body) if name not in self.persistent]
             scope.variables |= self._mark_unreadable(local)
             self._find_effect(node, entry, watched)
-        self.guard = smt.and_(self.guard, entry.test, acts)
+        self.guard = smt.and_(self.guard, entry.test, has_effect)
         self._forking.append(scope)
         flow = self._execute_iteration(node, entry.item)
         if flow[0] is smt.FALSE:
@@ -215,9 +215,9 @@ class Iteration(PathInterpreter):
         scope, paths = self.scope, list[Term]()
         before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
         with self.assuming(entry.test, loops=1):
-            goes_on, exits = self._execute_iteration(node, entry.item)
+            continues, exits = self._execute_iteration(node, entry.item)
         (scope.variables, scope.owned), self._watched = before, None
-        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), goes_on
+        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues
 
     def _require_independence(self, node: ast.For, items: SymCollection) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""

@@ -97,8 +97,8 @@ def sortable_condition(items: Value) -> Term:
     conditions = []
     for i, j in combinations_with_replacement(range(len(found)), 2):
         a, b = found[i].freshen(), found[j].freshen()
-        two = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
-        conditions.append(smt.forall(a.bound + b.bound, smt.implies(two, _orderable(a.item, b.item))))
+        is_pair = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
+        conditions.append(smt.forall(a.bound + b.bound, smt.implies(is_pair, _orderable(a.item, b.item))))
     return smt.and_(*conditions)
 
 

@@ -301,12 +301,12 @@ def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Br
         control, to = branch.item.items[-1], run.process(sym.to_int(to), "the receiver of a packet is a process")
         run.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
         if copy:
-            named, number = _message_id(copy[0])
-            origin = named if protocol.relays else ME
-            goes = smt.TRUE if protocol.relays else DEST(ME, number, to)
-            run.require(smt.and_(sym.equal(copy[0], symbolic_message(origin, number)), goes), OWN_COPIES)
-            if named in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
-                branch = branch._replace(test=smt.and_(branch.test, smt.eq(named, origin)))
+            author, number = _message_id(copy[0])
+            origin = author if protocol.relays else ME
+            is_dest = smt.TRUE if protocol.relays else DEST(ME, number, to)
+            run.require(smt.and_(sym.equal(copy[0], symbolic_message(origin, number)), is_dest), OWN_COPIES)
+            if author in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
+                branch = branch._replace(test=smt.and_(branch.test, smt.eq(author, origin)))
             cells = list(shapes.to_cells(protocol.control, control, CONTROL, run.require))
             return Transmission(branch, to, cells, number, origin)
         run.require(sym.equal(control, _with_original_messages(control)), "a message in a signal is unchanged")

@@ -43,16 +43,16 @@ class ScanInterpreter(MethodInterpreter):
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
-            scope, queue, noted = self.scope, self.evaluate(node.iter), len(self.obligations)
+            scope, queue, mark = self.scope, self.evaluate(node.iter), len(self.obligations)
             is_fixed = sym.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
             if isinstance(queue, SymCollection) and queue.ordered and is_fixed and scopes.mutable_depth(queue) < 2:
-                before, goes_on = (dict(scope.variables), dict(scope.owned)), smt.TRUE
+                before, running = (dict(scope.variables), dict(scope.owned)), smt.TRUE
                 with suppress(Unsupported):
                     for entry in sym.branches(queue):
-                        stops = _Scan(self, node, entry._replace(test=smt.and_(entry.test, goes_on))).run()
-                        goes_on = smt.and_(goes_on, smt.not_(stops))
+                        stops = _Scan(self, node, entry._replace(test=smt.and_(entry.test, running))).run()
+                        running = smt.and_(running, smt.not_(stops))
                     return FALLS_THROUGH
-                (scope.variables, scope.owned), self.obligations[noted:] = before, []
+                (scope.variables, scope.owned), self.obligations[mark:] = before, []
         return super().execute(node)
 
     def try_iteration(
@@ -94,20 +94,20 @@ class _Scan:
             if name in targets or name not in run.scope.variables:
                 run.bind(name, run.order_error(name))
         first = {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)}
-        noted = len(run.obligations)
-        tried, _ = run.try_iteration(node, self.entry, first)
-        del run.obligations[noted:]
-        start = {at: self._havoc(f"{self.prefix}{at}", x, tried[at]) for at, x in first.items()}
+        mark = len(run.obligations)
+        trial, _ = run.try_iteration(node, self.entry, first)
+        del run.obligations[mark:]
+        start = {at: self._havoc(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
         after, stops = run.try_iteration(node, self.entry, start)
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
-        moving = [at for at, x in first.items() if start[at] is not x]
-        flags = [at for at in moving if not sym.is_ordered(start[at])]
+        changing = [at for at, x in first.items() if start[at] is not x]
+        flags = [at for at in changing if not sym.is_ordered(start[at])]
         switches = {at: self._summarise_flag(first[at], start[at], after[at]) for at in flags}
         stops = self._in_iteration(stops)
         self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(stops))))
-        for i, one in enumerate(run.obligations[noted:], noted):
+        for i, one in enumerate(run.obligations[mark:], mark):
             run.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
-        for at in moving:
+        for at in changing:
             if at in switches:
                 symbol, when, target, old = switches[at]
                 final = {symbol: smt.ite(smt.exists(entry.bound, smt.and_(entry.test, when)), target, old)}
@@ -165,31 +165,31 @@ class _Scan:
 
     def _summarise_list(self, first: Value, start: SymCollection, after: Value, name: str) -> Value:
         """Return the value of a list after all iterations."""
-        (own,), entry, (kept, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
+        (own,), entry, (keep_test, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
         if not added and not any(sym.branches(first)):
             return first
-        if not is_valid(smt.eq(kept, own.test)):
+        if not is_valid(smt.eq(keep_test, own.test)):
             _require(not added and own.item is not loop_variables.OPAQUE_ITEM)
-            _require(set(smt.find_applications(kept, own.test.symbols)) == {own.test})
-            left = tuple(self._filter_branch(b, kept, own, name) for b in sym.branches(first))
-            return SymCollection(first.kind, left, ordered=sym.is_ordered(first))
+            _require(set(smt.find_applications(keep_test, own.test.symbols)) == {own.test})
+            remaining = tuple(self._filter_branch(b, keep_test, own, name) for b in sym.branches(first))
+            return SymCollection(first.kind, remaining, ordered=sym.is_ordered(first))
         if not added:
             return first
         if own.item is not loop_variables.OPAQUE_ITEM:
             # Later iterations have read the new items as they read the old ones.
             shape = shapes.infer_shape(own.item)
             _require(all(shapes.join(shape, shapes.infer_shape(b.item)) == shape for b in added))
-        alike = len({shapes.infer_shape(b.item) for b in added}) == 1
-        in_order = alike and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
+        one_shape = len({shapes.infer_shape(b.item) for b in added}) == 1
+        in_order = one_shape and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
         if in_order:
             test = smt.or_(*(b.test for b in added))
             test = smt.TRUE if is_valid(test) else test
             added = [Branch((), test, sym.merge_cases([b[1:3] for b in added]), entry.ahead)]
-        more = []
+        appended = []
         for b in added:
             test, item = smt.and_(entry.test, self._in_iteration(b.test)), sym.map_terms(b.item, self._in_iteration)
-            more.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
-        return SymCollection(first.kind, (*sym.branches(first), *more), ordered=in_order and sym.is_ordered(first))
+            appended.append(Branch(entry.bound + b.bound, test, item, b.ahead if in_order else None))
+        return SymCollection(first.kind, (*sym.branches(first), *appended), ordered=in_order and sym.is_ordered(first))
 
     def _filter_branch(self, branch: Branch, kept: Term, own: Branch, name: str) -> Branch:
         """Return the items of a branch that no iteration removes. `kept` says that one iteration keeps `own`'s item."""

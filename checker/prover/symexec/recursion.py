@@ -236,27 +236,27 @@ class RecursionInterpreter(MethodInterpreter):
         """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
         if not isinstance(function, FunctionType) or function.__name__ not in function.__code__.co_names:
             return super().call(function, args, keywords)
-        within = self._current_recursion
+        current = self._current_recursion
         if function in self._active:
-            if within and within.function is function:
-                if keywords or len(args) != len(within.args):
+            if current and current.function is function:
+                if keywords or len(args) != len(current.args):
                     raise Unsupported("a function calls itself with other parameters", "give all arguments by position")
-                within.record_inner_call(args)
-                if within.sources:
-                    return self._arbitrary_result(within, args)
+                current.record_inner_call(args)
+                if current.sources:
+                    return self._arbitrary_result(current, args)
             raise _RecursionDetected(function)
-        noted = len(self.obligations), dict(self.choices.made if self.choices else {})
+        saved = len(self.obligations), dict(self.choices.made if self.choices else {})
         self._active.append(function)
         try:
             return super().call(function, args, keywords)
         except _RecursionDetected as error:
-            if within or keywords or error.args[0] is not function:
+            if current or keywords or error.args[0] is not function:
                 raise Unsupported("recursive calls are nested, or have keywords", FORM_ADVICE) from None
         finally:
             self._active.pop()
-        del self.obligations[noted[0] :]
+        del self.obligations[saved[0] :]
         if self.choices:
-            self.choices.made = noted[1]
+            self.choices.made = saved[1]
         recursion = Recursion(function, args, f"{PREFIX} {next(_serial)}")
         with locate_errors(source_location(function)):
             self._inner[recursion] = self._analyse(recursion)
@@ -301,18 +301,18 @@ class RecursionInterpreter(MethodInterpreter):
         for _ in range(8):
             before, run = dict(recursion.carried), RecursionInterpreter(self.load, source_location(recursion.function))
             arguments = shapes.arbitrary_value(recursion.shape, f"{recursion.name} argument").items
-            given = dict(zip(before, arguments, strict=True))
+            by_index = dict(zip(before, arguments, strict=True))
             run._current_recursion, run.choices = recursion, HeadChoices([ME])
-            result = run.call(recursion.function, [given.get(i, x) for i, x in enumerate(recursion.args)], {})
+            result = run.call(recursion.function, [by_index.get(i, x) for i, x in enumerate(recursion.args)], {})
             recursion.is_generator = isinstance(result, OneShotIterator)
             results = list(sym.branches(run.iterate(result) if recursion.is_generator else sym.tuple_of(result)))
             if before == recursion.carried and recursion.sources:
                 iterations = [extract_iteration(recursion, one) for one in results]
                 run.require(smt.or_(*(smt.exists(b.bound, b.test) for b in iterations)), "the function gives a result")
-                idle = sym.tuple_of(*given.values())
+                idle = sym.tuple_of(*by_index.values())
                 recursion.iterations = [b for b in iterations if not _is_idle(b.item, idle)]
                 return run
-            recursion.sources = infer_sources(recursion, results, given) if before == recursion.carried else []
+            recursion.sources = infer_sources(recursion, results, by_index) if before == recursion.carried else []
         raise Unsupported("an argument grows deeper with each call", shapes.STORABLE_ADVICE)
 
     def split(self, handler: Handler, protocol: SymbolicProtocol) -> list[tuple[Handler, MethodInterpreter]]:

@@ -309,12 +309,12 @@ def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], req
 def _make_unique(branch: Branch, require: Require) -> Branch:
     """Narrow a branch for one key to one entry. If a number stays open, as in dict(pairs), require it to be unique."""
     solution, test = smt.solve(branch.bound, branch.test)
-    item, left = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
-    if [x.sort for x in left] != [INT] or not any(left[0] in term.free for term in sym.terms_of(item)):
+    item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
+    if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):
         return branch
-    only = smt.greatest(left[0], test)
-    require(smt.implies(test, smt.eq(left[0], only)), "two entries with the same key are equal")
-    return Branch((), smt.exists(left, test), sym.substitute(item, {left[0]: only}))
+    only = smt.greatest(unsolved[0], test)
+    require(smt.implies(test, smt.eq(unsolved[0], only)), "two entries with the same key are equal")
+    return Branch((), smt.exists(unsolved, test), sym.substitute(item, {unsolved[0]: only}))
 
 
 def deduplicate(value: SymCollection, require: Require) -> SymCollection:

@@ -106,8 +106,8 @@ def _call(function: Any, *args: Any) -> ast.expr:
     return ast.Call(_constant(function), list(map(_constant, args)), [])
 
 
-def _item(whole: ast.expr, index: int) -> ast.expr:
-    return ast.Subscript(whole, _constant(index), ast.Load())
+def _item(sequence: ast.expr, index: int) -> ast.expr:
+    return ast.Subscript(sequence, _constant(index), ast.Load())
 
 
 def _is_instance(subject: Any, kind: Any, positional: int, keywords: tuple[str, ...]) -> bool:

@@ -68,8 +68,8 @@ class Statements(Expressions):
         self, node: Definition, function: FunctionType, parameters: dict[str, Value], outer: Scope | None
     ) -> Value:
         body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
-        everything = [n for statement in body for n in ast.walk(statement)]
-        for n in everything:
+        all_nodes = [n for statement in body for n in ast.walk(statement)]
+        for n in all_nodes:
             if isinstance(n, ast.Global | ast.Nonlocal):
                 error = Unsupported(f"`{ast.unparse(n)}` is used", "pass values as arguments and results")
                 raise error.at((function.__code__.co_filename, n.lineno))
@@ -79,7 +79,7 @@ class Statements(Expressions):
         if len(self._calls) >= MAX_CALL_DEPTH:
             raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
         scope = Scope(function, parameters, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
-        scope.captured = frozenset(scopes.mentioned_names(*(n for n in everything if isinstance(n, Definition))))
+        scope.captured = frozenset(scopes.mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
         if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
             scope.variables[YIELDED] = EMPTY_TUPLE
@@ -141,9 +141,9 @@ class Statements(Expressions):
             case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])) if (
                 not scopes.assigned_names([key])
             ):
-                whole, index = self.evaluate(owner), self.evaluate(key)
-                self._store_mutation(owner, self.mutate(whole, "pop", [index]), None)
-                self.assign(target, self.item(whole, index))
+                container, index = self.evaluate(owner), self.evaluate(key)
+                self._store_mutation(owner, self.mutate(container, "pop", [index]), None)
+                self.assign(target, self.item(container, index))
             case ast.Assign([_, _, *_] as targets, source):
                 shared = self.evaluate_for_storing(source)
                 for one in targets:
@@ -348,9 +348,9 @@ def _bind_parameters(
         (a.posonlyargs, Parameter.POSITIONAL_ONLY), (a.args, Parameter.POSITIONAL_OR_KEYWORD),
         ([a.vararg] if a.vararg else [], Parameter.VAR_POSITIONAL), (a.kwonlyargs, Parameter.KEYWORD_ONLY),
     )  # fmt: skip
-    wanted = [Parameter(p.arg, kind, default=defaults.get(p.arg, Parameter.empty)) for ps, kind in kinds for p in ps]
+    params = [Parameter(p.arg, kind, default=defaults.get(p.arg, Parameter.empty)) for ps, kind in kinds for p in ps]
     try:
-        bound = Signature(wanted).bind(*args, **keywords)
+        bound = Signature(params).bind(*args, **keywords)
     except TypeError as error:
         raise Unsupported(f"the call does not fit the function ({error})", "correct the call") from None
     bound.apply_defaults()

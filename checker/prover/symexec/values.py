@@ -225,10 +225,10 @@ def is_process_set(value: Value) -> bool:
     return is_a(value, *SETS) and all(isinstance(b.item, Term) and b.item.data == smt.RANK for b in value.branches)
 
 
-def group_members(whole: Term, kind: Any = frozenset) -> SymCollection:
+def group_members(group_term: Term, kind: Any = frozenset) -> SymCollection:
     """Return the processes of a group as a collection."""
     p = smt.fresh(PROCESS)
-    return SymCollection(kind, (Branch((p,), MEMBER(whole, p), smt.RANK(p)),), distinct=True)
+    return SymCollection(kind, (Branch((p,), MEMBER(group_term, p), smt.RANK(p)),), distinct=True)
 
 
 def is_a(value: Value, *kinds: Any) -> bool:
@@ -378,8 +378,8 @@ def equal(a: Value, b: Value) -> Term:
     both_ways = ((a, b), (b, a))
     if any(isinstance(x, str | SymString) and isinstance(y, Term | SymTuple | SymCollection) for x, y in both_ways):
         return FALSE
-    rows = isinstance(a, SymTuple) and isinstance(b, SymTuple)
-    if rows and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
+    are_tuples = isinstance(a, SymTuple) and isinstance(b, SymTuple)
+    if are_tuples and (a.kind is b.kind or (issubclass(a.kind, tuple) and issubclass(b.kind, tuple))):
         return smt.and_(*map(equal, a.items, b.items)) if len(a.items) == len(b.items) else FALSE
     if is_vector(a) and is_vector(b) and a.kind is b.kind is not object:
         p = smt.fresh(PROCESS)
@@ -411,11 +411,11 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         return group_members(smt.ite(test, *groups), a.kind)
     plain = (tuple, list, *SETS)
     if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict) and is_a(b, dict)):
-        either = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
+        union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
         if a.kind is not b.kind:
-            return SymCollection(Mixed, either)
+            return SymCollection(Mixed, union)
         ascending = all(x.ascending if isinstance(x, SymCollection) else not x.items for x in (a, b))
-        return SymCollection(a.kind, either, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
+        return SymCollection(a.kind, union, ordered=is_ordered(a) and is_ordered(b), ascending=ascending)
     what = f"a value is {describe(a)} in one case and {describe(b)} in another"
     raise Unsupported(what, "give it one type, such as a number")
 
@@ -431,12 +431,12 @@ class Mixed:
 def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[Term, Value]]:
     """Return for each branch the formula "an item's key satisfies the test", and that item."""
     found = []
-    for bound, passes, item, _ in filter_branches(collection, test):
-        solution, rest = smt.solve(bound, passes)
-        item, left = substitute(item, solution), [v for v in bound if v not in solution]
-        if any(v in term.free for term in terms_of(item) for v in left):
+    for bound, condition, item, _ in filter_branches(collection, test):
+        solution, rest = smt.solve(bound, condition)
+        item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
+        if any(v in term.free for term in terms_of(item) for v in unsolved):
             raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
-        found.append((smt.exists(left, rest), item))
+        found.append((smt.exists(unsolved, rest), item))
     return found
 
 

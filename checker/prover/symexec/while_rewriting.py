@@ -54,10 +54,10 @@ def _hoist_return(loop: ast.While) -> list[ast.stmt]:
                 visit(node.body if isinstance(node, ast.If) else [])
                 visit(node.orelse)
 
-    visit((other := deepcopy(loop)).body)
-    is_plain = not any(isinstance(n, ast.Match | ast.Return) for n in scopes.walk_scope(other.body))
+    visit((rewritten := deepcopy(loop)).body)
+    is_plain = not any(isinstance(n, ast.Match | ast.Return) for n in scopes.walk_scope(rewritten.body))
     if is_plain and _same_syntax(loop.test, _true_constant(loop)) and [type(node) for node in exits] == [ast.Return]:
-        return [other, *exits]
+        return [rewritten, *exits]
     return [loop]
 
 
@@ -94,9 +94,9 @@ def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
             ast.Call(ast.Name("enumerate"), [ast.Name(buffer) as items], []),
             [ast.If(_, [*_, ast.Break()] as taken)],
         ) if _count_uses(i, scope) == 2 and scopes.mentioned_names(*loop.body).count(buffer) == 1:  # fmt: skip
-            is_plain = p not in scopes.assigned_names(loop.body) and not scopes.has_jump(taken[:-1])
-            is_plain = is_plain and scope.is_builtin("enumerate")
-            for place, node in enumerate(taken if is_plain else ()):
+            is_safe = p not in scopes.assigned_names(loop.body) and not scopes.has_jump(taken[:-1])
+            is_safe = is_safe and scope.is_builtin("enumerate")
+            for place, node in enumerate(taken if is_safe else ()):
                 if ast.unparse(node) in (f"del {buffer}[{i}]", f"{buffer}.pop({i})"):
                     loop.target, loop.iter = target, items
                     taken[place] = _parse_statement(f"{buffer}.remove({p})", node)
@@ -110,9 +110,9 @@ def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> 
     rest = before.removesuffix(" = []")
     match loop:
         case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
-            is_plain = rest != before and _count_uses(rest, scope) == 3 and _is_independent_of(loop, [buffer], scope)
-            is_plain = is_plain and p not in scopes.assigned_names([test])
-            for taken, kept in ((yes, no), (no, yes)) if is_plain else ():
+            is_safe = rest != before and _count_uses(rest, scope) == 3 and _is_independent_of(loop, [buffer], scope)
+            is_safe = is_safe and p not in scopes.assigned_names([test])
+            for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
                 if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
                     taken.insert(0, _parse_statement(f"{buffer}.remove({p})", loop))
                     kept[0], loop.iter = _parse_statement("pass", loop), _parse_statement(f"{buffer}[:]", loop).value

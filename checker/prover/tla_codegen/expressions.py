@@ -91,8 +91,8 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
         return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
     text = f"Range({text})" if shape.kind in (tuple, sorted) else text
     entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
-    if whole := _format_key(shape.item, entry, args, tests.append):
-        return f"{whole} \\in {text}"
+    if full_key := _format_key(shape.item, entry, args, tests.append):
+        return f"{full_key} \\in {text}"
     matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
     if read.data.name == path:
         return f"\\E {entry} \\in {text} : {matches}"
@@ -225,9 +225,9 @@ class DefinitionWriter:
         (p,), _, item, _ = value.branches[0].freshen()
         names = self._name_variables([p], names)
         body = self._format_value(item, names)
-        whole = re.fullmatch(rf"([\w.\[\]]+)\[{names[p]}\]", body)
-        if whole and f"[{names[p]}]" not in whole[1]:
-            return whole[1]
+        match = re.fullmatch(rf"([\w.\[\]]+)\[{names[p]}\]", body)
+        if match and f"[{names[p]}]" not in match[1]:
+            return match[1]
         return lay_out(f"[{names[p]} \\in Procs |->", body, tail="]")
 
     def _format_sequence(self, branch: Branch, names: Names) -> str:
@@ -265,16 +265,16 @@ class DefinitionWriter:
         bound, names = branch.bound, self._name_variables(branch.bound, names)
         test, item = self._format_term(branch.test, names), self._format_value(branch.item, names)
         if not bound:
-            one = enclose("{", item, "}")
-            return one if branch.test is smt.TRUE else lay_out(f"(IF {test}", f"THEN {one}", "ELSE {})")
+            singleton = enclose("{", item, "}")
+            return singleton if branch.test is smt.TRUE else lay_out(f"(IF {test}", f"THEN {singleton}", "ELSE {})")
         pattern = names[bound[0]] if len(bound) == 1 else f"<<{', '.join(names[x] for x in bound)}>>"
-        chosen = " \\X ".join(DOMAINS[x.sort] for x in bound)
-        whole = re.fullmatch(rf"{pattern} \\in ([\w.]+(\[(i|packet.to)\])?)", test)
-        if whole and len(bound) == 1:
-            chosen = whole[1]
+        domain = " \\X ".join(DOMAINS[x.sort] for x in bound)
+        match = re.fullmatch(rf"{pattern} \\in ([\w.]+(\[(i|packet.to)\])?)", test)
+        if match and len(bound) == 1:
+            domain = match[1]
         elif branch.test is not smt.TRUE:
-            chosen = lay_out(f"{{{pattern} \\in {chosen} :", test, tail="}")
-        return chosen if item == pattern else lay_out(enclose("{", item, " :"), f"{pattern} \\in {chosen}", tail="}")
+            domain = lay_out(f"{{{pattern} \\in {domain} :", test, tail="}")
+        return domain if item == pattern else lay_out(enclose("{", item, " :"), f"{pattern} \\in {domain}", tail="}")
 
     def _size(self, term: Term) -> int:
         """Estimate the number of operators in the text, where a long subterm counts as its name."""
@@ -290,9 +290,9 @@ class DefinitionWriter:
         if self._is_long(term):
             return self._extract_helper(term, names)
         text = self._format_term(term, names)
-        loose = term.op in ("and", "or") or text.startswith(("\\", "IF"))
+        needs_parens = term.op in ("and", "or") or text.startswith(("\\", "IF"))
         atom = term.op in ("var", "max", "min", "greatest") or not re.search(r"[\s-]", text)
-        return enclose("(", text, ")") if loose or not (atom or of_junction) else text
+        return enclose("(", text, ")") if needs_parens or not (atom or of_junction) else text
 
     def _extract_helper(self, term: Term, names: Names) -> str:
         """Move a long subterm into a LET operator, with its bound variables as parameters; return the call."""

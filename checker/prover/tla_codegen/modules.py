@@ -152,12 +152,12 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     helpers = HELPERS
     if loaded.model.semantic:
         standard, helpers = f"SemanticHistory, {standard}", HELPERS | {"Numbers": SEMANTIC_NUMBERS}
-    chosen = [id + letter for id, letter in loaded.readings.items()]
-    chosen += [f"{n}={x}" for n, x in loaded.settings.items()]
-    about = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *chosen]), flags=re.ASCII)
+    options = [id + letter for id, letter in loaded.readings.items()]
+    options += [f"{n}={x}" for n, x in loaded.settings.items()]
+    model_text = re.sub(r"[^\w =,-]", "", " ".join([type(loaded.model).__name__, *options]), flags=re.ASCII)
     declaration = f"VARIABLES {', '.join(module.variables)} \\* each has one value for each process"
     head = [
-        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {about}.\n"
+        f"---- MODULE {name} ----".center(79, "-") + f"\n\\* {GENERATED_MARKER} {model_text}.\n"
         f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}",
         'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
         + '\n       /\\ Load = "unicast"' * (bounds.dests == "unicast" and not loaded.model.direct),
@@ -184,8 +184,8 @@ class _DirectModule:
         me, to, msg = ("packet.to", "packet.to", "packet.msg") if "packet" in parameters else ("i", "to", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
-        given = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
-        writer = DefinitionWriter(roots, given, f"{msg}.dests", self.variables)
+        free_names = {ME: me, TO: to, SENDER: f"{msg}.sender", NUMBER: f"{msg}.number", DEPENDS_ON: "dependsOn"}
+        writer = DefinitionWriter(roots, free_names, f"{msg}.dests", self.variables)
         return writer.format_definition(f"{name}({parameters})", value)
 
     def _define_action(self, action: Action, parameters: str, me: str, text: str) -> Iterator[str]:
@@ -298,12 +298,12 @@ class TransportModule:
 
     def definitions(self) -> Iterator[str]:
         """Yield the definitions. Raises Unsupported."""
-        (start, *handlers), init, take = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE_STEP
+        (start, *handlers), init, step_text = self.protocol.handlers, "Init ==\n    /\\ TransportInit", TAKE_STEP
         for variable, (indexes, _, _) in self.variables.items():
             initial = get_part(start.moves[0].state, indexes)
             yield self._create_writer(start).format_definition(f"{variable}_at_start(i)", initial)
             init += f"\n    /\\ {variable} = [i \\in Procs |-> {variable}_at_start(i)]"
-            take += f"\n        /\\ {variable}' = [{variable} EXCEPT ![i] = step_.state.{variable}]"
+            step_text += f"\n        /\\ {variable}' = [{variable} EXCEPT ![i] = step_.state.{variable}]"
         yield init
         yield f"{SEPARATOR}\n(* Each method of the model, as the set of the steps that it gives. *)"
         kinds = []
@@ -316,7 +316,7 @@ class TransportModule:
             if handler.kind is not None:
                 kinds.append(f"{self._format_kind_test(handler.kind, handler)} -> {head}")
         yield "SignalSteps(packet) ==" + ("\n    CASE " + "\n      [] ".join(kinds) if kinds else " {}")
-        yield f"{SEPARATOR}\n{take}\n\n{TRANSPORT_SYSTEM}"
+        yield f"{SEPARATOR}\n{step_text}\n\n{TRANSPORT_SYSTEM}"
 
     def _create_writer(self, handler: Handler) -> DefinitionWriter:
         me, msg = ("packet.to", "packet.msg") if PARAMETERS[handler.name] == "packet" else ("i", "msg")
@@ -324,8 +324,8 @@ class TransportModule:
         roots[CONTROL] = "packet.control", self.protocol.control
         if handler.kind is not None:
             roots[SIGNAL] = "packet.control", self.protocol.signals[handler.kind]
-        given = {ME: me, FROM: "packet.from", SENDER: f"{msg}.sender", NUMBER: f"{msg}.number"}
-        return DefinitionWriter(roots, given, f"{msg}.dests", self.variables)
+        free_names = {ME: me, FROM: "packet.from", SENDER: f"{msg}.sender", NUMBER: f"{msg}.number"}
+        return DefinitionWriter(roots, free_names, f"{msg}.dests", self.variables)
 
     def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> sym.SymTuple:
         to_one = [x.branch._replace(test=smt.and_(x.branch.test, smt.eq(x.to, TO))) for x in move.transmissions]

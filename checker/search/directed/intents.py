@@ -58,9 +58,9 @@ def build_script(calls: ModelCalls, bounds: Bounds, schedule: Schedule, loop: in
     for position, event in enumerate(schedule):
         in_loop = loop is not None and position >= loop
         script.append(_build_intent(run, sends, event)._replace(in_loop=in_loop))
-        taken = run.take(event)
-        if isinstance(event, SendEvent) and taken.message is not None:
-            sends[taken.message.sender, taken.message.number] = len(sends)
+        step = run.take(event)
+        if isinstance(event, SendEvent) and step.message is not None:
+            sends[step.message.sender, step.message.number] = len(sends)
     return tuple(script)
 
 
@@ -140,16 +140,16 @@ class _Execution:
         if event is None:
             return False
         try:
-            taken = self.run.take(event)
+            step = self.run.take(event)
         except ImpossibleStep:
             return False
         self.schedule.append(event)
         self.resolver.record(intent._replace(event=event))
         if self._loop is not None:
             if intent.in_loop:
-                self._loop.observe(self.run, taken)
+                self._loop.observe(self.run, step)
             return False
-        if self._property in self._monitor.wrong_after(self.run, before, taken):
+        if self._property in self._monitor.wrong_after(self.run, before, step):
             return True
         return self._property == "Delivery" and self._monitor.is_stuck(self.run)
 

@@ -243,26 +243,26 @@ def format_report(small: ShrinkResult) -> Iterator[str]:
     violation, after = small.trace.violation, dict(zip(QUANTITIES, small.after, strict=True))
     assert violation is not None
     before = dict(zip(QUANTITIES, small.before, strict=True))
-    gone = _format_counts({what: before[what] - after[what] for what in QUANTITIES if before[what] > after[what]})
+    removed = _format_counts({unit: before[unit] - after[unit] for unit in QUANTITIES if before[unit] > after[unit]})
     yield f"{small.trace.model}: {violation.property} is violated: {violation.explanation}"
-    yield f"left: {_format_counts(after)}; gone: {gone or 'nothing'} ({small.tried:,} smaller runs tried)"
-    if longer := {what: after[what] - before[what] for what in QUANTITIES if before[what] < after[what]}:
+    yield f"left: {_format_counts(after)}; gone: {removed or 'nothing'} ({small.tried:,} smaller runs tried)"
+    if longer := {unit: after[unit] - before[unit] for unit in QUANTITIES if before[unit] < after[unit]}:
         yield f"it has {_format_counts(longer)} more than the run that was given: {ORDER_NOTE}"
-    processes, most, steps = (_format_counts({what: after[what]}) for what in ("processes", "sends", "steps"))
+    processes, sends, steps = (_format_counts({unit: after[unit]}) for unit in ("processes", "sends", "steps"))
     for quantity, size in (
-        ("processes", f"fewer than {processes} and at most {most}"),
-        ("sends", f"{processes} and fewer than {most}"),
-        ("steps", f"{processes}, {most} and fewer than {steps}"),
+        ("processes", f"fewer than {processes} and at most {sends}"),
+        ("sends", f"{processes} and fewer than {sends}"),
+        ("steps", f"{processes}, {sends} and fewer than {steps}"),
     ):
         if (outcome := small.results.get(quantity)) is not None:
             unknown = f"  not known whether a run with {size} violates it: {outcome.why}"
             yield f"  no run with {size} violates it" if outcome.holds else unknown
     yield {
-        "proved smallest": f"proved smallest of all violating runs with at most {most}: {ORDER_NOTE}",
+        "proved smallest": f"proved smallest of all violating runs with at most {sends}: {ORDER_NOTE}",
         "locally minimal": "locally minimal: nothing more can be left out, but not all smaller runs were explored",
         "stopped early": f"stopped early: {small.stopped}",
     }[small.verdict]
 
 
 def _format_counts(numbers: dict[str, int]) -> str:
-    return ", ".join(f"{number:,} {what if number != 1 else SINGULAR[what]}" for what, number in numbers.items())
+    return ", ".join(f"{number:,} {unit if number != 1 else SINGULAR[unit]}" for unit, number in numbers.items())

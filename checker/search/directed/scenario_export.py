@@ -51,37 +51,37 @@ def derive_arrival_orders(trace: Trace) -> dict[int, tuple[MessageId, ...]]:
     order are left out.
     """
     sends = [step.message for step in trace.steps if step.is_send and step.message is not None]
-    left = {(packet.message, packet.to) for packet in in_transit_at_end(trace)}
-    found = {}
+    pending = {(packet.message, packet.to) for packet in in_transit_at_end(trace)}
+    orders = {}
     for process, receipts in _collect_receipts(trace).items():
         sent = [message[:2] for message in sends if process in message.dests]
-        wanted = [receipt.message for receipt in receipts if receipt.message in set(sent)]
+        received = [receipt.message for receipt in receipts if receipt.message in set(sent)]
         if trace.bounds.channel == "fifo":
-            order = _fifo_order(wanted, sent)
+            order = _fifo_order(received, sent)
             ordered = order if _obeys_order(receipts, order) else []
         else:
-            ordered = _consistent_subsequence(receipts, [*wanted, *(id for id in sent if (id, process) in left)])
+            ordered = _consistent_subsequence(receipts, [*received, *(id for id in sent if (id, process) in pending)])
         if len(ordered) > 1:
-            found[process] = tuple(ordered)
-    return dict(sorted(found.items()))
+            orders[process] = tuple(ordered)
+    return dict(sorted(orders.items()))
 
 
 def _consistent_subsequence(receipts: list[Receipt], wanted: list[MessageId]) -> list[MessageId]:
     """Return a subsequence of `wanted` in which each message was received after all earlier ones had arrived."""
-    had: dict[MessageId, frozenset[MessageId]] = {}
+    arrived_before: dict[MessageId, frozenset[MessageId]] = {}
     for message, arrived in receipts:
-        had[message] = had.get(message, arrived) & arrived
+        arrived_before[message] = arrived_before.get(message, arrived) & arrived
     ordered: list[MessageId] = []
     for message in dict.fromkeys(wanted):
-        if message not in had or had[message].issuperset(ordered):
+        if message not in arrived_before or arrived_before[message].issuperset(ordered):
             ordered.append(message)
     return ordered
 
 
-def _fifo_order(wanted: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
+def _fifo_order(received: list[MessageId], sent: list[MessageId]) -> list[MessageId]:
     """Order all messages by receipt, but each after the older ones of its channel, as FIFO requires."""
     order: dict[MessageId, None] = {}
-    for message in [*wanted, *sent] if wanted else []:
+    for message in [*received, *sent] if received else []:
         order.update(dict.fromkeys(id for id in sent if id[0] == message[0] and id[1] <= message[1]))
     return list(order)
 
@@ -93,7 +93,7 @@ def _obeys_order(receipts: list[Receipt], order: list[MessageId]) -> bool:
 
 def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
     """Return the receipts of each process, in order."""
-    found: dict[int, list[Receipt]] = {}
+    receipts: dict[int, list[Receipt]] = {}
     delivered: dict[int, set[MessageId]] = {}
     in_transit: dict[int, TracePacket] = {}
     before: TraceStep | None = None
@@ -101,13 +101,13 @@ def _collect_receipts(trace: Trace) -> dict[int, list[Receipt]]:
         at = step.process
         if step.kind == "receive" and at is not None and step.id is not None:
             held = {id for id, to in before.held if to == at} if before else set()
-            there = _waiting_messages(trace, before, in_transit, at) | held | delivered.get(at, set())
-            found.setdefault(at, []).append(Receipt(step.id, frozenset(there)))
+            arrived = _waiting_messages(trace, before, in_transit, at) | held | delivered.get(at, set())
+            receipts.setdefault(at, []).append(Receipt(step.id, frozenset(arrived)))
         for id, to in step.delivered:
             delivered.setdefault(to, set()).add(id)
         update_in_transit(in_transit, step)
         before = step
-    return found
+    return receipts
 
 
 def _waiting_messages(
@@ -115,15 +115,15 @@ def _waiting_messages(
 ) -> set[MessageId]:
     """Return the messages in transit to a process of which no copy can be received now."""
     waits = {waiting.packet for waiting in (before.waiting if before else ())}
-    here = [packet for packet in in_transit.values() if packet.to == process]
+    incoming = [packet for packet in in_transit.values() if packet.to == process]
     free: set[MessageId] = set()
     held_back: set[MessageId] = set()
     queued: set[int] = set()
-    for packet in here:
-        can = packet.number not in waits and packet.sender not in queued
+    for packet in incoming:
+        is_receivable = packet.number not in waits and packet.sender not in queued
         if packet.message is not None:
-            (free if can else held_back).add(packet.message)
-        if trace.bounds.channel == "fifo-delivery" or (trace.bounds.channel == "fifo" and can):
+            (free if is_receivable else held_back).add(packet.message)
+        if trace.bounds.channel == "fifo-delivery" or (trace.bounds.channel == "fifo" and is_receivable):
             queued.add(packet.sender)
     return held_back - free
 
@@ -133,13 +133,13 @@ def format_scenario(trace: Trace, file: str = "FILE") -> str:
 
     Raises UsageError for a run without any send.
     """
-    shown = replace(trace, steps=trace.steps[: trace.violated_after])
-    names = _name_messages(shown)
+    prefix = replace(trace, steps=trace.steps[: trace.violated_after])
+    names = _name_messages(prefix)
     if not names:
         raise UsageError("the trace has no send, and a scenario needs one message or more")
     lines = [*_format_header(trace, file), f"processes {trace.bounds.processes}"]
-    lines += _format_sends(shown, names)
-    for process, order in derive_arrival_orders(shown).items():
+    lines += _format_sends(prefix, names)
+    for process, order in derive_arrival_orders(prefix).items():
         lines.append(f"arrive at {process}: {', '.join(names[id] for id in order)}")
     return "\n".join(lines) + "\n"
 
@@ -251,10 +251,10 @@ def _explain_mismatch(trace: Trace, text: str, loaded: LoadedModel) -> str | Non
         if number == trace.loop:
             loop.observe(run, None)
         before = dict(run.locals)
-        taken = run.take(event)
-        violated |= monitor.wrong_after(run, before, taken)
+        step = run.take(event)
+        violated |= monitor.wrong_after(run, before, step)
         if trace.loop is not None and number >= trace.loop:
-            loop.observe(run, taken)
+            loop.observe(run, step)
     if item is None:
         return None
     if violated or monitor.is_stuck(run) or (trace.loop is not None and loop.is_fair_violation(run)):

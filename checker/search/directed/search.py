@@ -119,8 +119,8 @@ class GuidedSearch:
 
     def _select_from_corpus(self, rng: Random) -> Script:
         """Draw a few corpus runs and return the one with the rarest feature."""
-        some = rng.sample(self._corpus, min(len(self._corpus), TOURNAMENT_SIZE))
-        return min(some, key=lambda entry: self._feature_counts[entry[1]])[0]
+        sample = rng.sample(self._corpus, min(len(self._corpus), TOURNAMENT_SIZE))
+        return min(sample, key=lambda entry: self._feature_counts[entry[1]])[0]
 
     def _add_to_corpus(self, walk: Walk, rarest: Hashable, rng: Random) -> None:
         entry = build_script(self.calls, self.bounds, tuple(walk.schedule)), rarest

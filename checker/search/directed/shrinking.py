@@ -74,9 +74,9 @@ def remove_event_pairs(bounds: Bounds, script: Script) -> Iterator[Candidate]:
 def merge_messages(bounds: Bounds, script: Script) -> Iterator[Candidate]:
     """Merge two messages of one sender into one, with the destinations of both, at the position of either send."""
     sends = [(index, i.event) for index, i in enumerate(script) if isinstance(i.event, SendEvent)]
-    for (first, one), (second, other) in combinations(sends, 2):
-        if one.process == other.process:
-            event = one._replace(dests=one.dests | other.dests)
+    for (first, first_send), (second, second_send) in combinations(sends, 2):
+        if first_send.process == second_send.process:
+            event = first_send._replace(dests=first_send.dests | second_send.dests)
             for kept, removed in ((first, second), (second, first)):
                 renamed = _replace_event(script, kept, event)
                 old, new = script[removed].send, script[kept].send

@@ -159,26 +159,26 @@ class Walk:
     def _try_event(self, event: Event) -> bool:
         before = dict(self.run.locals)
         try:
-            taken = self.run.take(event)
+            step = self.run.take(event)
         except ImpossibleStep:
             return False
         self.schedule.append(event)
-        self._assign_priorities(taken)
+        self._assign_priorities(step)
         if isinstance(event, SendEvent):
             self._last_sender = event.process
-        for _, process in taken.deliveries:
+        for _, process in step.deliveries:
             self._last_deliverer = process
             self.deliveries += 1
-        self._record_violations(self._monitor.wrong_after(self.run, before, taken))
-        self.overtaking.update(measure_overtaking(self.run.locals[p].past) for p, _ in taken.states)
+        self._record_violations(self._monitor.wrong_after(self.run, before, step))
+        self.overtaking.update(measure_overtaking(self.run.locals[p].past) for p, _ in step.states)
         return True
 
     def _record_violations(self, violated: frozenset[str]) -> None:
         for name in violated:
             self.violations.setdefault(name, len(self.schedule))
 
-    def _assign_priorities(self, taken: StepTaken) -> None:
-        for transit in taken.transmitted:
+    def _assign_priorities(self, step: StepTaken) -> None:
+        for transit in step.transmitted:
             self._priority[transit.number] = self._rng.random()
             is_slow = transit.packet.to == self._biases.target and self._rng.random() < self._biases.slow
             if is_slow or self._rng.random() < self._biases.late:

@@ -56,16 +56,16 @@ class CallPrefetcher:
         """
         space = self._search.space
         even, odd = (half.row for half in self._level)
-        wanted = np.zeros((PREFETCH_BATCH_SIZE + even.shape[1], 2), np.int32)
-        space.receive_cache = reserve_map(space.receive_cache, len(wanted))
+        new_calls = np.zeros((PREFETCH_BATCH_SIZE + even.shape[1], 2), np.int32)
+        space.receive_cache = reserve_map(space.receive_cache, len(new_calls))
         found, read = list_new_receives_in_level(
             even, odd, self._numbers[self._ready :], space.system.head, space.locals, space.packets,
-            space.receive_cache, wanted,
+            space.receive_cache, new_calls,
         )  # fmt: skip
         del even, odd  # `expand` may replace them by longer state vectors
         goes_on: list[bool] = []
         stop = self._search.watch.is_interrupted
-        is_done = space.call_receives_by_copy(wanted[:found], stop, lambda: goes_on.append(expand(self._ready)))
+        is_done = space.call_receives_by_copy(new_calls[:found], stop, lambda: goes_on.append(expand(self._ready)))
         self._ready += read
         return is_done and all(goes_on)
 
@@ -97,13 +97,13 @@ class BreadthFirstSearch(Search):
                     return
                 numbers = self._frontier()
                 ends = [int(half.size[0]) for half in self.level]
-                is_whole = False
+                finished = False
                 try:
-                    is_whole = self._expand_level(numbers)
+                    finished = self._expand_level(numbers)
                 finally:
-                    if not is_whole and count_states(self.next_level) > (0 if self.space.graded else sum(ends)):
+                    if not finished and count_states(self.next_level) > (0 if self.space.graded else sum(ends)):
                         self.depth += 1  # the next level was begun
-                if not is_whole:
+                if not finished:
                     return
                 if self.space.graded:
                     self.level = self.next_level
@@ -154,9 +154,9 @@ class BreadthFirstSearch(Search):
 
     def _allocate_half(self, rows: int) -> StateStore:
         """Allocate one half of the next level. `rows` counts the current level; growth seldom accelerates."""
-        earlier = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
-        most = int(rows * min(rows / earlier, 3)) // 2
-        return self.new_store(most * 3 // 4, spare=most // 4 + min(rows, self.block) * 4)
+        previous_size = sum(len(parents) for parents, _ in self.parents[-2]) if self.depth else 1
+        estimate = int(rows * min(rows / previous_size, 3)) // 2
+        return self.new_store(estimate * 3 // 4, spare=estimate // 4 + min(rows, self.block) * 4)
 
     def _expand_until(self, numbers: Array, limit: int) -> bool:
         """Expand the next blocks of the level that lie within `numbers[:limit]`; return False if stopped."""

@@ -164,12 +164,12 @@ class ResultStore:
         self._clear_pending()
         self._flushed = tuple(int(table.size[0]) for table in (self.answers, self.copied, self.delivered))
         new = self.copies[int(self.copy_table.size[0]) :]
-        carried = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
-        append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(carried))
-        named = self.messages[int(self.message_table.size[0]) :]
-        dests = _ints([self._set_numbers.get(m.dests, -1) for m in named])
-        senders, numbers = _ints([m.sender - 1 for m in named]), _ints([m.number for m in named])
-        append(self.message_table, senders, numbers, dests, _ints([tag_of(m) for m in named]))
+        payloads = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
+        append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(payloads))
+        new_messages = self.messages[int(self.message_table.size[0]) :]
+        dests = _ints([self._set_numbers.get(m.dests, -1) for m in new_messages])
+        senders, numbers = _ints([m.sender - 1 for m in new_messages]), _ints([m.number for m in new_messages])
+        append(self.message_table, senders, numbers, dests, _ints([tag_of(m) for m in new_messages]))
 
     @property
     def sizes(self) -> TableSizes:
@@ -310,10 +310,10 @@ def _renumber(numbers: Array, known: int, new: Sequence[Value], number_of: Calla
     """Translate the worker process's numbers into ours. Its number `known + i` means `new[i]`."""
     distinct, places = np.unique(numbers, return_index=True)
     by_first_use = distinct[np.argsort(places)]
-    here = np.arange(known + len(new), dtype=np.int32)
+    mapping = np.arange(known + len(new), dtype=np.int32)
     for number in by_first_use[by_first_use >= known].tolist():
-        here[number] = number_of(new[number - known])
-    return here[numbers]
+        mapping[number] = number_of(new[number - known])
+    return mapping[numbers]
 
 
 def _empty() -> Array:

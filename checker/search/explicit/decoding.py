@@ -181,9 +181,9 @@ class Decoder:
         """
         assert self.successor is not None
         new = self.successor(row, action)
-        event, taken = self._decode_event(row, action, order)
-        if taken is not None:
-            del order[taken]
+        event, removed = self._decode_event(row, action, order)
+        if removed is not None:
+            del order[removed]
         added = Counter(self.packet_numbers(new)) - Counter(order)
         for packet in self._transmitted_packets(row, action):
             if added[packet]:
@@ -233,17 +233,17 @@ class Decoder:
         packet = int(row[space.system.head + index])
         channel = int(space.packets.channel[packet])
         equal_ahead = self.packet_numbers(row)[:index].count(packet)
-        taken = [position for position, other in enumerate(order) if other == packet][equal_ahead]
-        place = sum(int(space.packets.channel[other]) == channel for other in order[:taken])
+        removed = [position for position, other in enumerate(order) if other == packet][equal_ahead]
+        place = sum(int(space.packets.channel[other]) == channel for other in order[:removed])
         sender, to = divmod(channel, n)
         if kind:
             fault = PACKET_ACTIONS[kind]
-            return FaultEvent(fault, to + 1, sender + 1, place), taken if fault == "lose" else None
+            return FaultEvent(fault, to + 1, sender + 1, place), removed if fault == "lose" else None
         sent = self.decode_transit(packet).sent
         message = sent.id if sent else None
         if space.calls.model.direct and not space.bounds.duplicates:
-            return ReceiveEvent(to + 1, message, alternative), taken
-        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), taken
+            return ReceiveEvent(to + 1, message, alternative), removed
+        return ReceiveEvent(to + 1, message, alternative, sender + 1, place), removed
 
     def _transmitted_packets(self, row: Array, action: int) -> list[int]:
         """Return the packets that the local step of an action transmits, in their order."""

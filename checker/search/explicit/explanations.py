@@ -64,14 +64,14 @@ def find_undelivered(state: FullState) -> set[tuple[int, MessageId]]:
 def _explain_early_delivery(schedule: Schedule, before: FullState, after: FullState) -> Counterexample:
     """Explain the first message that a process delivers before one that must precede it."""
     for process, (old, new) in enumerate(zip(before.locals, after.locals, strict=True), 1):
-        earlier, now = old[1].delivered_at(process), new[1].delivered_at(process)
-        for sent in sorted((s for s in new[1].sent if s.id in now - earlier), key=lambda s: s.id):
+        old_ids, new_ids = old[1].delivered_at(process), new[1].delivered_at(process)
+        for sent in sorted((s for s in new[1].sent if s.id in new_ids - old_ids), key=lambda s: s.id):
             needed = sent.must_precede() & sent.past.to(process)
-            missing = sorted(needed - now) or sorted(needed - earlier)
+            missing = sorted(needed - new_ids) or sorted(needed - old_ids)
             if missing:
-                behind = "in the causal past of" if sent.depends_on is None else "on which depends"
+                relation = "in the causal past of" if sent.depends_on is None else "on which depends"
                 early, late = format_message_id(sent.id), format_message_id(missing[0])
-                text = f"process {process} delivers {early} although {late}, sent to it {behind} {early}, "
+                text = f"process {process} delivers {early} although {late}, sent to it {relation} {early}, "
                 text += "is not delivered there"
                 return Counterexample(schedule, text, process, sent.id, missing[0])
     raise AssertionError("the message delivered too early must be found again")
@@ -133,5 +133,5 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
 
 
 def _is_deliverable(sent: Sent, past: Past, process: int) -> bool:
-    here = past.delivered_at(process)
-    return sent.id not in here and sent.must_precede() & sent.past.to(process) <= here
+    delivered = past.delivered_at(process)
+    return sent.id not in delivered and sent.must_precede() & sent.past.to(process) <= delivered

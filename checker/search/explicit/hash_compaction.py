@@ -113,13 +113,13 @@ class HashCompactionSearch(Search):
             while not self.is_decided:
                 self.level = self.next_level
                 self._begin_level(sum(rows.size for rows in self.level))
-                is_whole = False
+                finished = False
                 try:
-                    is_whole = self._expand_level()
+                    finished = self._expand_level()
                 finally:
-                    if not is_whole and any(rows.size for rows in self.next_level):
+                    if not finished and any(rows.size for rows in self.next_level):
                         self.depth += 1  # the next level was begun
-                if not is_whole:
+                if not finished:
                     return
                 if not any(rows.size for rows in self.next_level):
                     self.complete = True
@@ -164,17 +164,17 @@ class HashCompactionSearch(Search):
         """Fill the next level; return False if the search was stopped."""
         before = self.stored
         places = [0, 0]
-        left = sum(rows.size for rows in self.level)
-        while left:
-            each = max(1, self.block_size(self.stored) // 2)
+        remaining = sum(rows.size for rows in self.level)
+        while remaining:
+            step = max(1, self.block_size(self.stored) // 2)
             width = len(self.initial) + 1
-            ends = [min(place + each, rows.size) for place, rows in zip(places, self.level, strict=True)]
+            ends = [min(place + step, rows.size) for place, rows in zip(places, self.level, strict=True)]
             blocks = [rows.read(place, end, width) for rows, place, end in zip(self.level, places, ends, strict=True)]
             self.offsets = np.array(places)
             self.rows = [np.ascontiguousarray(block[:, 1:]) for block in blocks]
             self.sizes = [block[:, 0].astype(np.int64) for block in blocks]
             waiting = np.concatenate([2 * np.arange(len(b), dtype=np.int32) + h for h, b in enumerate(blocks)])
-            left -= len(waiting)
+            remaining -= len(waiting)
             while len(waiting):
                 self._expand_block(waiting)
                 waiting = np.concatenate([w.missing.rows[: w.missing.row_count[0]] for w in self.workers])
@@ -184,7 +184,7 @@ class HashCompactionSearch(Search):
             for half in (0, 1):
                 self._check_half(half, places[half])
             places = ends
-            frontier = left + self.stored - before
+            frontier = remaining + self.stored - before
             if self.watch.must_stop(self.stored, self.transitions, frontier, self.depth) or self.is_decided:
                 return False
         return True
@@ -218,9 +218,9 @@ class HashCompactionSearch(Search):
             worker.found.row[:] += 2 * self.offsets[worker.found.row & 1]
             self.collect_violations(worker.found, lambda _: self.depth)
         self.transitions += sum(map(self._count_transitions, self.workers))
-        most = sum(len(sizes) for sizes in orbits)
-        fresh = [fingerprints.new_state_buffer(most, len(self.initial)) for _ in self.next_level]
-        self.seen = [reserve_set(seen, most) for seen in self.seen]
+        capacity = sum(len(sizes) for sizes in orbits)
+        fresh = [fingerprints.new_state_buffer(capacity, len(self.initial)) for _ in self.next_level]
+        self.seen = [reserve_set(seen, capacity) for seen in self.seen]
 
         def insert(half: int) -> None:
             earlier, seen = self.earlier[half], self.seen[half]

@@ -109,29 +109,29 @@ class ParallelCaller:
             return call_sequentially(model, call, requests, interrupted)
         model.flush()
         base = model.sizes
-        mine: list[int] | None = None
+        own_results: list[int] | None = None
         reply: WorkerReply | None = None
         self._in_batch = True
         try:
             worker.begin(CallBatch(kind, requests, model.interned_since(worker.synced)))
             worker.synced = base
             meanwhile()
-            mine = self._call_own_share(worker.block_queue, call, requests, interrupted)
-            if mine is not None:
+            own_results = self._call_own_share(worker.block_queue, call, requests, interrupted)
+            if own_results is not None:
                 reply = worker.end()
         finally:
             self._in_batch = False
             if reply is None:
                 self._stop_worker()
-        if mine is None:
+        if own_results is None:
             return None
         worker_blocks = reply.blocks if reply else []
         first = count_blocks(requests) - len(worker_blocks)
-        left = call_sequentially(model, call, requests[len(mine) : first * BLOCK_SIZE], interrupted)
-        if left is None or reply is None:
-            return None if left is None else mine + left
-        twice = max(0, count_blocks(mine) - first)  # blocks that both have taken
-        return mine + left + model.merge_reply(reply._replace(blocks=worker_blocks[twice:]), base)
+        unclaimed = call_sequentially(model, call, requests[len(own_results) : first * BLOCK_SIZE], interrupted)
+        if unclaimed is None or reply is None:
+            return None if unclaimed is None else own_results + unclaimed
+        overlap = max(0, count_blocks(own_results) - first)  # blocks that both have taken
+        return own_results + unclaimed + model.merge_reply(reply._replace(blocks=worker_blocks[overlap:]), base)
 
     def _call_own_share(
         self, queue: BlockQueue, call: ModelCall, requests: Array, interrupted: Interrupted
@@ -155,8 +155,8 @@ class ParallelCaller:
         """
         if self._worker is not None:
             return self._worker if count > BLOCK_SIZE and not self._in_batch else None
-        is_known = self._model.calls.loaded.built_in and not forking_disabled
-        if count >= MIN_FORK_BATCH and is_known and can_fork() and cpu_count() > 1:
+        is_allowed = self._model.calls.loaded.built_in and not forking_disabled
+        if count >= MIN_FORK_BATCH and is_allowed and can_fork() and cpu_count() > 1:
             self._worker = WorkerProcess(self._model, self._functions, interrupted)
         return self._worker
 

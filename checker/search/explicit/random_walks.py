@@ -32,16 +32,16 @@ class RandomWalks(Search):
         self.row = self.initial.copy()
         self.workers = (self.new_buffers(1),)
         self.paths: dict[int, list[int]] = {}
-        taken = 0
-        while taken < self.walks and not self.is_decided:
+        walk_count = 0
+        while walk_count < self.walks and not self.is_decided:
             if self._continue_walk():
-                taken += 1
+                walk_count += 1
                 self.depth = max(self.depth, int(self.length[0]))
                 self.length[0] = 0
                 self.row[:] = self.initial
             if self.watch.must_stop(0, self.transitions, 0, self.depth):
                 return
-        self.watch.reason = Stopped(f"all {taken:,} random walks are taken: evidence, not proof")
+        self.watch.reason = Stopped(f"all {walk_count:,} random walks are taken: evidence, not proof")
 
     def _continue_walk(self) -> bool:
         """Continue the walk; return whether it has ended."""
@@ -51,9 +51,9 @@ class RandomWalks(Search):
         budget = 1 if self.monitor.global_monitor.items else STEPS_PER_BATCH
         worker = self.workers[0]
         self.reset_buffers(worker, 1)
-        taken, found = int(self.length[0]), worker.found
-        over = walk_at_random(self.row, self.path, self.length, self.random, *self.kernel_arguments(worker), budget)
-        self.transitions += int(self.length[0]) - taken
+        old_length, found = int(self.length[0]), worker.found
+        ended = walk_at_random(self.row, self.path, self.length, self.random, *self.kernel_arguments(worker), budget)
+        self.transitions += int(self.length[0]) - old_length
         for bit in split_bits(int(found.mask[0])):
             if bit not in self.violations:
                 self.violations[bit] = ViolationSite(int(self.length[0]), 0, int(found.action[bit.bit_length() - 1]))
@@ -61,7 +61,7 @@ class RandomWalks(Search):
                 self.paths[bit] = self.path[: self.length[0]].tolist()
         if worker.missing.row_count[0]:
             self.compute_missing(worker.missing)
-        return bool(over)
+        return bool(ended)
 
     def widen(self, length: int) -> None:
         """Lengthen the state vector to hold more packets in transit."""

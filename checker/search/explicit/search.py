@@ -208,12 +208,12 @@ class Search:
         missing.row_count[0] = missing.length[0] = worker.successors.size[0] = 0
         worker.found.mask[0] = sum(self.violations)
         reserve(worker.successors, rows * self.max_successors)
-        for array, each in (
+        for array, per_row in (
             (missing.pairs, space.max_missing_pairs(self.max_successors)), (missing.locals, space.processes),
             (missing.others, space.processes), (missing.joints, 1), (missing.rows, 1),
         ):  # fmt: skip
-            if len(array) < rows * each:
-                array.resize((rows * each, *array.shape[1:]), refcheck=False)
+            if len(array) < rows * per_row:
+                array.resize((rows * per_row, *array.shape[1:]), refcheck=False)
 
     def compute_missing(self, missing: MissingSteps) -> bool:
         """Compute the missing local steps; return False if interrupted."""

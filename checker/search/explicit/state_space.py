@@ -52,7 +52,7 @@ class StateSpace(Storage):
             raise UsageError("--restart: too many sends and destination sets; lower --sends-per-process")
         self._orders_by_events = False
         faulty = any(bounds.faults)
-        own = type(calls.model)
+        model_class = type(calls.model)
         self.system = SystemConfig(
             processes=self.processes,
             channel=CHANNEL_RULES[calls.channel_rule],
@@ -66,8 +66,8 @@ class StateSpace(Storage):
             crashes=bounds.crashes,
             restarts=bounds.restarts,
             direct=calls.model.direct and not faulty,
-            has_internal=own.internal is not Model.internal,
-            has_joint=own.joint is not Model.joint,
+            has_internal=model_class.internal is not Model.internal,
+            has_joint=model_class.joint is not Model.joint,
         )
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
         self.caller = ParallelCaller(self.model, (self.run_model_receive, self.run_model_send))

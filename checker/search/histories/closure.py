@@ -247,12 +247,12 @@ class Closure:
         space, channel = self.space, self.space.system.channel
         if channel == UNORDERED or (channel == FIFO and space.sends.weight[0] != FULL):
             return pairs
-        kept = drop_blocked(
+        count = drop_blocked(
             self.index, pairs, channel, space.receive_cache, space.pasts, space.sends, space.locals, space.packets,
             space.rules,
         )  # fmt: skip
-        self.has_blocked |= kept < len(pairs)
-        return pairs[:kept]
+        self.has_blocked |= count < len(pairs)
+        return pairs[:count]
 
     def _switch_to_sampling(self) -> None:
         """From now on, check symmetry on a sample of the orbits only."""
@@ -293,10 +293,10 @@ class Closure:
     @property
     def retained(self) -> Array:
         """A mask of the local states that symmetry reduction retains. Those not yet indexed count as retained."""
-        kept = np.ones(int(self.space.locals.size[0]), bool)
+        mask = np.ones(int(self.space.locals.size[0]), bool)
         frontiers = self.index.locals.frontier[: self._indexed_locals]
-        kept[: self._indexed_locals] = (frontiers != 0) & (frontiers != CHECK_ONLY)
-        return kept
+        mask[: self._indexed_locals] = (frontiers != 0) & (frontiers != CHECK_ONLY)
+        return mask
 
     @property
     def local_states(self) -> int:

@@ -124,8 +124,8 @@ def shorten_counterexamples(
     calls, scenario, watch = closure.space.calls, closure.space.scenario, closure.watch
     checked = tuple(dict.fromkeys(items[bit] for bit in found))
     space = StateSpace(calls, calls.bounds, scenario, judge_facts="Minimality" in checked)
-    here = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
-    run = BreadthFirstSearch.over(space, watch, checked, *here.values())
+    search_bits = {bit: _translate_bit(bit, items[bit], checked) for bit in found}
+    run = BreadthFirstSearch.over(space, watch, checked, *search_bits.values())
     run.check_initial_state()
     # a needless delay shows only when its state is expanded, one level later than a wrong step
     longest = max(len(witness.schedule) + (bit == NEEDLESS_DELAY) for bit, witness in found.items())
@@ -133,7 +133,7 @@ def shorten_counterexamples(
     while not run.is_decided and run.depth + 1 < longest and next(levels, None) is not None:
         if run.states > max_states or watch.is_interrupted():
             break
-    for bit, own in here.items():
+    for bit, own in search_bits.items():
         if own in run.violations:
             shorter = build_counterexample(run, own, property_name(items[bit]))
             if len(shorter.schedule) < len(found[bit].schedule):
@@ -198,8 +198,8 @@ def confirm_labels(closure: Closure, watch: LimitMonitor) -> tuple[tuple[LabelCo
         real = mark_indices(calls.marks)
     confirmed: dict[bytes, int] = {}
     for marks, count in closure_marks.items():
-        kept = bytes(mark if place in real else 0 for place, mark in enumerate(marks))
-        confirmed[kept] = confirmed.get(kept, 0) + count
+        real_marks = bytes(mark if place in real else 0 for place, mark in enumerate(marks))
+        confirmed[real_marks] = confirmed.get(real_marks, 0) + count
     labels, apparent = calls.labels(confirmed) or (), calls.labels(closure_marks) or ()
     return labels, [label.label for label, other in zip(labels, apparent, strict=True) if label != other]
 

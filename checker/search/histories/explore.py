@@ -148,10 +148,10 @@ class HistoriesCheck:
                 reason = "the model behaves differently when its processes are renamed"
                 raise UsageError(f"--symmetry does not apply: {reason}")
         self._confirm()
-        real = all(found.witness is not None for found in self.confirmed.values())
+        all_real = all(found.witness is not None for found in self.confirmed.values())
         # unconfirmed needless delays prevent a verdict on Delivery
         delays = self._violated_bits(NEEDLESS_DELAY) and NEEDLESS_DELAY not in self.confirmed
-        return level == FULL or (real and not (delays and "Delivery" in self.bits)) or not self.closure.complete
+        return level == FULL or (all_real and not (delays and "Delivery" in self.bits)) or not self.closure.complete
 
     def _confirm(self) -> None:
         """Look for real runs with the violations found; only for a few seconds if the closure was stopped."""
@@ -209,10 +209,10 @@ class HistoriesCheck:
         if not labels or not isinstance(self.closure, Closure) or not self.closure.complete or self.is_exact:
             return labels, ()
         try:
-            labels, unreal = confirmation.confirm_labels(self.closure, self.watch)
+            labels, unconfirmed = confirmation.confirm_labels(self.closure, self.watch)
         except (Aborted, MemoryError):
             return labels, (LABELS_UNCHECKED_NOTE,)
-        in_no_run = (UNCONFIRMED_LABELS_NOTE.format(", ".join(unreal)),) if unreal else ()
+        in_no_run = (UNCONFIRMED_LABELS_NOTE.format(", ".join(unconfirmed)),) if unconfirmed else ()
         return labels, (LABEL_COUNTS_NOTE, *in_no_run)
 
     def count_local_states(self) -> int:
@@ -230,11 +230,11 @@ class HistoriesCheck:
             return check_delivery(self.closure)
         counts = self._count_minimality_violations() if name == "Minimality" else {}
         found = {bit: self.confirmed[bit] for bit in self._violated_bits(self.bits[name]) if bit in self.confirmed}
-        real: dict[int, Counterexample] = {bit: c.witness for bit, c in found.items() if c.witness is not None}
-        if real:
-            notes = [f"{part}: {real[bit].explanation} ({len(real[bit].schedule)} steps)"
-                     for part, bit in MINIMALITY_PARTS.items() if bit in real]  # fmt: skip
-            shortest = min(real.values(), key=lambda witness: len(witness.schedule))
+        witnesses: dict[int, Counterexample] = {bit: c.witness for bit, c in found.items() if c.witness is not None}
+        if witnesses:
+            notes = [f"{part}: {witnesses[bit].explanation} ({len(witnesses[bit].schedule)} steps)"
+                     for part, bit in MINIMALITY_PARTS.items() if bit in witnesses]  # fmt: skip
+            shortest = min(witnesses.values(), key=lambda witness: len(witness.schedule))
             return PropertyResult(name, "violated", shortest, counts, "; ".join(notes))
         if found:
             total = sum(int(self.closure.violations.met[bit.bit_length() - 1]) for bit in found)
@@ -262,14 +262,14 @@ class HistoriesCheck:
             return ()
         if isinstance(self.closure, TransmissionClosure):
             return (self.closure.note,) if self.is_exact else (self.closure.note, DUPLICATES_NOTE)
-        found: tuple[str, ...] = (applicability.MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
+        lines: tuple[str, ...] = (applicability.MERGED_NOTE,) if isinstance(self.closure.space, MergingSpace) else ()
         if self.unreduced_states is not None:
-            found += (f"by symmetry: the reduced search stands for {self.unreduced_states:,} process states",)
+            lines += (f"by symmetry: the reduced search stands for {self.unreduced_states:,} process states",)
             one_in = self.closure.symmetry.one_in
-            found += (SAMPLED_SYMMETRY_NOTE.format(one_in),) if one_in > EVERY_ORBIT else ()
+            lines += (SAMPLED_SYMMETRY_NOTE.format(one_in),) if one_in > EVERY_ORBIT else ()
         if self.level != FULL:
-            return (*found, LIGHT_PASTS_NOTE)
-        return found if self.is_exact else (*found, INEXACT_NOTE)
+            return (*lines, LIGHT_PASTS_NOTE)
+        return lines if self.is_exact else (*lines, INEXACT_NOTE)
 
 
 def explore_histories(

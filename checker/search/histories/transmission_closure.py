@@ -115,8 +115,8 @@ class TransmissionClosure:
             extra = end - begin
             reserve(net.cells, max(len(net.cells.item) // 2, 4 * (len(net.frontiers.owner) + extra)))
             net = self.net = net._replace(frontiers=reserve_hashed(net.frontiers, extra))
-            most = int(net.frontiers.size[0]) + extra
-            begin = index_kernel(net, begin, end, most, self.max_sends)
+            max_frontiers = int(net.frontiers.size[0]) + extra
+            begin = index_kernel(net, begin, end, max_frontiers, self.max_sends)
 
     def _take_own_steps(self, begin: int, end: int) -> bool:
         """Take the sends, internal steps and crashes of the nodes `begin` to `end - 1`; False if interrupted."""

@@ -89,11 +89,11 @@ def _traffic_metrics(schedule: Schedule, messages: range, run: RunMeasurements) 
         latency = outcome.delivered[copies] - schedule.sent[schedule.message[copies]]
         found |= {"latency": float(latency.mean()), "latency_99": float(np.quantile(latency, 0.99))}
     start, stop = schedule.sent[messages.start], schedule.sent[messages[-1]]
-    own = outcome.bytes[(run.transmitted >= start) & (run.transmitted <= stop)]
-    extra = outcome.signal_sizes[(outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop), 1]
-    if len(own):
-        sizes = np.concatenate([own, extra])
-        found |= {"packets": len(sizes) / len(own), "bytes": int(sizes.sum()) / len(own)}
+    copy_bytes = outcome.bytes[(run.transmitted >= start) & (run.transmitted <= stop)]
+    signal_bytes = outcome.signal_sizes[(outcome.signal_times[:, 0] >= start) & (outcome.signal_times[:, 0] <= stop), 1]
+    if len(copy_bytes):
+        sizes = np.concatenate([copy_bytes, signal_bytes])
+        found |= {"packets": len(sizes) / len(copy_bytes), "bytes": int(sizes.sum()) / len(copy_bytes)}
     return found
 
 
@@ -157,8 +157,8 @@ class MeasuredSimulation(Simulation):
         n, first = self.schedule.processes, self.schedule.first
         state = fmean(count_numbers(self.states[p]) for p in sample_processes(n, m))
         waiting = sum(int(self.bytes[t.copy]) for transits in self.waiting for t in transits if t.copy >= 0)
-        refused = sum(2 + int(first[x + 1] - first[x]) for queue in self.queued for x in queue if x != m)
-        return NUMBER_BYTES * (state + refused / n) + waiting / n
+        blocked_numbers = sum(2 + int(first[x + 1] - first[x]) for queue in self.queued for x in queue if x != m)
+        return NUMBER_BYTES * (state + blocked_numbers / n) + waiting / n
 
     def transmit(self, now: float, packet: Packet | Signal, m: int) -> None:
         """Record when a copy first leaves. If the model does not report the packet's size, estimate it."""

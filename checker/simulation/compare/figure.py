@@ -45,8 +45,8 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
             panels[0].set_ylabel(title, fontweight="bold")
             for axes, name in zip(panels, PANELS, strict=True):
                 _draw_panel(axes, [point for point in row if name in point.means], name, x_field, models)
-        wrong = {point.model for point in points if point.has_violations}
-        labels = [f" {model}" + " (violated)" * (model in wrong) for model in models]
+        violators = {point.model for point in points if point.has_violations}
+        labels = [f" {model}" + " (violated)" * (model in violators) for model in models]
         lines = [Line2D([], [], **style_of(model, models)) for model in models]
         canvas.legend(lines, labels, loc="outside upper center", ncols=3, frameon=False)
         canvas.supxlabel("\n".join(caption), fontsize=8)

@@ -89,8 +89,8 @@ class RunSize(NamedTuple):
 
 def estimate_seconds(size: RunSize, known: dict[RunSize, float]) -> float:
     """Scale the duration of the most similar finished run, assuming time proportional to copies times processes."""
-    like = min(known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay))
-    return known[like] * size.copies * size.processes / (like.copies * like.processes)
+    twin = min(known, key=lambda k: (k.model != size.model, abs(k.processes - size.processes), k.delay != size.delay))
+    return known[twin] * size.copies * size.processes / (twin.copies * twin.processes)
 
 
 def format_duration(seconds: float) -> str:

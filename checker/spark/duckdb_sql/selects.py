@@ -94,10 +94,10 @@ class SelectTranslator:
         """Translate a SELECT with its WITH clause. Only the outermost one may have ORDER BY and LIMIT."""
         require(node.key == "select")
         clauses = ("with_", "distinct", "expressions", "from_", "joins", "laterals", "where", "group", "having")
-        common = node_args(node, *clauses, *(("order", "limit") if outermost else ()))[0]
+        with_clause = node_args(node, *clauses, *(("order", "limit") if outermost else ()))[0]
         inner = SelectTranslator(dict(self.tables), self.numbers)
         definitions = []
-        for table in node_args(common, "expressions")[0] if common else []:
+        for table in node_args(with_clause, "expressions")[0] if with_clause else []:
             query, alias = node_args(table, "this", "alias")
             require(_alias_name(alias) not in inner.tables)
             relation, name = inner.translate_select(query), f"t{next(self.numbers)}"
@@ -121,11 +121,11 @@ class SelectTranslator:
         source, columns = self._translate_from(node)
         scope = self._make_scope(columns)
         terms = [term for item in node.expressions for term in self._translate_select_item(item, scope)]
-        exploded = sum(item.unalias().key == "explode" for item in node.expressions)
+        explodes = sum(item.unalias().key == "explode" for item in node.expressions)
         is_plain = not (group or distinct or any(_contains_node(item, *AGGREGATES) for item in node.expressions))
-        require(terms and exploded <= is_plain and not (distinct and node_args(distinct)))
+        require(terms and explodes <= is_plain and not (distinct and node_args(distinct)))
         outputs = self._make_scope([Column("", term) for term in terms])
-        both = self._make_scope(columns + outputs.columns)
+        full_scope = self._make_scope(columns + outputs.columns)
         sql = f"SELECT {'DISTINCT ' * bool(distinct)}{format_select_list(terms)} FROM {source}"
         if where:
             sql += f" WHERE {scope.translate(where.this, BOOLEAN).sql}"
@@ -133,16 +133,16 @@ class SelectTranslator:
             sql += f" GROUP BY {', '.join(term.sql for term in self._translate_group_by(node, terms, scope, outputs))}"
         if having:
             require(group and not any(_contains_node(item, "window") for item in node.expressions))
-            sql += f" HAVING {both.translate(having.this, BOOLEAN).sql}"
+            sql += f" HAVING {full_scope.translate(having.this, BOOLEAN).sql}"
 
         def sort_key(key: Any) -> str:
             if (position := expressions.parse_natural(key)) is not None:
                 return str(position)
             if key.key == "column" and not key.table and outputs.matches(key.name):
                 return str(terms.index(outputs.resolve(key.name)) + 1)
-            require(not (distinct or exploded))
+            require(not (distinct or explodes))
             require(group if _contains_node(key, *AGGREGATES) else _contains_node(key, "column"))
-            return both.translate(key).sql
+            return full_scope.translate(key).sql
 
         if order or (outermost and not is_plain):  # the columns break ties, so that every run gives the same order
             keys = [*expressions.translate_order_by(order, sort_key), *map(str, range(1, len(terms) + 1))]
@@ -206,12 +206,12 @@ class SelectTranslator:
     def _translate_table(self, node: Any) -> tuple[str, list[Column]]:
         this, alias = node_args(node, "this", "alias")
         if node.key == "subquery":
-            relation, called = self.translate_select(this), _alias_name(alias)
+            relation, label = self.translate_select(this), _alias_name(alias)
         else:
             require(node.key == "table" and this.key == "identifier" and this.name.lower() in self.tables)
-            relation, called = self.tables[this.name.lower()], _alias_name(alias) or this.name.lower()
+            relation, label = self.tables[this.name.lower()], _alias_name(alias) or this.name.lower()
         name = f"t{next(self.numbers)}"
-        columns = [Column(called, term._replace(sql=f"{name}.c{at}")) for at, term in enumerate(relation.columns)]
+        columns = [Column(label, term._replace(sql=f"{name}.c{at}")) for at, term in enumerate(relation.columns)]
         return f"({relation.sql}) AS {name}", columns
 
     def _translate_join(self, join: Any, left: list[Column]) -> tuple[str, list[Column]]:

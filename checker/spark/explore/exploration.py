@@ -91,10 +91,10 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
     names = [property_name(item) for item in problem.properties]
     if not isinstance(stored, list) or [n for n in names if n in stored or n not in FAULT_PROPERTIES] != stored:
         return problem, ()
-    left = [name for name in names if name not in stored]
+    omitted = [name for name in names if name not in stored]
     kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in stored)
-    note = f"{' and '.join(left)}: not judged, since the exploration in this folder was begun with fewer properties"
-    return replace(problem, properties=kept), (note,) if left else ()
+    note = f"{' and '.join(omitted)}: not judged, since the exploration in this folder was begun with fewer properties"
+    return replace(problem, properties=kept), (note,) if omitted else ()
 
 
 def explore_on_spark(
@@ -132,9 +132,9 @@ def explore_on_spark(
                 space = StateSpace(calls, bounds, scenario, judge_facts="Minimality" in checked)
                 decoder = Decoder(space)
                 wanted = [] if to_the_end else list(bits.values())
-                written = len(records)
+                stored_count = len(records)
                 records = verify_levels(folder, records, space.graded)
-                lost = (LOST_LEVEL_NOTE.format(out, len(records)),) if len(records) < written else ()
+                loss_notes = (LOST_LEVEL_NOTE.format(out, len(records)),) if len(records) < stored_count else ()
                 run = SparkSearch(space, decoder, PropertyMonitor(decoder, checked), watch, wanted, folder, bits, few)
                 run.on_progress = on_progress
                 run.writes_small_levels = start is None and bool(SINGLE_JVM_MASTER.fullmatch(resolve_master(master)))
@@ -184,7 +184,7 @@ def explore_on_spark(
         labels=calls.labels(),
         shortest=True,
         scenario=scenario.name if scenario else None,
-        notes=(*compilation_notes(), *lost, *result_notes(run)),
+        notes=(*compilation_notes(), *loss_notes, *result_notes(run)),
         judged=coverage,
         exhaustive=run.complete,
         refuses_sends=may_have_refused_send(space),

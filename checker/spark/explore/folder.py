@@ -120,8 +120,8 @@ class ExplorationFolder:
         for name in TABLES:
             for part in list_entries(self.path / name, "level=*"):
                 number = part.name.removeprefix("level=")
-                kept = levels if name == "states" else levels - 1
-                if not number.isdigit() or int(number) >= kept:
+                limit = levels if name == "states" else levels - 1
+                if not number.isdigit() or int(number) >= limit:
                     remove(part)
 
     def truncate(self, records: list[LevelRecord], levels: int) -> list[LevelRecord]:
@@ -145,12 +145,12 @@ class ExplorationFolder:
     def commit(self, record: LevelRecord) -> None:
         """Move the staged tables into place, then commit the level by writing its record."""
         for table in TABLES:
-            written = self.uncommitted / table
-            if written.exists():
+            staged = self.uncommitted / table
+            if staged.exists():
                 target = self.level_path(table, record.level if table == "states" else record.level - 1)
                 remove(target)
                 target.parent.mkdir(exist_ok=True)
-                move(written, target)
+                move(staged, target)
         self.write_record(record)
 
     def write_record(self, record: LevelRecord) -> None:

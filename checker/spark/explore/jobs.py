@@ -92,20 +92,20 @@ class Jobs:
         from py4j.protocol import Py4JError  # type: ignore[import-untyped]
         from pyspark.errors import PySparkException
 
-        over, stopped = threading.Event(), list[bool]()
-        found: list[list[Any]] = []
-        failed: list[BaseException] = []
+        job_ended, stopped = threading.Event(), list[bool]()
+        results: list[list[Any]] = []
+        errors: list[BaseException] = []
         tag = JobTag(self.session.sparkContext)
 
         def work() -> None:
             try:
                 tag.attach()
-                found.append(action())
+                results.append(action())
             except BaseException as error:
-                failed.append(error)
+                errors.append(error)
 
         job = threading.Thread(target=work, daemon=True)
-        ticker = threading.Thread(target=self._monitor_job, args=(over, stopped, tag), daemon=True)
+        ticker = threading.Thread(target=self._monitor_job, args=(job_ended, stopped, tag), daemon=True)
         with suspend_alarm():
             job.start()
             ticker.start()
@@ -116,15 +116,15 @@ class Jobs:
                 tag.cancel()
                 raise
             finally:
-                over.set()
+                job_ended.set()
                 ticker.join()
-        if found:
-            return found[0]
+        if results:
+            return results[0]
         if stopped:
             return None
-        if isinstance(failed[0], PySparkException | Py4JError | OSError):
-            raise EnvironmentProblem(summarise_spark_error(failed[0])) from None
-        raise failed[0]
+        if isinstance(errors[0], PySparkException | Py4JError | OSError):
+            raise EnvironmentProblem(summarise_spark_error(errors[0])) from None
+        raise errors[0]
 
     def _monitor_job(self, over: threading.Event, stopped: list[bool], tag: JobTag) -> None:
         """Until `over` is set, report progress or a lack of workers. On a limit or Ctrl-C, note it in `stopped` and
@@ -153,10 +153,10 @@ def suspend_alarm() -> Iterator[None]:
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    left = set_alarm(0)
-    begun = time.monotonic()
+    seconds = set_alarm(0)
+    start_time = time.monotonic()
     try:
         yield
     finally:
-        if left:
-            set_alarm(max(GRACE_SECONDS, left - (time.monotonic() - begun)))
+        if seconds:
+            set_alarm(max(GRACE_SECONDS, seconds - (time.monotonic() - start_time)))

@@ -101,15 +101,15 @@ def check_batch(batch: JournalBatch, space: StateSpace, where: str) -> None:
     locals_, packets = int(space.locals.size[0]), int(space.packets.size[0])
     owner = space.pasts.owner[space.locals.past[:locals_]]
     pairs, joints = batch["pairs"], batch["joints"]
-    mentioned = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
-    taken = pairs[:, 1]
-    fits = bool(
-        ((mentioned >= 0) & (mentioned < locals_)).all()
-        and ((taken > 0) & (taken < packets)).all()
-        and (space.packets.to[taken] == owner[pairs[:, 0]]).all()
+    local_ids = np.concatenate([pairs[:, 0], batch["locals"], batch["others"], joints.reshape(-1)])
+    packet_ids = pairs[:, 1]
+    is_valid = bool(
+        ((local_ids >= 0) & (local_ids < locals_)).all()
+        and ((packet_ids > 0) & (packet_ids < packets)).all()
+        and (space.packets.to[packet_ids] == owner[pairs[:, 0]]).all()
         and (owner[joints] == np.arange(space.processes)).all()
     )
-    if not fits:
+    if not is_valid:
         raise EnvironmentProblem(f"{where}: {DAMAGED_MESSAGE}")
 
 

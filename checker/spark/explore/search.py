@@ -168,9 +168,9 @@ class SparkSearch(Search):
             states_read = int(select_survey_rows(survey, worker.STATES_READ)["first"].sum())
             check_read(self.folder, number, self.sizes[number], states_read)
             batch = worker.merge_surveys(survey, self.space.processes)
-            longer = select_survey_rows(survey, worker.LENGTH)["first"]
-            if len(longer):
-                self.widen(int(longer.max()))
+            lengths = select_survey_rows(survey, worker.LENGTH)["first"]
+            if len(lengths):
+                self.widen(int(lengths.max()))
             if any(len(batch[name]) for name in STEP_KINDS):
                 batch = {name: batch[name] for name in STEP_KINDS}
                 if not self._compute_steps(batch):
@@ -178,7 +178,7 @@ class SparkSearch(Search):
                 self.fingerprints.update()
                 new_entries.batches.append(batch)
                 self._unsent.append(batch)
-            elif written is not None and not len(longer):
+            elif written is not None and not len(lengths):
                 new_entries.batches.append(batch)
                 self._mark_reached(batch["local"], batch["packet"])
                 self._unsent.append(batch)
@@ -246,8 +246,8 @@ class SparkSearch(Search):
         return WorkerContext(self._run_id, self._setting, list(self._broadcasts), self._capacity())
 
     def _capacity(self) -> Capacity:
-        most = self.max_successors
-        return Capacity(self.space.max_packets, most, self.space.max_missing_pairs(most))
+        limit = self.max_successors
+        return Capacity(self.space.max_packets, limit, self.space.max_missing_pairs(limit))
 
     def _compute_steps(self, batch: dict[str, Array]) -> bool:
         """Compute the local steps that a journal batch lists. Return False if interrupted."""
@@ -296,9 +296,9 @@ class SparkSearch(Search):
 
     def find_paths(self, more: Iterable[tuple[Fingerprint, int]] = ()) -> None:
         """Find the actions that lead to every violation, and to each (fingerprint, level) in `more`."""
-        wanted = {(fingerprint, level) for fingerprint, level, _ in self.found_at.values()} | set(more)
-        wanted -= self.paths.keys()
-        self.paths |= find_paths_to(wanted, self.run_task)
+        goals = {(fingerprint, level) for fingerprint, level, _ in self.found_at.values()} | set(more)
+        goals -= self.paths.keys()
+        self.paths |= find_paths_to(goals, self.run_task)
 
 
 def find_paths_to(

@@ -92,22 +92,22 @@ class ExpandedBlock(NamedTuple):
         return fingerprint_states(self.successor_vectors, self.objects, local, packet)
 
 
-def allocate_buffers(n: int, each: Capacity, rows: int, width: int) -> ThreadBuffers:
+def allocate_buffers(n: int, sizes: Capacity, rows: int, width: int) -> ThreadBuffers:
     """Allocate the buffers to expand `rows` states of `n` processes at a time."""
 
     def count() -> Array:
         return np.zeros(1, np.int64)
 
     missing = MissingSteps(
-        np.zeros((rows * each.missing, 2), np.int32), count(), np.zeros(rows * n, np.int32), count(),
+        np.zeros((rows * sizes.missing, 2), np.int32), count(), np.zeros(rows * n, np.int32), count(),
         np.zeros(rows * n, np.int32), count(), np.zeros((rows, n), np.int32), count(), np.zeros(rows, np.int32),
         count(), count(),
     )  # fmt: skip
-    capacity = rows * each.successors
+    capacity = rows * sizes.successors
     return ThreadBuffers(
         missing,
         FirstViolations(count(), np.zeros(PROPERTY_BITS, np.int64), np.zeros(PROPERTY_BITS, np.int64)),
-        Scratch(np.zeros(each.packets, np.int64), np.zeros(each.packets, np.bool_)),
+        Scratch(np.zeros(sizes.packets, np.int64), np.zeros(sizes.packets, np.bool_)),
         Successors(
             np.zeros((capacity, width), np.int32), np.zeros(capacity, np.uint64), np.zeros(capacity, np.int32),
             np.zeros(capacity, np.int32), count(),
@@ -144,10 +144,10 @@ def make_survey_task(context: WorkerContext) -> Callable[[Batches], Batches]:
     """Return a task that reports a level's missing steps, violations and newly reached objects."""
 
     def survey_part(batches: Batches) -> Batches:
-        found, objects = Survey(), context.open()
+        survey, objects = Survey(), context.open()
         for block in expand_batches(objects, context.capacity, batches):
-            found.add(block)
-        yield found.to_batch(objects)
+            survey.add(block)
+        yield survey.to_batch(objects)
 
     return survey_part
 
@@ -228,8 +228,8 @@ def make_predecessor_task(context: WorkerContext, targets: Array) -> Callable[[B
     def search_part(batches: Batches) -> Batches:
         for block in expand_batches(context.open(), context.capacity, batches):
             successors, hashes = block.worker.successors, block.successor_fingerprints
-            for target, wanted in enumerate(targets):
-                indices = np.flatnonzero((hashes == wanted).all(axis=1))
+            for target, fingerprint in enumerate(targets):
+                indices = np.flatnonzero((hashes == fingerprint).all(axis=1))
                 before = block.fingerprints[successors.parent[indices] >> 1].view(np.int64)
                 columns = np.full(len(indices), target, np.int32), *before.T, successors.action[indices]
                 yield pa.RecordBatch.from_arrays([*map(pa.array, columns)], names=["target", "high", "low", "action"])

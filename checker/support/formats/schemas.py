@@ -22,12 +22,12 @@ VERSION = 1
 
 def current_schemas() -> dict[str, Any]:
     """Return the formats that the code defines now, by name."""
-    found = {f.name: f for f in vars(formats).values() if isinstance(f, formats.Format)}
+    by_name = {f.name: f for f in vars(formats).values() if isinstance(f, formats.Format)}
     return {
         "schemas": VERSION,
         "formats": {
-            name: {"version": found[name].version, "fields": dict(sorted(found[name].fields.items()))}
-            for name in sorted(found)
+            name: {"version": by_name[name].version, "fields": dict(sorted(by_name[name].fields.items()))}
+            for name in sorted(by_name)
         },
     }
 
@@ -56,9 +56,9 @@ def format_snapshot(schemas: Mapping[str, Any]) -> str:
 
 def update_snapshot() -> None:
     """Write the current formats to schemas.json. Raises ConfigurationError if a change is incompatible."""
-    wrong = list(find_breaking_changes(load_snapshot(), current_schemas())) if FILE.exists() else []
-    if wrong:
-        raise ConfigurationError(f"raise the version of the format first: {'; '.join(wrong)}")
+    changes = list(find_breaking_changes(load_snapshot(), current_schemas())) if FILE.exists() else []
+    if changes:
+        raise ConfigurationError(f"raise the version of the format first: {'; '.join(changes)}")
     FILE.write_text(format_snapshot(current_schemas()), encoding="utf-8")
 
 

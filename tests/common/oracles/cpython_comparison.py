@@ -51,6 +51,7 @@ class TooCostly(Exception):
 
 class MeteredTables(dict):
     """Tables of an interpretation that raise TooCostly after `MAX_READS` reads."""
+
     reads = 0
 
     def get(self, *args):
@@ -156,23 +157,23 @@ def matches(value, real, sample, at, typed=True):
 def collection_matches(value, real, sample, at, typed):
     """Return whether a symbolic collection has the items of the Python one, in the same order if it asserts an
     order."""
-    ours = [one for branch in value.branches for one in instances(branch, sample, at)]
-    theirs = list(real.items() if isinstance(real, dict) else real)
+    symbolic_items = [one for branch in value.branches for one in instances(branch, sample, at)]
+    real_items = list(real.items() if isinstance(real, dict) else real)
 
     def same(one, item, typed=typed):
         return matches(one[0], item, sample, one[1], typed)
 
     if isinstance(real, set | frozenset) and not value.distinct:  # the formulas may name an item twice
-        complete = all(any(same(one, item) for one in ours) for item in theirs)
-        return complete and all(any(same(one, item, False) for item in theirs) for one in ours)
-    if len(ours) != len(theirs) or (value.ascending and theirs != sorted(theirs)):
+        complete = all(any(same(one, item) for one in symbolic_items) for item in real_items)
+        return complete and all(any(same(one, item, False) for item in real_items) for one in symbolic_items)
+    if len(symbolic_items) != len(real_items) or (value.ascending and real_items != sorted(real_items)):
         return False
     if value.vector or value.ordered or value.by_variables or [bool(b.ahead) for b in value.branches] == [True]:
-        return all(map(same, ours, theirs))
-    for one in ours:
-        if (index := next((i for i, item in enumerate(theirs) if same(one, item)), None)) is None:
+        return all(map(same, symbolic_items, real_items))
+    for one in symbolic_items:
+        if (index := next((i for i, item in enumerate(real_items) if same(one, item)), None)) is None:
             return False
-        del theirs[index]
+        del real_items[index]
     return True
 
 

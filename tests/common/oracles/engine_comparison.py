@@ -176,9 +176,11 @@ class Comparison:
         if result.stopped is not None:
             return
         self.check_result(result, tuple(map(property_name, self.local)))
-        counts, right = (result.local_states, result.packets), self.count_parts()
+        counts, expected_counts = (result.local_states, result.packets), self.count_parts()
         is_exact = not {INEXACT_NOTE, DUPLICATES_NOTE} & set(result.notes)
-        assert counts == right if is_exact else all(map(ge, counts, right)), f"locals, packets: {counts}, not {right}"
+        assert counts == expected_counts if is_exact else all(map(ge, counts, expected_counts)), (
+            f"locals, packets: {counts}, not {expected_counts}"
+        )
 
     def count_parts(self) -> tuple[int, int]:
         """Return the numbers of distinct process states and of distinct packets in transit."""
@@ -202,9 +204,11 @@ class Comparison:
         # with the order of deliveries the engine splits states further: each message remembers its sender's order
         if result.complete and result.engine != "histories" and not self.explorer.initial.orders:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
-            right = len(self.found.states), self.found.transitions, *self.count_parts()
+            expected_counts = len(self.found.states), self.found.transitions, *self.count_parts()
             compared = 3 if self.bounds.channel == "rendezvous" else 4  # the engine also counts packets within a step
-            assert counts[:compared] == right[:compared], f"states, transitions, locals, packets: {counts}, not {right}"
+            assert counts[:compared] == expected_counts[:compared], (
+                f"states, transitions, locals, packets: {counts}, not {expected_counts}"
+            )
             assert result.search == "dfs" or result.depth == self.found.depth, (result.depth, self.found.depth)
             self.tally["counts"] += 1
         for item in result.properties:

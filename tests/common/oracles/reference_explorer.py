@@ -210,9 +210,9 @@ class ReferenceExplorer:
     def send_steps(self, state: ReferenceState, p: int, dests: frozenset[int]) -> Iterator[Transition]:
         """Yield the transitions in which `p` sends to `dests`. With rendezvous, the receipts are part of the step."""
         for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
-            met = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
-            met.sort(key=lambda transit: transit.packet.to)
-            for after, wrong in self.receive_all(self.apply(state, effect), met, effect.wrong):
+            rendezvous_packets = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
+            rendezvous_packets.sort(key=lambda transit: transit.packet.to)
+            for after, wrong in self.receive_all(self.apply(state, effect), rendezvous_packets, effect.wrong):
                 yield ("send", p, dests, number), after, wrong
 
     def receive_all(
@@ -305,8 +305,8 @@ class ReferenceExplorer:
             past = past.after_delivery(sent, p, step.depends_on)
             delivered.append(sent.id)
         for packet in step.packets:
-            carried = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
-            transits.append(Transit(self.intern(packet), carried))
+            carried_send = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
+            transits.append(Transit(self.intern(packet), carried_send))
         is_under_way = any(t.sent == current and t.packet.to == p for t in transits)
         arrives = not is_send or (self.bounds.self_addressed == "at-send" and not is_under_way)
         arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held

@@ -91,11 +91,11 @@ class Verdicts:
         graph = nx.DiGraph()
         graph.add_edges_from((state, after) for state in steps for _, after in steps[state])
         for states in nx.strongly_connected_components(graph):
-            if taken := {label for state in states for label, after in steps[state] if after in states}:
-                always = set.intersection(*(self.enabled[state] for state in states))
+            if taken_labels := {label for state in states for label, after in steps[state] if after in states}:
+                always_enabled = set.intersection(*(self.enabled[state] for state in states))
                 stays = all(after in states for state in states for _, after in steps[state])
                 held_back = any(self.enabled[state] - {label for label, _ in steps[state]} for state in states)
-                yield Cycle(states, always <= taken, stays and not held_back)
+                yield Cycle(states, always_enabled <= taken_labels, stays and not held_back)
 
 
 def all_delivered(state: ReferenceState) -> frozenset[Any]:

@@ -148,13 +148,13 @@ class Follower:
 
     def may_send(self, p: int) -> bool:
         """Whether p may send its next message."""
-        kept = dict(self.dests), {name: dict(table) for name, table in self.tables.items()}
+        saved = dict(self.dests), {name: dict(table) for name, table in self.tables.items()}
         others = frozenset(self.run.processes) - {p}
         to = frozenset({min(others)}) if self.run.bounds.dests == "unicast" else others
         args = p, (p, 1 + sum(m[0] == p for m in self.dests))
         self._fix("send", args, to)
         found = self._holds(self.system.guards["send"], self.value, args)
-        self.dests, self.tables = kept
+        self.dests, self.tables = saved
         return found
 
     def _fix(self, name: str, args: tuple[Any, ...], dests: frozenset[int] | None) -> None:

@@ -76,10 +76,10 @@ def all_moves(start: Run) -> Iterator[Move]:
         reached.add(state)
         moves = [take_step(run, event) for event in run.enabled()]
         todo += [move.after for move in moves]
-        around = {p: _local_view(run, p) for p in run.processes}
-        new = [m for m in moves if (around[m.taken.event.process], m.taken.event) not in seen]
-        yield from new or [Move(run, None, run)] * (not seen.issuperset(around.values()))
-        seen |= {(around[m.taken.event.process], m.taken.event) for m in new} | set(around.values())
+        views = {p: _local_view(run, p) for p in run.processes}
+        new = [m for m in moves if (views[m.taken.event.process], m.taken.event) not in seen]
+        yield from new or [Move(run, None, run)] * (not seen.issuperset(views.values()))
+        seen |= {(views[m.taken.event.process], m.taken.event) for m in new} | set(views.values())
 
 
 SMALL_BOUNDS = {Bounds(processes=3, sends=2): (108, 216), Bounds(processes=3, sends=3, dests="unicast"): (270, 486)}
@@ -261,8 +261,8 @@ def difference_in(symbolic: CompiledSystem, move: Move, seen: Counter[str]) -> s
             first = (named(message), transit.packet.to) if of in tie.per_copy else (named(message),)
             if symbolic.differs(of, *here, first, transit.packet.control):
                 return of
-    then = tie.relations(history_of(after, after))
-    return next((of for of in tie.ghosts if not symbolic.is_ghost_valid(of, *here, then)), None)
+    relations_after = tie.relations(history_of(after, after))
+    return next((of for of in tie.ghosts if not symbolic.is_ghost_valid(of, *here, relations_after)), None)
 
 
 def actions_of(tie: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:

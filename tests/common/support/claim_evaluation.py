@@ -45,13 +45,13 @@ def _evaluate_claim(id: str, model: Model, found: StateGraph) -> ClaimResult:
     needs = set(inspect.signature(function).parameters)
     answers: dict[Any, bool] = {}
     for depth, level in enumerate(levels(found)):
-        for later, values in claim_arguments(needs, level, found):
+        for extra_steps, values in claim_arguments(needs, level, found):
             values = {name: value for name, value in values.items() if name in needs}
             key = tuple(values.items())
             if key not in answers:
                 answers[key] = function(**values, **({"model": model} if "model" in needs else {}))
                 if not answers[key]:
-                    return ClaimResult(len(answers), depth + later)
+                    return ClaimResult(len(answers), depth + extra_steps)
     return ClaimResult(len(answers), None)
 
 

@@ -40,6 +40,7 @@ def _elements(sort: str, size: int) -> list[str]:
 
 def _has_model(formulas: Iterable[z3.BoolRef], size: int, resource_limit: int) -> bool:
     """Return whether the formulas are satisfiable with each uninterpreted sort replaced by a finite enumeration."""
+
     def enumeration(sort: re.Match[str]) -> str:
         return f"(declare-datatypes (({sort[1]} 0)) (({' '.join(f'({name})' for name in _elements(sort[1], size))})))"
 

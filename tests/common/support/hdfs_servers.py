@@ -37,8 +37,10 @@ def hdfs(scratch: Path) -> Iterator[str]:
 
         def start(server: str, uri: str) -> Path:
             log = scratch / f"{server}.log"
-            with log.open("wb") as said:
-                process = running.enter_context(subprocess.Popen(command(server, uri), stdout=said, stderr=said))
+            with log.open("wb") as log_file:
+                process = running.enter_context(
+                    subprocess.Popen(command(server, uri), stdout=log_file, stderr=log_file)
+                )
             running.callback(process.kill)
             return log
 

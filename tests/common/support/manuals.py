@@ -44,11 +44,11 @@ def parse_commands(block: str) -> Iterator[Command]:
         while command.count('"') % 2:
             command += "\n" + lines.pop(0)
         comment = command.rpartition(" # ")[2] if " # " in command else ""
-        said = re.fullmatch(r"\(exit code (\d+)\)", lines[-1]) if lines else None
-        code = said or re.search(r"exit code (\d+)", comment)
+        exit_line = re.fullmatch(r"\(exit code (\d+)\)", lines[-1]) if lines else None
+        code = exit_line or re.search(r"exit code (\d+)", comment)
         yield Command(
             tuple(shlex.split(command, comments=True)),
-            tuple(lines[:-1] if said else lines),
+            tuple(lines[:-1] if exit_line else lines),
             int(code[1]) if code else 0,
             comment.startswith("long"),
         )
@@ -74,8 +74,8 @@ def run_and_compare(command: Command, capsys: pytest.CaptureFixture[str]) -> Non
         code, printed = run(arguments), capsys.readouterr().out
     else:
         program = sys.executable if program == "python" else program
-        ended = subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
-        code, printed = ended.returncode, ended.stdout
+        completed = subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
+        code, printed = completed.returncode, completed.stdout
     printed = "".join(line.rstrip() + "\n" for line in printed.splitlines())
     assert code == command.code, f"{shlex.join(command.words)} exited with {code} and printed:\n{printed}"
     assert not command.lines or output_matches(printed, command.lines), (

@@ -26,15 +26,15 @@ def verdict_on(theory, properties, original, attempts=RESOURCE_LIMITS):
     for condition in dict.fromkeys(
         [*goals, *(one for conjunct in original.invariant for one in theory.preservation_conditions(conjunct))]
     ):
-        whole = negation(theory, condition, original.invariant)
-        formulas = [*(negation(theory, condition, used) for used in uses[condition.step, condition.text]), whole]
+        full_query = negation(theory, condition, original.invariant)
+        formulas = [*(negation(theory, condition, used) for used in uses[condition.step, condition.text]), full_query]
         for seed, limit in enumerate(attempts):
             if any(is_unsatisfiable(formula, seed, limit) for formula in formulas):
                 break
-            if is_unsatisfiable(whole, seed, limit) is False:
+            if is_unsatisfiable(full_query, seed, limit) is False:
                 return KILLED
         else:
-            if has_small_model(whole):
+            if has_small_model(full_query):
                 return KILLED
             verdict = UNDECIDED
     return verdict

@@ -125,10 +125,12 @@ def _mutate_expression(node: ast.expr, names: frozenset[str], fields: set[str]) 
         yield from _mutate_call(node)
     elif isinstance(node, ast.Compare) and len(node.ops) == 1 and type(node.ops[0]) in OPERATOR_MUTATIONS:
         if not isinstance(node.comparators[0], ast.Constant) or not isinstance(node.comparators[0].value, str):
-            for turned in OPERATOR_MUTATIONS[type(node.ops[0])]:
-                yield ast.Compare(node.left, [turned()], node.comparators)
+            for new_operator in OPERATOR_MUTATIONS[type(node.ops[0])]:
+                yield ast.Compare(node.left, [new_operator()], node.comparators)
     elif isinstance(node, ast.BinOp) and type(node.op) in OPERATOR_MUTATIONS:
-        yield from (ast.BinOp(node.left, turned(), node.right) for turned in OPERATOR_MUTATIONS[type(node.op)])
+        yield from (
+            ast.BinOp(node.left, new_operator(), node.right) for new_operator in OPERATOR_MUTATIONS[type(node.op)]
+        )
         yield node.left
     elif isinstance(node, ast.Constant) and type(node.value) is int:
         yield ast.Constant(node.value + 1)
@@ -194,7 +196,7 @@ def mutant_from_edit(module: str, old: str, new: str) -> Mutant:
 @contextmanager
 def install_mutant(mutant: Mutant) -> Iterator[None]:
     """Temporarily replace the module by its mutant; its dependants are imported afresh."""
-    kept = {name: module for name, module in sys.modules.items() if name.startswith(f"{PACKAGE}.")}
+    saved_modules = {name: module for name, module in sys.modules.items() if name.startswith(f"{PACKAGE}.")}
     for name in dependants(mutant.module):
         if sys.modules.pop(full_name(name), None):
             vars(sys.modules[full_name(name).rpartition(".")[0]]).pop(name, None)
@@ -211,8 +213,8 @@ def install_mutant(mutant: Mutant) -> Iterator[None]:
         for name in list(sys.modules):
             if name.startswith(f"{PACKAGE}."):
                 del sys.modules[name]
-        sys.modules.update(kept)
-        for name, module in kept.items():
+        sys.modules.update(saved_modules)
+        for name, module in saved_modules.items():
             package, _, stem = name.rpartition(".")
             if isinstance(vars(sys.modules[package]).get(stem, module), ModuleType):  # not a function of that name
                 setattr(sys.modules[package], stem, module)

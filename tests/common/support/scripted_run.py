@@ -35,15 +35,15 @@ def internal(process: int, depends_on: int = 0) -> tuple[Any, ...]:
 
 def run_script(model: Model, *script: tuple[Any, ...], **bounds: Any) -> ScriptResult:
     """Run `script` and describe its last step. Raises AssertionError if a step is not enabled."""
-    within = Bounds(**({"sends": 9, "channel": model.channel} | bounds))
-    naive = ReferenceExplorer(model, within)
-    state = naive.initial
+    run_bounds = Bounds(**({"sends": 9, "channel": model.channel} | bounds))
+    explorer = ReferenceExplorer(model, run_bounds)
+    state = explorer.initial
     wrong: set[str] = set()
     for event in script:
-        found = [(after, wrong) for action, after, wrong in naive.steps(state) if _to_script_step(action) == event]
+        found = [(after, wrong) for action, after, wrong in explorer.steps(state) if _to_script_step(action) == event]
         assert len(found) == 1, (event, len(found))
         state, wrong = found[0]
-    return ScriptResult(state, wrong, set(_receivable(naive, state)))
+    return ScriptResult(state, wrong, set(_receivable(explorer, state)))
 
 
 def _receivable(naive: ReferenceExplorer, state: ReferenceState) -> Iterator[tuple[int, tuple[int, int]]]:

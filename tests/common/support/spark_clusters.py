@@ -33,11 +33,11 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
             "SPARK_HOME": str(HOME), "SPARK_LOCAL_IP": LOOPBACK, "SPARK_LOG_DIR": str(scratch),
             "PYSPARK_PYTHON": sys.executable,
         }  # fmt: skip
-        with log.open("wb") as said:
+        with log.open("wb") as log_file:
             started.append(
                 subprocess.Popen(
                     [*command, "--port", "0", "--webui-port", "0", *arguments],
-                    stdout=said, stderr=said, env=environment, start_new_session=True,
+                    stdout=log_file, stderr=log_file, env=environment, start_new_session=True,
                 )
             )  # fmt: skip
         return log
@@ -64,8 +64,8 @@ def cluster(scratch: Path, workers: int = 2, before: Sequence[str] = (), memory:
 
 def wait_for_log(log: Path, pattern: str) -> str:
     """Wait until a log matches `pattern`, and return the first group."""
-    begun = time.monotonic()
-    while time.monotonic() - begun < STARTUP_SECONDS:
+    start_time = time.monotonic()
+    while time.monotonic() - start_time < STARTUP_SECONDS:
         found = re.search(pattern, log.read_text(errors="replace"))
         if found:
             return found[1]

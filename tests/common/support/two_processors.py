@@ -6,6 +6,6 @@ import threading
 
 def allow_second_process(monkeypatch):
     """Report two processors, and overlook the idle threads that Spark or a browser left in this process."""
-    earlier = set(threading.enumerate())
+    existing_threads = set(threading.enumerate())
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: {0, 1}, raising=False)
-    monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - earlier))
+    monkeypatch.setattr(threading, "active_count", lambda: 1 + len(set(threading.enumerate()) - existing_threads))

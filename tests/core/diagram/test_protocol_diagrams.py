@@ -93,7 +93,7 @@ def test_a_buffered_message_has_a_bar_from_arrival_to_delivery():
     assert {"arrival without a delivery", "has been taken and is kept until its delivery"} <= set(svg_texts(trace))
 
 
-def test_a_bar_that_a_crash_or_the_end_of_the_run_cuts_off():
+def test_a_buffer_bar_ends_at_a_crash_or_at_the_end_of_the_run():
     events = (send(1, 2), send(1, 3), ReceiveEvent(2, (1, 1), 0, 1, 0), ReceiveEvent(3, (1, 2), 0, 1, 0))
     trace = trace_of(toys.Buffer(), *events, FaultEvent("crash", 2), crashes=1)
     assert [(bar.process, bar.until) for bar in find_bars(trace)] == [(2, 4), (3, None)]
@@ -166,7 +166,7 @@ def test_a_joint_step_has_a_mark_at_every_process_and_its_name_once():
     assert svg_texts(trace).count("go to view 2") == 1 and "step of all processes together" in svg_texts(trace)
 
 
-def test_a_name_that_is_too_long_is_cut_and_whole_in_the_tooltip():
+def test_a_long_step_name_is_truncated_except_in_the_tooltip():
     class Wordy(toys.TokenRing):
         def internal(self, state):
             step = super().internal(state)
@@ -177,7 +177,7 @@ def test_a_name_that_is_too_long_is_cut_and_whole_in_the_tooltip():
     assert svg_groups(trace, "event")[0][0].count("pass <it> on") == 20
 
 
-def test_the_loop_of_a_lasso_is_marked_and_has_no_ring():
+def test_a_lasso_shows_its_loop_instead_of_a_violation_mark():
     events = (send(1, 2), InternalEvent(1), ReceiveEvent(2, None, 0, 1, 1))
     witness = Counterexample(events, "x", 2, (1, 1), None, 1)
     trace = trace_of(toys.Deaf(), *events, witness=witness, property="Delivery")

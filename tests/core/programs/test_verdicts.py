@@ -77,23 +77,23 @@ def test_a_short_counterexample_ends_a_large_search(monkeypatch):
     ],
     ids=str,
 )
-def test_vector_clocks_under_other_assumptions(options, shortest):
+def test_vector_clocks_get_the_expected_verdict_under_other_assumptions(options, shortest):
     result = check(program=node(), sends=2, **options)
     assert counterexample_lengths(result) == shortest and result.holds == (not shortest)
 
 
-def test_a_second_delivery_is_named():
+def test_a_second_delivery_is_reported_as_an_integrity_violation():
     result = check(program=node(("t == clock[k] + 1", "t <= clock[k] + 1")), sends=1, duplicate=1)
     assert counterexample_lengths(result) == {"Integrity": 4} and ".1 a second time" in result
 
 
 def test_resending_survives_a_loss_and_a_stopped_timer_is_no_violation():
-    asked = {"program": node(example="resending.py"), "processes": 2, "sends": 1}
-    assert check(**asked, lose=1, duplicate=1).holds
-    stopped = check(**asked, lose=2)
+    options = {"program": node(example="resending.py"), "processes": 2, "sends": 1}
+    assert check(**options, lose=1, duplicate=1).holds
+    stopped = check(**options, lose=2)
     assert stopped.exit_code == 3 and "--timers 1 does not let fire again" in stopped
-    assert check(**asked, lose=2, timers=2).holds
-    assert check(**asked, lose=2, search="directed", runs=200).exit_code == 3
+    assert check(**options, lose=2, timers=2).holds
+    assert check(**options, lose=2, search="directed", runs=200).exit_code == 3
 
 
 def test_a_timer_that_does_nothing_gives_a_lasso():
@@ -168,7 +168,7 @@ def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     ],
     ids=["javascript", "java", "go"],
 )
-def test_the_examples_in_other_languages(example, build, command, bug):
+def test_examples_in_other_languages_hold_and_their_planted_bugs_are_found(example, build, command, bug):
     if not shutil.which(build.split()[0]):
         pytest.skip(f"{build.split()[0]} is not installed")
     for changes, shortest in (((), {}), ((bug,), {"CausalOrder": 4})):

@@ -92,8 +92,8 @@ def test_faults_are_steps_and_a_restart_shows_the_whole_state():
         ["4  crash process 2", "its state is lost"],
         ["5  restart process 2", "me      = 2", "awaited = {}"],
     ]
-    alone = format_run(toys.Ack(), *events, process=1, **bounds).split("Initial states")[1]
-    assert "send 1.1" in alone and "crash" not in alone and "lose" not in alone
+    p1_text = format_run(toys.Ack(), *events, process=1, **bounds).split("Initial states")[1]
+    assert "send 1.1" in p1_text and "crash" not in p1_text and "lose" not in p1_text
     assert "lose 1.1 to 2" in format_run(toys.Ack(), *events, process=2, **bounds)
 
 

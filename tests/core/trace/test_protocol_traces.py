@@ -185,7 +185,7 @@ def test_a_trace_whose_steps_do_not_fit_together_is_refused(tmp_path, number, ch
         (0, {"states": ()}, "other processes take part than in the trace"),
     ],
 )
-def test_a_replay_finds_what_differs(step, changes, reason):
+def test_a_replay_reports_the_first_difference_from_the_trace(step, changes, reason):
     arrive = (ReceiveEvent(2, (1, 1), 0, 1, 0), ReceiveEvent(2, (1, 2), 0, 1, 0))
     trace = trace_of(toys.Buffer(eager=0), send(1, 2), send(1, 2), *arrive, InternalEvent(2))
     assert replay(trace, trace.model).same

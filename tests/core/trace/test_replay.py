@@ -109,14 +109,14 @@ def test_a_wrong_packet_size_delivery_or_initial_state_in_the_trace_is_found():
         return replace(trace, steps=(*trace.steps[:i], replace(trace.steps[i], **changes), *trace.steps[i + 1 :]))
 
     packets = trace.steps[send].packets
-    for spoilt, step, reason in [
+    for corrupted_trace, step, reason in [
         (with_step(send, packets=(replace(packets[0], bytes=1), *packets[1:])), send + 1, "has 9 units and 36 bytes"),
         (with_step(send, packets=(replace(packets[0], control=[]), *packets[1:])), send + 1, "carries"),
         (with_step(send, packets=packets[1:]), send + 1, "the packets go to"),
         (with_step(receive, delivered=()), receive + 1, "it delivers"),
         (replace(trace, initial=([], *trace.initial[1:])), 0, "the initial state of process 1"),
     ]:
-        result = replay(spoilt)
+        result = replay(corrupted_trace)
         assert (result.same, result.step, result.exit_code) == (False, step, 12)
         assert reason in result.difference and "\n" not in result.explanation
 
@@ -143,7 +143,7 @@ REFUSES_SECOND_MESSAGE = NO_ORDER.replace(
 )
 
 
-def test_broken_at_end_evaluates_the_state_properties(tmp_path):
+def test_state_properties_are_evaluated_at_the_end_of_a_run(tmp_path):
     stuck = run_schedule(
         write_user_model(tmp_path, REFUSES_SECOND_MESSAGE),
         (SendEvent(1, frozenset({2})), SendEvent(1, frozenset({3})), ReceiveEvent(2, (1, 1))),

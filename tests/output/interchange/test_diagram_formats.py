@@ -49,20 +49,20 @@ def test_the_clocks_of_a_shiviz_log_are_happened_before(kind):
         assert clock[name] == len(by_host[name])  # a process counts its own events
     for clocks in by_host.values():
         assert all(happens_before(a, b) for a, b in pairwise(clocks))
-    place = {}
+    event_number = {}
     for i, step in enumerate(trace.steps):
         if step.kind not in ("duplicate", "lose"):
             for state in step.states:
-                place[i, state.process] = sum(p == state.process and j <= i for j, p in place) + 1
-    for journey in packet_lifetimes(trace):
-        packet = journey.packet
-        if journey.ended is not None and not journey.is_lost and journey.copied_from is None:
-            sent = by_host[host_name(packet.sender)][place[journey.sent, packet.sender] - 1]
-            received = by_host[host_name(packet.to)][place[journey.ended, packet.to] - 1]
+                event_number[i, state.process] = sum(p == state.process and j <= i for j, p in event_number) + 1
+    for lifetime in packet_lifetimes(trace):
+        packet = lifetime.packet
+        if lifetime.ended is not None and not lifetime.is_lost and lifetime.copied_from is None:
+            sent = by_host[host_name(packet.sender)][event_number[lifetime.sent, packet.sender] - 1]
+            received = by_host[host_name(packet.to)][event_number[lifetime.ended, packet.to] - 1]
             assert happens_before(sent, received)
 
 
-def test_the_shiviz_clocks_of_a_known_run():
+def test_a_known_run_gets_the_expected_shiviz_clocks():
     events = parse_shiviz(to_shiviz(refutation_trace("C-B-1-RST-1b")))
     assert [(name, clock) for name, clock in events] == [
         ("process3", {"process3": 1}),

@@ -70,12 +70,12 @@ def test_the_file_size_is_linear_in_the_number_of_steps(tmp_path):
     """Only the files of short runs have the cumulative variables, which grow with every step. Import does not need
     them."""
 
-    def told(sends):
+    def build_trace(sends):
         bounds = Bounds(3, sends, dests="unicast")
         events = [event for n in range(sends) for event in (SendEvent(1, frozenset({2})), ReceiveEvent(2, (1, n + 1)))]
         return record_trace(calls_of("null", bounds), bounds, tuple(events))
 
-    short, long = told(MAX_STEPS_CUMULATIVE // 2 + 5), told(MAX_STEPS_CUMULATIVE + 10)
+    short, long = build_trace(MAX_STEPS_CUMULATIVE // 2 + 5), build_trace(MAX_STEPS_CUMULATIVE + 10)
     assert len(to_itf(long)) < 2.1 * len(to_itf(short))
     assert set(json.loads(to_itf(short))["states"][-1]).isdisjoint(CUMULATIVE)
     assert round_trip(short, tmp_path) == short
@@ -141,12 +141,12 @@ def test_states_of_a_specification_from_another_tool_are_a_run(model, bounds):
     assert tla_states(calls, bounds, trace.schedule) == tla_states(calls, bounds, schedule)
 
 
-def test_the_commands_write_and_read(tmp_path, capsys):
-    kept = tmp_path / "kept.json"
-    kept.write_text(REFUTATIONS[0].read_text())
-    assert run(["trace", "export", str(kept), "--to", "itf", "-o", str(tmp_path / "x.itf.json")]) == 0
+def test_the_export_and_import_commands_preserve_the_steps(tmp_path, capsys):
+    original = tmp_path / "kept.json"
+    original.write_text(REFUTATIONS[0].read_text())
+    assert run(["trace", "export", str(original), "--to", "itf", "-o", str(tmp_path / "x.itf.json")]) == 0
     assert run(["trace", "import", str(tmp_path / "x.itf.json"), "-o", str(tmp_path / "back.json")]) == 0
-    assert json.loads((tmp_path / "back.json").read_text())["steps"] == json.loads(kept.read_text())["steps"]
+    assert json.loads((tmp_path / "back.json").read_text())["steps"] == json.loads(original.read_text())["steps"]
 
 
 @pytest.mark.parametrize(

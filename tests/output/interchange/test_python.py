@@ -79,8 +79,8 @@ def test_a_name_that_resembles_a_built_in_model_is_not_loaded(name, tmp_path, mo
     if name != "ks@":  # which means no wrapper
         with pytest.raises(UsageError):
             to_python(trace)
-    told = build_document(trace)["notExecuted"]
-    assert told and "raised" not in told and "SystemExit" not in told
+    reason = build_document(trace)["notExecuted"]
+    assert reason and "raised" not in reason and "SystemExit" not in reason
     (tmp_path / "x.json").write_text(to_itf(trace))
     with pytest.raises(PrecedeError) as refused:
         trace_from_precede_itf(read_itf(tmp_path / "x.json"))

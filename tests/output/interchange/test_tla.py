@@ -65,12 +65,12 @@ def test_a_printed_tlc_counterexample_is_imported_as_the_same_trace(name, tmp_pa
 def test_truncated_tlc_output_is_refused_and_complete_output_is_read(ends, tmp_path, capsys):
     trace = refutation_trace("KS-6c")
     calls = ModelCalls(load_trace_model(trace), trace.bounds)
-    whole = format_as_tlc(tla_states(calls, trace.bounds, trace.schedule)).replace("\n", ends)
-    file, question = tmp_path / "tlc.txt", ("--model", "ks", "--reading", "KS-6c", "--sends", str(trace.bounds.sends))
-    for length in (*range(100, len(whole) - 100, 400), len(whole)):
-        file.write_bytes(whole[:length].encode())
-        code = run(["trace", "import", str(file), "-o", str(tmp_path / "x.json"), *question])
-        assert code == 0 if length == len(whole) else code in (150, 153)
+    output = format_as_tlc(tla_states(calls, trace.bounds, trace.schedule)).replace("\n", ends)
+    file, options = tmp_path / "tlc.txt", ("--model", "ks", "--reading", "KS-6c", "--sends", str(trace.bounds.sends))
+    for length in (*range(100, len(output) - 100, 400), len(output)):
+        file.write_bytes(output[:length].encode())
+        code = run(["trace", "import", str(file), "-o", str(tmp_path / "x.json"), *options])
+        assert code == 0 if length == len(output) else code in (150, 153)
         assert capsys.readouterr().err.count("\n") == (code != 0)
 
 
@@ -91,12 +91,12 @@ def test_a_counterexample_that_tlc_dumped_becomes_the_same_run(name, tmp_path, c
     file, out = tmp_path / "dump.json", tmp_path / "x.json"
     file.write_text(json.dumps({"counterexample": {"action": [], "state": states}}))
     readings = [part for id, letter in trace.readings.items() for part in ("--reading", f"{id}{letter}")]
-    question = ["--model", trace.model, *readings, "--sends", str(trace.bounds.sends)]
-    assert run(["trace", "import", str(file), "-o", str(out), *question]) == 0
+    options = ["--model", trace.model, *readings, "--sends", str(trace.bounds.sends)]
+    assert run(["trace", "import", str(file), "-o", str(out), *options]) == 0
     assert read_trace(out).schedule == trace.schedule
     states[1][1]["past"] = []
     file.write_text(json.dumps({"counterexample": {"action": [], "state": states}}))
-    assert run(["trace", "import", str(file), "-o", str(out), *question]) == 150
+    assert run(["trace", "import", str(file), "-o", str(out), *options]) == 150
     assert "step 1 of TLC's counterexample is no step" in capsys.readouterr().err
 
 

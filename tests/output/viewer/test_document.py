@@ -50,10 +50,12 @@ def test_every_committed_trace_holds_initially_and_is_violated_at_its_end(file):
 
 def test_the_statements_that_ran_are_those_of_the_paper(rst_1b):
     values = rst_1b["values"]
-    ran = [{values[i][0]: values[i][2] for i in values[values[step["move"]][4]]} for step in rst_1b["steps"]]
-    assert [list(labels) for labels in ran] == [["s1", "s2"], ["d1", "d2", "d3", "d4", "d5"]] * 2
-    assert ran[3]["d2"] == ["delivered = (packet.message,)"]
-    assert ran[3]["d4"] == ["ST = incremented(ST, i, counted)"]  # the other way to read d4 did not run
+    statements_by_step = [
+        {values[i][0]: values[i][2] for i in values[values[step["move"]][4]]} for step in rst_1b["steps"]
+    ]
+    assert [list(labels) for labels in statements_by_step] == [["s1", "s2"], ["d1", "d2", "d3", "d4", "d5"]] * 2
+    assert statements_by_step[3]["d2"] == ["delivered = (packet.message,)"]
+    assert statements_by_step[3]["d4"] == ["ST = incremented(ST, i, counted)"]  # the other way to read d4 did not run
 
 
 @pytest.mark.parametrize("model", ["ks", "jang", "gk", "sa", "rst", "bss", "ses", "prs", "psync", "ks-hardware"])
@@ -93,10 +95,10 @@ def test_a_hostile_trace_is_no_more_than_text(tmp_path):
 
 
 def test_a_violation_without_details_is_located():
-    said = "TLC found that invariant CausalOrder does not hold here"
-    bare = replace(RST_1B.violation, explanation=said, process=None, message=None, before=None)
+    tlc_explanation = "TLC found that invariant CausalOrder does not hold here"
+    bare = replace(RST_1B.violation, explanation=tlc_explanation, process=None, message=None, before=None)
     violation = document_of(replace(RST_1B, violation=bare))["violation"]
-    assert violation["explanation"] == f"{said}: {RST_1B.violation.explanation}"
+    assert violation["explanation"] == f"{tlc_explanation}: {RST_1B.violation.explanation}"
     assert (violation["process"], violation["message"], violation["before"]) == (2, "1.1", "3.1")
     assert violation["ring"] == [4, 2]
 

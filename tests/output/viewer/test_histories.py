@@ -37,8 +37,8 @@ def test_the_facts_required_are_those_of_the_past_after_every_step(model, seed):
     for event in trace.schedule:
         run.apply(event)
         pasts += run.pasts.values()
-    histories = FactExplainer(trace, {sent for past in run.pasts.values() for sent in past.sent})
-    assert all(histories.required(past) == past.required() for past in pasts)
+    explainer = FactExplainer(trace, {sent for past in run.pasts.values() for sent in past.sent})
+    assert all(explainer.required(past) == past.required() for past in pasts)
 
 
 @pytest.mark.parametrize("model", ["ks", "jang"])
@@ -49,8 +49,8 @@ def test_a_minimal_algorithm_has_required_items_only(model):
 
 def test_the_wrong_guard_of_ks_leaves_an_item_that_is_redundant():
     """KS-2a.json is the stored counterexample to Minimality for the guard as the paper prints it."""
-    told = replay_trace(read_trace(REFUTATIONS / "KS-2a.json"))
-    assert count_statuses(told)["redundant"] == 1 and "missing" not in count_statuses(told)
+    replayed_run = replay_trace(read_trace(REFUTATIONS / "KS-2a.json"))
+    assert count_statuses(replayed_run)["redundant"] == 1 and "missing" not in count_statuses(replayed_run)
 
 
 def test_a_model_without_facts_has_only_items_marked_needed():
@@ -60,11 +60,11 @@ def test_a_model_without_facts_has_only_items_marked_needed():
 def test_an_item_explains_until_when_it_is_needed():
     bounds = Bounds(3, 3)
     schedule = (*TRIANGLE, ReceiveEvent(3, (1, 1)), ReceiveEvent(3, (2, 1)))
-    told = replay_trace(record_trace(calls_of("ks", bounds), bounds, schedule))
-    (to_2,) = told.packet_items[2]
+    replayed_run = replay_trace(record_trace(calls_of("ks", bounds), bounds, schedule))
+    (to_2,) = replayed_run.packet_items[2]
     assert (to_2.message, to_2.at, to_2.status) == ((1, 1), 3, "required")
     assert to_2.why == (
         "sent to 3 in step 1, and nothing in the past here shows it delivered there; "
         "needed until that is known: 2.1, sent to 3 in step 4, stands for it, or step 5 delivers it at 3"
     )
-    assert [item.message for item in told.state_items[4, 2]] == [(2, 1)]
+    assert [item.message for item in replayed_run.state_items[4, 2]] == [(2, 1)]

@@ -29,7 +29,7 @@ def test_the_page_makes_no_network_request(opened, rst_1b):
     assert {address.partition(":")[0] for address in requested_urls(browser)} <= {"file", "about", "data"}
 
 
-def test_buttons_keys_and_slider_step(opened, rst_1b):
+def test_buttons_keys_and_the_slider_move_through_the_run(opened, rst_1b):
     from selenium.webdriver.common.keys import Keys
 
     browser = opened(rst_1b, fragment="#step=0")
@@ -105,10 +105,10 @@ def test_selecting_a_packet_highlights_its_causal_past(opened, seed):
     step = trace.steps[sends[number]]
     past = run.locals[step.process].past
     browser = opened(trace, fragment=f"#step=end&select=p{step.packets[0].number}")
-    lit = {e.get_attribute("aria-label").split(",")[0] for e in find(browser, ".packet.in-past")}
-    assert {label.split(" from")[0] + " " + label.split("to process ")[1].split(":")[0] for label in lit} == {
-        f"{s}.{n} {d}" for (s, n), d in past.delivered if (s, n) != step.id
-    }
+    highlighted_labels = {e.get_attribute("aria-label").split(",")[0] for e in find(browser, ".packet.in-past")}
+    assert {
+        label.split(" from")[0] + " " + label.split("to process ")[1].split(":")[0] for label in highlighted_labels
+    } == {f"{s}.{n} {d}" for (s, n), d in past.delivered if (s, n) != step.id}
     outstanding = {(s.id, d) for s in past.sent for d in s.message.dests} - past.delivered
     assert len(find(browser, ".packet.in-past-open")) == len(outstanding)
 
@@ -206,14 +206,14 @@ def test_the_saved_png_is_a_picture_of_twice_the_size(opened, rst_1b):
         "  return blob.type === 'image/png' ? 'data:,' : original(blob); };"
         "document.querySelector(\"[aria-label='save the diagram as PNG']\").click();"
     )
-    shown = int(find(browser, ".canvas svg")[0].get_attribute("width"))
-    assert width == 2 * (shown + 92) and size > 10_000
+    svg_width = int(find(browser, ".canvas svg")[0].get_attribute("width"))
+    assert width == 2 * (svg_width + 92) and size > 10_000
 
 
 def test_the_highlighted_past_of_an_event_includes_its_delivery(opened, rst_1b):
     browser = opened(rst_1b, fragment="#step=4&select=e4.2")
-    lit = {e.get_attribute("aria-label").split(":")[0] for e in find(browser, ".packet.in-past")}
-    assert lit == {"3.1 from process 3 to process 1", "1.1 from process 1 to process 2"}
+    highlighted_labels = {e.get_attribute("aria-label").split(":")[0] for e in find(browser, ".packet.in-past")}
+    assert highlighted_labels == {"3.1 from process 3 to process 1", "1.1 from process 1 to process 2"}
     assert [e.get_attribute("aria-label").split(":")[0] for e in find(browser, ".packet.in-past-open")] == [
         "3.1 from process 3 to process 2"
     ]

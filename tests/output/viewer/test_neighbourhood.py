@@ -32,13 +32,13 @@ def test_a_complete_neighbourhood_has_the_states_and_steps_that_the_engine_count
 
 def test_outlooks_match_reachability_and_stay_sound_in_a_truncated_graph(rst_1b):
     trace = replace(rst_1b, bounds=Bounds(3, 2))
-    whole, cut = build_document(trace)["graph"], build_document(trace, ahead=100)["graph"]
-    steps = [(i, "wrong" if wrong else to) for i, node in enumerate(whole["nodes"]) for _, to, *wrong in node[3]]
-    before = networkx.ancestors(networkx.DiGraph(steps), "wrong")
-    outlooks = [node[2] for node in whole["nodes"]]
-    assert outlooks == [LATER if i in before else NEVER for i in range(len(outlooks))]
-    assert not cut["complete"] and {node[2] for node in cut["nodes"]} == {NEVER, LATER, UNKNOWN}
-    assert all(node[2] in (UNKNOWN, outlook) for node, outlook in zip(cut["nodes"], outlooks, strict=False))
+    full_graph, cut_graph = build_document(trace)["graph"], build_document(trace, ahead=100)["graph"]
+    steps = [(i, "wrong" if wrong else to) for i, node in enumerate(full_graph["nodes"]) for _, to, *wrong in node[3]]
+    unsafe_nodes = networkx.ancestors(networkx.DiGraph(steps), "wrong")
+    outlooks = [node[2] for node in full_graph["nodes"]]
+    assert outlooks == [LATER if i in unsafe_nodes else NEVER for i in range(len(outlooks))]
+    assert not cut_graph["complete"] and {node[2] for node in cut_graph["nodes"]} == {NEVER, LATER, UNKNOWN}
+    assert all(node[2] in (UNKNOWN, outlook) for node, outlook in zip(cut_graph["nodes"], outlooks, strict=False))
 
 
 def test_the_neighbourhood_stops_at_its_size(rst_1b):
@@ -67,11 +67,11 @@ def test_the_blockers_of_rst_and_bss_are_exactly_the_cells_that_fail_d1():
     sender) in RST, and the vector clock V in BSS."""
     for model, state, packet in collect_waits("rst", "multicast"):
         j = state.j - 1
-        behind = [k for k in range(3) if packet.control[k][j] > state.DELIV[k]]
-        assert find_blockers(model, state, packet) == [((k, j), ("DELIV", k)) for k in behind]
+        lagging_senders = [k for k in range(3) if packet.control[k][j] > state.DELIV[k]]
+        assert find_blockers(model, state, packet) == [((k, j), ("DELIV", k)) for k in lagging_senders]
     for model, state, packet in collect_waits("bss", "multicast"):
-        behind = [k for k in range(3) if packet.control[k] > state.V[k] + (k == packet.sender - 1)]
-        assert find_blockers(model, state, packet) == [((k,), ("V", k)) for k in behind]
+        lagging_senders = [k for k in range(3) if packet.control[k] > state.V[k] + (k == packet.sender - 1)]
+        assert find_blockers(model, state, packet) == [((k,), ("V", k)) for k in lagging_senders]
 
 
 @pytest.mark.parametrize("model", ["rst", "bss", "ks", "jang", "gk", "ses", "prs", "kimkim", "psync", "chains-two"])

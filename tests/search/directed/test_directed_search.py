@@ -166,10 +166,10 @@ def test_cached_and_uncached_model_calls_give_the_same_walks(model: str) -> None
     """Caching the model's return values changes neither the schedule of a walk nor its violations."""
     loaded, properties = load_model(model), ("CausalOrder", "Integrity", "Delivery", "NoNeedlessDelay")
     bounds = make_bounds(model, 4, 5)
-    remembered = CachedCalls(loaded, bounds)
+    cached_calls = CachedCalls(loaded, bounds)
     for seed in range(8):
         walks = [
-            run_walk(calls, bounds, properties, seed) for calls in (remembered, ModelCalls(load_model(model), bounds))
+            run_walk(calls, bounds, properties, seed) for calls in (cached_calls, ModelCalls(load_model(model), bounds))
         ]
         assert walks[0].schedule == walks[1].schedule and walks[0].violations == walks[1].violations
 
@@ -200,10 +200,10 @@ def run_walk(calls: ModelCalls, bounds: Bounds, properties: tuple[str, ...], see
 
 def first_violation_step(loaded: Any, bounds: Bounds, schedule: tuple[Event, ...], property: str) -> int | None:
     """Return the number of steps to the first state that fails a full check of the property, or None."""
-    of = Run(ModelCalls(loaded, bounds), bounds)
+    replayed_run = Run(ModelCalls(loaded, bounds), bounds)
     for number, event in enumerate(schedule, 1):
-        of.apply(event)
-        if is_violated_in_state(of, property):
+        replayed_run.apply(event)
+        if is_violated_in_state(replayed_run, property):
             return number
     return None
 
@@ -243,7 +243,7 @@ def test_the_trace_can_be_replayed_and_made_smaller_by_exploration(
     assert small.verdict == "proved smallest"
 
 
-def test_ctrl_c_and_the_time_limit_end_a_search_in_order(
+def test_ctrl_c_and_the_time_limit_end_a_search_cleanly(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(["seek", "ks", "--time-limit", "0.3"]) == 3

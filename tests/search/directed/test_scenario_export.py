@@ -101,8 +101,8 @@ def test_the_order_of_the_receipts_matters() -> None:
     text = format_scenario(trace)
     line = next(line for line in text.splitlines() if line.startswith("arrive"))
     process, order = line.split(": ")
-    turned = text.replace(line, f"{process}: {', '.join(reversed(order.split(', ')))}")
-    assert explore_scenario(trace, turned).verdict == "holds"
+    reversed_text = text.replace(line, f"{process}: {', '.join(reversed(order.split(', ')))}")
+    assert explore_scenario(trace, reversed_text).verdict == "holds"
 
 
 def test_line_breaks_in_an_explanation_cannot_escape_the_comment(tmp_path: Path) -> None:

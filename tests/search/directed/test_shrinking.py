@@ -81,7 +81,7 @@ def test_shrinking_keeps_the_violation_never_grows_and_is_idempotent(file: Path)
         ("SA-3a", (4, 6, 9, 12)),
     ],
 )
-def test_processes_and_destinations_that_are_not_needed_go(name: str, after: tuple[int, ...]) -> None:
+def test_unneeded_processes_and_destinations_are_removed(name: str, after: tuple[int, ...]) -> None:
     (file,) = [file for file in REFUTATION_FILES if file.stem == name]
     assert run_shrinker(read_trace(file)).after == after
 
@@ -156,9 +156,9 @@ def test_a_smallest_run_of_fewer_processes_may_be_longer_and_says_so(tmp_path: P
     trace = record_trace(calls, calls.bounds, events, property=f"{own}:fine", witness=Counterexample(events, "sent"))
     small = run_shrinker(trace, explore_seconds=60)
     assert (small.verdict, small.before, small.after) == ("proved smallest", (3, 1, 1, 1), (2, 1, 2, 1))
-    told = "\n".join(format_report(small))
-    assert "gone: 1 process (" in told and "it has 1 step more than the run that was given" in told
-    assert told.endswith("the fewest processes count first, then the fewest sends, then the fewest steps")
+    report = "\n".join(format_report(small))
+    assert "gone: 1 process (" in report and "it has 1 step more than the run that was given" in report
+    assert report.endswith("the fewest processes count first, then the fewest sends, then the fewest steps")
 
 
 def receive(process: int, message: MessageId | None, sender: int | None = None, place: int = 0) -> ReceiveEvent:

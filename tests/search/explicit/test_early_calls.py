@@ -27,19 +27,19 @@ def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypat
     monkeypatch.setattr(search, "MIN_PARALLEL_STATES", 10)
     with monkeypatch.context() as patch:
         patch.setattr(breadth_first, "should_prefetch_calls", lambda *_: False)
-        alone = run_check(model)
+        without_worker = run_check(model)
 
     batches = []
     begin = parallel_calls.WorkerProcess.begin
 
-    def noting(self: parallel_calls.WorkerProcess, batch: parallel_calls.CallBatch) -> None:
+    def record_batch(self: parallel_calls.WorkerProcess, batch: parallel_calls.CallBatch) -> None:
         batches.append(batch)
         begin(self, batch)
 
     allow_second_process(monkeypatch)
-    monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", noting)
+    monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", record_batch)
     monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", 30)
     monkeypatch.setattr(parallel_calls, "BLOCK_SIZE", 4)
     monkeypatch.setattr(breadth_first, "PREFETCH_BATCH_SIZE", 40)
-    assert run_check(model) == alone
+    assert run_check(model) == without_worker
     assert len(batches) > 1

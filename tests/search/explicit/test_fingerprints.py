@@ -57,22 +57,22 @@ def test_verdicts_counts_and_lengths_match_the_exact_search(
 def test_delivery_is_left_open_where_there_may_be_cycles(model: str) -> None:
     bounds = Bounds(processes=3, sends=2, dests="broadcast")
     exact, compact = (explore_model(model, bounds, keep) for keep in ("rows", "fingerprints"))
-    left = {p.name: p.verdict for p in compact.properties}
-    assert left.pop("Delivery") == "incomplete"
-    assert left == {p.name: p.verdict for p in exact.properties if p.name != "Delivery"}
+    verdicts = {p.name: p.verdict for p in compact.properties}
+    assert verdicts.pop("Delivery") == "incomplete"
+    assert verdicts == {p.name: p.verdict for p in exact.properties if p.name != "Delivery"}
     assert (compact.complete, compact.stopped) == (False, CYCLES_NOT_SEARCHED)
     assert (compact.distinct_states, compact.transitions) == (exact.distinct_states, exact.transitions)
 
 
 def test_a_fingerprint_collision_omits_a_state(monkeypatch: pytest.MonkeyPatch) -> None:
-    def name_few(rows: Any, count: int, head: int, hashes: Any, orbits: Any) -> None:
+    def truncated_fingerprints(rows: Any, count: int, head: int, hashes: Any, orbits: Any) -> None:
         fingerprint_states(rows, count, head, hashes, orbits)
         hashes[:count] >>= np.uint64(52)
         hashes[:count] += np.uint64(1)
 
     bounds = Bounds(processes=3, sends=3)
     exact = explore_model("rst", bounds, "fingerprints")
-    monkeypatch.setattr(hash_compaction, "fingerprint_states", name_few)
+    monkeypatch.setattr(hash_compaction, "fingerprint_states", truncated_fingerprints)
     assert exact.distinct_states == 8_757
     assert (explore_model("rst", bounds, "fingerprints").distinct_states or 0) < 8_757
 
@@ -125,7 +125,7 @@ def test_state_vectors_of_different_lengths_are_read_back_padded() -> None:
     assert file.read(1, 4, 3).tolist() == [[2, 3, 0], [4, 5, 0], [0, 1, 2]]
 
 
-def test_a_full_disk_is_one_line() -> None:
+def test_a_full_disk_raises_an_error_that_names_tmpdir() -> None:
     file = RowFile()
     file._file = Path("/dev/full").open("wb", 0)  # type: ignore[assignment]  # noqa: SIM115
     with pytest.raises(EnvironmentProblem, match="TMPDIR"):

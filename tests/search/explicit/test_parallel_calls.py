@@ -38,22 +38,22 @@ def run_check(
     batches: list[int] = []
     begin = parallel_calls.WorkerProcess.begin
 
-    def counting(self, batch):
+    def record_batch_size(self, batch):
         batches.append(len(batch.requests))
         begin(self, batch)
 
     states = []
     number_of_state = ResultStore.intern_state
 
-    def noting(self, state):
+    def record_state(self, state):
         states.append(state)
         return number_of_state(self, state)
 
     with monkeypatch.context() as patch:
         patch.setattr(parallel_calls, "MIN_FORK_BATCH", many)
         patch.setattr(parallel_calls, "BLOCK_SIZE", 3)
-        patch.setattr(parallel_calls.WorkerProcess, "begin", counting)
-        patch.setattr(ResultStore, "intern_state", noting)
+        patch.setattr(parallel_calls.WorkerProcess, "begin", record_batch_size)
+        patch.setattr(ResultStore, "intern_state", record_state)
         allow_second_process(patch)
         result = explore_histories(calls, bounds, PROPERTIES).as_json()
     for name in ("seconds", "peak_memory_bytes", "notes"):
@@ -102,7 +102,7 @@ WORK_SPLITS = {
 def test_counts_labels_and_the_numbers_of_states_are_the_same(
     model: str, way: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alone, alone_states, none = run_check(model, 1 << 60, monkeypatch)
+    serial_result, serial_states, serial_batches = run_check(model, 1 << 60, monkeypatch)
     begin = BlockQueue.begin
 
     def noting(self, blocks):
@@ -113,10 +113,10 @@ def test_counts_labels_and_the_numbers_of_states_are_the_same(
     monkeypatch.setattr(BlockQueue, "begin", noting)
     monkeypatch.setattr(BlockQueue, "take_first", take_first)
     monkeypatch.setattr(BlockQueue, "take_last", take_last)
-    helped, helped_states, batches = run_check(model, 8, monkeypatch)
-    assert not none and len(batches) > 3 and sum(batches) > 100
-    assert helped == alone
-    assert helped_states == alone_states
+    parallel_result, parallel_states, batches = run_check(model, 8, monkeypatch)
+    assert not serial_batches and len(batches) > 3 and sum(batches) > 100
+    assert parallel_result == serial_result
+    assert parallel_states == serial_states
 
 
 def test_the_two_ends_of_the_block_queue_meet_in_the_middle() -> None:
@@ -182,12 +182,12 @@ def test_a_killed_worker_does_not_change_the_result(batch: int, monkeypatch: pyt
         batches += 1
         begin(self, sent)
 
-    alone, alone_states, _ = run_check("ks", 1 << 60, monkeypatch)
+    serial_result, serial_states, _ = run_check("ks", 1 << 60, monkeypatch)
     monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", killing)
     parts = []
     monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: parts.append(end(self)) or parts[-1])
-    helped, helped_states, _ = run_check("ks", 8, monkeypatch)
-    assert helped == alone and helped_states == alone_states
+    parallel_result, parallel_states, _ = run_check("ks", 8, monkeypatch)
+    assert parallel_result == serial_result and parallel_states == serial_states
     assert len(parts) > batch + 1
     assert [part is None for part in parts] == [number == batch for number in range(len(parts))]
 

@@ -68,9 +68,9 @@ def test_engine_and_reference_explorer_agree(seed: int) -> None:
 def test_engine_and_tlc_agree(seed: int) -> None:
     calls = random_configuration(seed, ("rst", "ks", "jang"))
     claims = calls.model.claims
-    ours = explore(calls, calls.bounds, claims)
-    theirs = run_tlc(calls.loaded.name, calls.loaded.readings, calls.bounds, claims)
-    rows = compare_results(ours, theirs)
-    assert theirs.verdict != "incomplete", theirs.stopped
+    engine_result = explore(calls, calls.bounds, claims)
+    tlc_result = run_tlc(calls.loaded.name, calls.loaded.readings, calls.bounds, claims)
+    rows = compare_results(engine_result, tlc_result)
+    assert tlc_result.verdict != "incomplete", tlc_result.stopped
     assert any(row.equal for row in rows)
     assert [row for row in rows if row.equal is False] == []

@@ -205,7 +205,9 @@ def test_random_walks_detect_an_asymmetry_that_the_representatives_hide(monkeypa
     with pytest.raises(UsageError, match="process numbers matter"):
         explore_orbits(Deaf(), bounds)
     monkeypatch.setattr(process_symmetry.UnreducedWalks, "walks", 0)
-    assert explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13  # too few: P1 cannot represent the others
+    assert (
+        explore_orbits(Deaf(), bounds, "CausalOrder").distinct_states == 13
+    )  # too few: P1 cannot represent the others
 
 
 @pytest.mark.parametrize("stopped", ["interrupted", "the time limit of 600 s was reached"])

@@ -101,16 +101,16 @@ def normalise_engine_state(state: FullState, queued: bool) -> Any:
 def test_states_transitions_and_shortest_violations_match_the_reference(model: Model, settings: dict[str, Any]) -> None:
     calls = calls_of(model, settings)
     found = ReferenceExplorer(calls.loaded.model, calls.bounds).explore()
-    whole = explore(calls, calls.bounds, ())
-    assert (whole.distinct_states, whole.transitions, whole.depth) == (
+    full_search = explore(calls, calls.bounds, ())
+    assert (full_search.distinct_states, full_search.transitions, full_search.depth) == (
         len(found.states), found.transitions, found.depth,
     )  # fmt: skip
     queued = calls.channel_rule in ("fifo", "fifo-delivery")
     assert {normalise_engine_state(s, queued) for s in iter_full_states(calls, calls.bounds)} == set(
         map(normalise_reference_state, found.states)
     )
-    judged = explore(calls, calls.bounds, PROPERTIES)
-    lengths = {p.name: p.trace_length for p in judged.properties if p.witness and p.witness.loop is None}
+    check_result = explore(calls, calls.bounds, PROPERTIES)
+    lengths = {p.name: p.trace_length for p in check_result.properties if p.witness and p.witness.loop is None}
     expected = {name: steps for name, steps in found.violated.items() if name in PROPERTIES}
     if not calls.has_facts():
         expected.pop("Minimality", None)

@@ -21,23 +21,23 @@ BOUNDS = Bounds(processes=3, sends=3)
 
 def check_property(kind: str, needs: set[str], judge: Callable[..., bool]) -> tuple[PropertyResult, int]:
     """Check the predicate `judge`, with parameters `needs`, on the model `ks`. Return its result and call count."""
-    asked: list[Any] = []
+    recorded_calls: list[Any] = []
 
     def counted(**values: Any) -> bool:
-        asked.append(values)
+        recorded_calls.append(values)
         return judge(**values)
 
     calls = ModelCalls(load_model("ks"), BOUNDS)
     item = UserProperty("own", kind, frozenset(needs), counted)
     (result,) = explore(calls, BOUNDS, (item,)).properties
-    return result, len(asked)
+    return result, len(recorded_calls)
 
 
 def test_a_state_property_is_called_once_for_each_distinct_value() -> None:
-    result, asked = check_property("state", {"state"}, lambda state: state.clock <= 3)
+    result, call_count = check_property("state", {"state"}, lambda state: state.clock <= 3)
     assert result.verdict == "holds"
     reached = iter_states(ModelCalls(load_model("ks"), BOUNDS), BOUNDS)
-    assert asked == len({local for locals_, _ in reached for local, _ in locals_})
+    assert call_count == len({local for locals_, _ in reached for local, _ in locals_})
 
 
 def test_a_property_of_states_is_violated_after_the_shortest_run() -> None:

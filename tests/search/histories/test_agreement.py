@@ -80,9 +80,9 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
     calls = calls_of(model, bounds, reading)
     properties = LOCAL_PROPERTIES if calls.has_facts() else WITHOUT_PAST
     states = explore(calls, bounds, properties)
-    for asked in (properties, WITHOUT_PAST):
-        histories = explore_histories(calls_of(model, bounds, reading), bounds, asked)
-        assert verdicts(histories) == {name: verdicts(states)[name] for name in asked}
+    for selection in (properties, WITHOUT_PAST):
+        histories = explore_histories(calls_of(model, bounds, reading), bounds, selection)
+        assert verdicts(histories) == {name: verdicts(states)[name] for name in selection}
         assert_counterexamples_replay(histories, calls)
         counts = {p.name: p.counts for p in states.properties if states.complete}
         assert all(p.counts == counts[p.name] for p in histories.properties if p.name in counts)
@@ -103,9 +103,9 @@ def test_every_reading_gets_the_verdicts_and_lengths_of_the_state_engine(model: 
 )
 def test_the_verdicts_of_histories_are_sound_for_random_models(model: Direct, bounds: Bounds, weight: int) -> None:
     calls = ModelCalls(LoadedModel("tables", model, {}, True), bounds)
-    asked = LOCAL_PROPERTIES if weight == FULL else WITHOUT_PAST
-    states = {p.name: p for p in explore(calls, bounds, asked).properties}
-    histories = explore_histories(calls, bounds, asked, weight=weight)
+    properties = LOCAL_PROPERTIES if weight == FULL else WITHOUT_PAST
+    states = {p.name: p for p in explore(calls, bounds, properties).properties}
+    histories = explore_histories(calls, bounds, properties, weight=weight)
     for item in histories.properties:
         if item.verdict == "holds":
             assert states[item.name].verdict == "holds"

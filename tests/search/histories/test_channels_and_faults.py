@@ -49,12 +49,12 @@ def assert_engines_agree(loaded, bounds):
     if is_exact:
         assert (histories.local_states, histories.packets) == (reached.local_states, reached.packets)
     for result in histories, explore_histories(calls, bounds, CHECKED_PROPERTIES):
-        for ours, theirs in zip(result.properties, states.properties, strict=True):
-            if ours.verdict != "incomplete" or (is_exact and ours.name != "Delivery"):
-                assert ours.verdict == theirs.verdict or theirs.empty
-                assert ours.trace_length == theirs.trace_length or not result.shortest
-            if is_exact and "may end with a message undelivered" in ours.note:
-                assert theirs.verdict == "violated"
+        for by_histories, by_states in zip(result.properties, states.properties, strict=True):
+            if by_histories.verdict != "incomplete" or (is_exact and by_histories.name != "Delivery"):
+                assert by_histories.verdict == by_states.verdict or by_states.empty
+                assert by_histories.trace_length == by_states.trace_length or not result.shortest
+            if is_exact and "may end with a message undelivered" in by_histories.note:
+                assert by_states.verdict == "violated"
     return histories
 
 
@@ -106,9 +106,9 @@ def test_merged_dependencies_keep_verdicts_and_lengths(reading, channel, sends, 
     """In the model `gk` events choose their dependencies. Merging these choices saves states and changes no result."""
     problem = build_problem("gk", 3, sends, dests="unicast", channel=channel, readings=[reading])
     monkeypatch.setattr(applicability, "MIN_SENDS_TO_MERGE", sends + 1)
-    apart = explore_histories(problem.calls, problem.bounds, problem.properties)
+    unmerged = explore_histories(problem.calls, problem.bounds, problem.properties)
     monkeypatch.setattr(applicability, "MIN_SENDS_TO_MERGE", 1)
     merged = explore_histories(problem.calls, problem.bounds, problem.properties)
-    assert merged.local_states < apart.local_states
-    for one, other in zip(merged.properties, apart.properties, strict=True):
+    assert merged.local_states < unmerged.local_states
+    for one, other in zip(merged.properties, unmerged.properties, strict=True):
         assert (one.verdict, one.trace_length) == (other.verdict, other.trace_length)

@@ -28,19 +28,19 @@ def compute_closure(
     """Return the closure, its decoder, and its (local state, packet) pairs in order of discovery."""
     space = StateSpace(calls, bounds, None, judge_facts=False)
     decoder = Decoder(space)
-    met: list[tuple[int, int]] = []
+    visited_pairs: list[tuple[int, int]] = []
     enter = space.build_receipts
 
-    def noting(pairs: Array) -> Array:
-        met.extend(map(tuple, pairs.tolist()))
+    def record_pairs(pairs: Array) -> Array:
+        visited_pairs.extend(map(tuple, pairs.tolist()))
         return enter(pairs)
 
-    space.build_receipts = noting  # type: ignore[method-assign]
+    space.build_receipts = record_pairs  # type: ignore[method-assign]
     with LimitMonitor(Limits(), None) as watch:
         closure = Closure(space, PropertyMonitor(decoder, ()), watch, weight)
         closure.run()
     assert closure.complete
-    return closure, decoder, met
+    return closure, decoder, visited_pairs
 
 
 @pytest.mark.sweep("processes=3, sends=2-")
@@ -48,18 +48,18 @@ def compute_closure(
 @pytest.mark.parametrize("bounds", [Bounds(3, 2), Bounds(2, 4), Bounds(3, 3, dests="unicast")])
 def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(bounds: Bounds, reading: str) -> None:
     calls = ModelCalls(load_model("ks", [reading] if reading else []), bounds)
-    closure, decoder, met = compute_closure(calls, bounds)
+    closure, decoder, visited_pairs = compute_closure(calls, bounds)
     space = closure.space
     locals_ = {
         (decoder.decode_local(o), int(space.pasts.owner[space.locals.past[o]])): o for o in range(space.locals.size[0])
     }
     packets = {decoder.decode_packet(q): q for q in range(1, int(space.packets.size[0]))}
-    together = set()
+    reachable_pairs = set()
     for states, transit in iter_states(calls, bounds):
         for packet, past in transit:
             to = packet.to - 1
-            together.add((locals_[states[to], to], packets[packet, past]))
-    assert together == set(met)
+            reachable_pairs.add((locals_[states[to], to], packets[packet, past]))
+    assert reachable_pairs == set(visited_pairs)
 
 
 @pytest.mark.parametrize("weight", [FULL, LIGHT])
@@ -67,5 +67,5 @@ def test_the_closure_has_exactly_the_pairs_of_reachable_global_states(bounds: Bo
 def test_each_pair_is_visited_once(model: str, weight: int) -> None:
     """With light pasts a packet may be discovered late, after other processes know its message."""
     bounds = Bounds(3, 3)
-    _, _, met = compute_closure(ModelCalls(load_model(model, []), bounds), bounds, weight)
-    assert len(met) == len(set(met))
+    _, _, visited_pairs = compute_closure(ModelCalls(load_model(model, []), bounds), bounds, weight)
+    assert len(visited_pairs) == len(set(visited_pairs))

@@ -54,10 +54,10 @@ def projected_local_states(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
 )
 def test_light_pasts_cover_full_pasts_and_add_few_states(bounds: Bounds, light: int, full: int, excess: int) -> None:
     """Light pasts yield every reachable state, and `excess` spurious ones: at most 24 of 26,660 in these cases."""
-    (light_count, met), (full_count, reached) = (
+    (light_count, light_states), (full_count, full_states) = (
         projected_local_states(bounds, LIGHT),
         projected_local_states(bounds, FULL),
     )
     assert (light_count, full_count) == (light, full)
-    assert reached <= met
-    assert len(met - reached) == excess
+    assert full_states <= light_states
+    assert len(light_states - full_states) == excess

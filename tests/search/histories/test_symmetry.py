@@ -38,11 +38,11 @@ def test_the_reduced_search_represents_all_states_of_the_full_search(
     model: str, bounds: Bounds, asked: tuple[str, ...]
 ) -> None:
     calls = ModelCalls(load_model(model), bounds)
-    whole = explore_histories(calls, bounds, asked)
-    kept = explore_histories(calls, bounds, asked, by_symmetry=True)
-    assert whole.local_states and kept.local_states and kept.local_states < whole.local_states
-    assert represented_states(kept.notes) == whole.local_states
-    assert [p.verdict for p in kept.properties] == [p.verdict for p in whole.properties]
+    unreduced = explore_histories(calls, bounds, asked)
+    reduced = explore_histories(calls, bounds, asked, by_symmetry=True)
+    assert unreduced.local_states and reduced.local_states and reduced.local_states < unreduced.local_states
+    assert represented_states(reduced.notes) == unreduced.local_states
+    assert [p.verdict for p in reduced.properties] == [p.verdict for p in unreduced.properties]
 
 
 @pytest.mark.parametrize(
@@ -58,11 +58,11 @@ def test_the_reduced_search_represents_all_states_of_the_full_search(
 def test_broken_readings_are_found_with_runs_of_the_same_length(model: str, reading: str) -> None:
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model, [reading]), bounds)
-    asked = ("CausalOrder", "NoNeedlessDelay") + (("Minimality",) if calls.has_facts() else ())
-    whole = explore_histories(calls, bounds, asked)
-    kept = explore_histories(calls, bounds, asked, by_symmetry=True)
-    assert [(p.verdict, p.trace_length) for p in kept.properties] == [
-        (p.verdict, p.trace_length) for p in whole.properties
+    properties = ("CausalOrder", "NoNeedlessDelay") + (("Minimality",) if calls.has_facts() else ())
+    unreduced = explore_histories(calls, bounds, properties)
+    reduced = explore_histories(calls, bounds, properties, by_symmetry=True)
+    assert [(p.verdict, p.trace_length) for p in reduced.properties] == [
+        (p.verdict, p.trace_length) for p in unreduced.properties
     ]
 
 

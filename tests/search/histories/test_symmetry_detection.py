@@ -64,8 +64,8 @@ def calls_of(model: Model, bounds: Bounds) -> ModelCalls:
 )
 def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sends: int, property: str) -> None:
     bounds = Bounds(3, sends, dests="unicast")
-    (whole,) = explore_histories(calls_of(model, bounds), bounds, (property,)).properties
-    assert whole.verdict == ("incomplete" if property == "Delivery" else "violated")
+    (unreduced,) = explore_histories(calls_of(model, bounds), bounds, (property,)).properties
+    assert unreduced.verdict == ("incomplete" if property == "Delivery" else "violated")
     with pytest.raises(UsageError, match="behaves differently when its processes are renamed"):
         explore_histories(calls_of(model, bounds), bounds, (property,), by_symmetry=True)
 
@@ -78,18 +78,18 @@ def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sen
 def test_sampled_and_complete_symmetry_checks_give_the_same_counts(
     model: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    asked = ("CausalOrder", "NoNeedlessDelay")
+    properties = ("CausalOrder", "NoNeedlessDelay")
     calls = ModelCalls(load_model(model), bounds)
     monkeypatch.setattr(closure, "MAX_FULL_CHECK_PAIRS", 10**6)
-    every = explore_histories(calls, bounds, asked, by_symmetry=True)
+    fully_checked = explore_histories(calls, bounds, properties, by_symmetry=True)
     monkeypatch.setattr(closure, "MAX_FULL_CHECK_PAIRS", 1)
-    some = explore_histories(calls, bounds, asked, by_symmetry=True, assume_symmetry=True)
-    whole = explore_histories(calls, bounds, asked)
-    assert (every.local_states, every.pairs) == (some.local_states, some.pairs)
-    kept = f"by symmetry: the reduced search stands for {whole.local_states:,} process states"
-    assert every.notes[0] == some.notes[0] == kept
-    assert not any("tested, not proved" in note for note in every.notes)
-    assert any("tested, not proved" in note for note in some.notes)
+    sampled = explore_histories(calls, bounds, properties, by_symmetry=True, assume_symmetry=True)
+    unreduced = explore_histories(calls, bounds, properties)
+    assert (fully_checked.local_states, fully_checked.pairs) == (sampled.local_states, sampled.pairs)
+    expected_note = f"by symmetry: the reduced search stands for {unreduced.local_states:,} process states"
+    assert fully_checked.notes[0] == sampled.notes[0] == expected_note
+    assert not any("tested, not proved" in note for note in fully_checked.notes)
+    assert any("tested, not proved" in note for note in sampled.notes)
 
 
 def test_a_sample_detects_a_frequent_asymmetry(monkeypatch: pytest.MonkeyPatch) -> None:

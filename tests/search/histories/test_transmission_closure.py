@@ -61,14 +61,14 @@ def test_local_states_packets_and_verdicts_are_those_of_the_state_engine(
     model: tuple[str, ...], bounds: Bounds
 ) -> None:
     calls = calls_of(model[0], bounds, *model[1:])
-    asked = (*LOCAL_PROPERTIES, "Minimality") if calls.has_facts() else LOCAL_PROPERTIES
-    states, histories = explore(calls, bounds, ()), explore_histories(calls, bounds, asked)
+    properties = (*LOCAL_PROPERTIES, "Minimality") if calls.has_facts() else LOCAL_PROPERTIES
+    states, histories = explore(calls, bounds, ()), explore_histories(calls, bounds, properties)
     assert histories.complete
     assert (histories.local_states, histories.packets) == (states.local_states, states.packets)
-    judged = {p.name: (p.verdict, p.counts) for p in explore(calls, bounds, asked).properties}
+    expected = {p.name: (p.verdict, p.counts) for p in explore(calls, bounds, properties).properties}
     for item in histories.properties:
-        assert item.verdict == judged[item.name][0]
-        assert item.verdict == "violated" or item.counts == judged[item.name][1]
+        assert item.verdict == expected[item.name][0]
+        assert item.verdict == "violated" or item.counts == expected[item.name][1]
 
 
 LOCAL_MODELS = [name for name, model in CATALOG.items() if not model.direct and model.joint is Model.joint]

@@ -176,12 +176,12 @@ def step_axioms(step: str, load: str) -> list[Term]:
     if step not in ("send", "receive"):
         return [*found, *here.axioms(ME, load)]
     sender, before = (ME, here) if step == "send" else (SENDER, COPY_PAST)
-    earlier = COUNT_TO(sender, before.known(sender), d)
+    old_count = COUNT_TO(sender, before.known(sender), d)
     found += [
         *here.axioms(ME, load),
         eq(NUMBER, plus(before.known(sender), 1)),
         forall([k], eq(CLOCK(sender, NUMBER, k), before.known(k))),
-        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(old_count, 1), old_count))),
     ]
     if step == "send":
         return [*found, smt.exists([d], DEST(ME, NUMBER, d))]
@@ -230,6 +230,6 @@ def tabulate_counters(messages: Iterable[Message]) -> Tables:
     numbers: dict[int, dict[int, list[int]]] = {}
     for sender, number, dests in sorted(messages):
         numbers.setdefault(sender, {}).setdefault(smt.to_bitmask({sender, *dests}), []).append(number)
-        for group, some in numbers[sender].items():
-            found[LATEST_IN][sender, number, group], found[COUNT_IN][sender, number, group] = some[-1], len(some)
+        for group, members in numbers[sender].items():
+            found[LATEST_IN][sender, number, group], found[COUNT_IN][sender, number, group] = members[-1], len(members)
     return found

@@ -146,34 +146,34 @@ class CandidateGenerator:
             return [exact]
         margin = (0, 1) if self.slot.symbol.sort == BOOL else (self.values - 20, self.values + 20)
         low, high = (np.zeros_like(self.values) + side for side in margin)
-        left = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
-        if len(left) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
-            left = [bound for bound in left if not (bound.low == bound.high).any()]
+        remaining = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
+        if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
+            remaining = [bound for bound in remaining if not (bound.low == bound.high).any()]
         chosen = [conjunct for conjunct in self.basics if conjunct.template not in dropped and self._holds(conjunct)]
-        while left:
-            gains = [np.maximum(b.low - low, 0).sum() + np.maximum(high - b.high, 0).sum() for b in left]
-            best = left[int(np.argmax(gains))]
-            left = [b for b, gain in zip(left, gains, strict=True) if gain > 0 and b is not best]
+        while remaining:
+            gains = [np.maximum(b.low - low, 0).sum() + np.maximum(high - b.high, 0).sum() for b in remaining]
+            best = remaining[int(np.argmax(gains))]
+            remaining = [b for b, gain in zip(remaining, gains, strict=True) if gain > 0 and b is not best]
             if max(gains) > 0 and self._holds(best.conjunct):
                 chosen += [best.conjunct] * all(best.conjunct.formula is not conjunct.formula for conjunct in chosen)
                 low, high = np.maximum(low, best.low), np.minimum(high, best.high)
-        vague = (low < high) & (self.values != 0)
+        is_loose = (low < high) & (self.values != 0)
         for conjunct, region in sorted(self.statements, key=lambda one: -one[1].sum()):
-            if conjunct.template not in dropped and (vague & region).any() and self._holds(conjunct):
+            if conjunct.template not in dropped and (is_loose & region).any() and self._holds(conjunct):
                 chosen.append(conjunct)
-                vague &= ~region
+                is_loose &= ~region
         return chosen
 
 
 def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Interpretation, dict[Term, int]]]:
     """Pick random arguments at which the slot exists in the samples; at a third of them it is not 0 or False."""
     rng, axes = Random(0), slot.symbol.axes
-    filled = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
+    nonzero = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
     entry = smt.conjuncts(slot.present)[-1]
     outer = [(x, at) for x in samples for at in ([()] if entry is smt.TRUE else sorted(x.tables.get(entry.data, ())))]
-    places = rng.sample(filled, min(len(filled), SAMPLE_POINTS // 3))
-    for sample, at in rng.choices(outer, k=SAMPLE_POINTS - len(places)) if outer else ():
+    points = rng.sample(nonzero, min(len(nonzero), SAMPLE_POINTS // 3))
+    for sample, at in rng.choices(outer, k=SAMPLE_POINTS - len(points)) if outer else ():
         numbers = sample.domains[INT]
         domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
-        places.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
-    return [(sample, sample.variables | dict(zip(axes, at, strict=True))) for sample, at in dict.fromkeys(places)]
+        points.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))
+    return [(sample, sample.variables | dict(zip(axes, at, strict=True))) for sample, at in dict.fromkeys(points)]

@@ -102,9 +102,9 @@ class DirectConditions(Theory):
     def __init__(self, algorithm: SymbolicAlgorithm, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.algorithm, receive = algorithm, algorithm.receive
-        offered = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
+        fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
-        early = (*offered, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
+        too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
         readiness = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
         obligations = [
             Condition(action.name, location, (), formula, text)
@@ -112,7 +112,7 @@ class DirectConditions(Theory):
             for formula, text, location in dict.fromkeys(action.obligations)
         ]
         self.goals = {
-            "CausalOrder": [at_step(receive, early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
+            "CausalOrder": [at_step(receive, too_early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
             "Delivery": readiness, "NoNeedlessDelay": readiness,
             "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
         }  # fmt: skip

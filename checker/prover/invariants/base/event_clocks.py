@@ -107,6 +107,6 @@ class EventClockStrategy(Strategy[SymbolicAlgorithm]):
         self.notes, conditions = {"message": NOTE}, EventConditions(self.encoding, self.bounds)
         return InvariantSearch(conditions, self.create_generators(samples), hints, self.on_progress, effort, deadline)
 
-    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+    def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretation of a state or a copy, with messages numbered as events."""
-        return [interpret_with_events(self.encoding, self.bounds.processes, **about)]
+        return [interpret_with_events(self.encoding, self.bounds.processes, **subject)]

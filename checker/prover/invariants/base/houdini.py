@@ -58,8 +58,8 @@ class InvariantSearch:
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
         dropped: set[Term] = {conjunct.template or conjunct.formula for conjunct in self.dropped}
-        guessed = [conjunct for one in self.generators for conjunct in one.select_strongest(dropped)]
-        return [*guessed, *(hint for hint in self.hints if hint not in self.dropped)]
+        generated = [conjunct for one in self.generators for conjunct in one.select_strongest(dropped)]
+        return [*generated, *(hint for hint in self.hints if hint not in self.dropped)]
 
     def should_give_up(self) -> bool:
         """Return whether so many candidates have been dropped that the search should end."""
@@ -71,19 +71,19 @@ class InvariantSearch:
             found, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
             todo: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
             todo += [(None, condition) for conjunct in wanted for condition in self._preservation_conditions(conjunct)]
-            serves: dict[Conjunct | None, Condition] = {}
+            goal_of: dict[Conjunct | None, Condition] = {}
             for conjunct, condition in todo:
                 used = self._prove(condition, candidates)
                 if used is None:
                     if conjunct is None or self.should_give_up():
-                        return InductiveProof(failed=serves.get(conjunct, condition))
+                        return InductiveProof(failed=goal_of.get(conjunct, condition))
                     self.dropped[conjunct] = condition
                     break
                 found.uses[condition] = used
                 for new in (one for one in used if one not in found.conjuncts):
                     found.conjuncts.append(new)
-                    serves[new] = serves.get(conjunct, condition)
-                    todo += [(new, kept) for kept in self._preservation_conditions(new)]
+                    goal_of[new] = goal_of.get(conjunct, condition)
+                    todo += [(new, check) for check in self._preservation_conditions(new)]
             else:
                 return found
 
@@ -109,12 +109,12 @@ class InvariantSearch:
 
     def _minimise_core(self, condition: Condition, used: tuple[Conjunct, ...]) -> tuple[Conjunct, ...]:
         """Remove the conjuncts that Z3 used without need: each would have to be proved, and read by the user."""
-        settled = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
+        in_use = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
         for conjunct in reversed(used):
-            if conjunct in used and conjunct not in settled:
+            if conjunct in used and conjunct not in in_use:
                 others = tuple(one for one in used if one is not conjunct)
-                follows, places = self._solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)
-                used = tuple(others[i] for i in places) if follows else used
+                follows, indexes = self._solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)
+                used = tuple(others[i] for i in indexes) if follows else used
         return used
 
     def is_vacuous(self, conjuncts: Sequence[Conjunct]) -> bool:
@@ -147,11 +147,11 @@ class InvariantSearch:
             used = tuple(conjunct for conjunct in proof.uses.get(condition, ()) if conjunct in usable)
             answers: list[bool | None] = []
             while answers.count(True) < seeds:
-                missed = answers.count(None)
-                if False in answers or missed >= MAX_UNDECIDED * (1 + answers.count(True)):
+                undecided = answers.count(None)
+                if False in answers or undecided >= MAX_UNDECIDED * (1 + answers.count(True)):
                     return condition
-                limit = RESOURCE_LIMITS[-1] * (1 + missed // 4) // 2
-                conjuncts = usable if missed % 2 else used
+                limit = RESOURCE_LIMITS[-1] * (1 + undecided // 4) // 2
+                conjuncts = usable if undecided % 2 else used
                 answers.append(self._solve(condition, conjuncts, 100 + len(answers), limit).follows)
                 if answers[-1] and answers.count(True) == 1:
                     self.confirmed[condition] = conjuncts

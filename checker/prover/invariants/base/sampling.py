@@ -196,12 +196,12 @@ class RandomWalk:
                 if not steps and transit.sent.past.to(p) <= past.delivered_at(p):
                     self.samples.violations.setdefault("NoNeedlessDelay", (run.bounds, tuple(self.schedule)))
         self.schedule.append(event)
-        taken = run.take(event)
-        if taken.wrong:
+        result = run.take(event)
+        if result.wrong:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
         self.samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(p)))
-        for transit in taken.transmitted:
+        for transit in result.transmitted:
             assert isinstance(transit.packet, Packet)
             sample = self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
             self.samples.interpretations[CONTROL].append(sample)
@@ -223,21 +223,21 @@ class RandomWalk:
                 return event
         return None
 
-    def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **about: Any) -> None:
+    def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **inputs: Any) -> None:
         """Check that the formulas of the action give the same steps as the Python model."""
         if not self.compares:
             return
         algorithm, results = self.algorithm, Tables()
-        differs = mismatch_error(action.name, self.run.states[p]).at(action.location)
+        mismatch = mismatch_error(action.name, self.run.states[p]).at(action.location)
         try:
             for step in steps:
                 tabulate(algorithm.state, step.state, STATE, results)
                 for packet in step.packets:
                     tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
         except (TypeError, ValueError, IndexError):
-            raise differs from None
+            raise mismatch from None
         view = self._local_view(p)
-        interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **about)
+        interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **inputs)
         interpretation.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
         reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
         same = interpretation.evaluate(action.guard) == len(steps)
@@ -250,6 +250,6 @@ class RandomWalk:
             for formula, text, location in action.obligations:
                 if not interpretation.holds_universally(formula):
                     raise Unsupported(f"it is not always so that {text}", "keep one entry for each key").at(location)
-            raise differs
+            raise mismatch
         self.samples.calls += 1
         self.samples.values += reader.count + 1

@@ -66,6 +66,6 @@ class Strategy(ABC, Generic[Encoding]):
         """Return whether `check` can evaluate the conjunct as a property of one state or one copy."""
         return conjunct.holder != SYSTEM
 
-    def build_interpretations(self, **about: Any) -> Sequence[Interpretation]:
+    def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:
         """Build the interpretations in which local conjuncts must hold, for the keyword `state` or `copy`."""
-        return [build_interpretation(self.encoding, self.bounds.processes, **about)]
+        return [build_interpretation(self.encoding, self.bounds.processes, **subject)]

@@ -158,9 +158,9 @@ def predicate_templates(slot: Slot) -> Iterator[Template]:
     """Yield further statements about an integer that are not bounds."""
     x, (known, past) = slot.value, next(iter(PASTS[slot.holder].items()))
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
-        behind = le(x, maximum(past.covered(k, d), past.latest(k, d)))
+        is_bounded = le(x, maximum(past.covered(k, d), past.latest(k, d)))
         yield Template(or_(eq(x, smt.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
-        yield Template(behind, f"counts only messages of {K} up to some {known} message to {D}")
+        yield Template(is_bounded, f"counts only messages of {K} up to some {known} message to {D}")
 
 
 def known_message_templates(slot: Slot) -> Iterator[Template]:

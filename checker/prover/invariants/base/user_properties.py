@@ -94,8 +94,8 @@ class PropertyInterpreter(Interpreter):
             return facts_where(PASTS[holder].required)
         addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
         pairs = addressed if name == "to" else self.attribute(value, "delivered")
-        there = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
-        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
+        matches = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in matches))
 
     def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
         """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
@@ -111,19 +111,19 @@ def translate_property(
 ) -> Conjunct:
     """Translate a property of states or of packets into a conjunct. Raises Unsupported."""
     holder, interpreter = STATE if user_property.kind == "state" else CONTROL, interpreter or PropertyInterpreter()
-    given = {
+    inputs = {
         "model": model, "process": RANK(ME), "state": arbitrary_value(algorithm.state, STATE),
         "packet": symbolic_packet(algorithm.control, TO), "past": interpreter.past(holder),
     }  # fmt: skip
     function, args, keywords = unwrap_partial(user_property.function)
     with locate_errors(source_location(function)):
-        if user_property.kind not in ("state", "packet") or not user_property.needs <= given.keys():
+        if user_property.kind not in ("state", "packet") or not user_property.needs <= inputs.keys():
             what = f"{user_property.name} is a {user_property.kind} property"
             raise Unsupported(what, "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
         bound = {name: to_symbolic(value) for name, value in keywords.items()}
-        bound |= {name: given[name] for name in user_property.needs}
+        bound |= {name: inputs[name] for name in user_property.needs}
         answer = interpreter.call(function, list(map(to_symbolic, args)), bound)
         returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
         if not isinstance(returned, Term) or returned.sort != smt.BOOL:

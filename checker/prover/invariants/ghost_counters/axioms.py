@@ -188,7 +188,7 @@ def ghost_axioms(step: str) -> Iterator[Term]:
         def goes(d: Term) -> Term:
             return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
 
-        left = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
-        yield from (*THEN.axioms(), *left.compare(le, NOW), left.stamps(SENDER, goes))
+        departure = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
+        yield from (*THEN.axioms(), *departure.compare(le, NOW), departure.stamps(SENDER, goes))
         yield smt.not_(TAKEN(SENDER, PACKET_POSITION))
         yield from THEN.numbering_axioms(SENDER) if step == "receive" else ()

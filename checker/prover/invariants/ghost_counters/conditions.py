@@ -54,14 +54,14 @@ class Token(NamedTuple):
 
     def is_conserved(self, handler: Handler, move: Move) -> Term:
         """Return the formula "at most one process starts with the token", or "this move creates no token"."""
-        kept = _after_move(self.held, move)
+        held_after = _after_move(self.held, move)
         if handler.name == "start":
             other = smt.fresh(smt.PROCESS)
-            return implies(and_(kept, smt.substitute(kept, {ME: other})), smt.eq(other, ME))
+            return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
         signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
-        left = [sym.Branch((), kept, None), *signals]
-        found = smt.TRUE if handler.kind in self.kinds else self.held
-        return and_(not_(sym.has_several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), found))
+        left = [sym.Branch((), held_after, None), *signals]
+        had_token = smt.TRUE if handler.kind in self.kinds else self.held
+        return and_(not_(sym.has_several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), had_token))
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
         """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
@@ -256,8 +256,8 @@ class GhostConditions(Theory):
             effect = self.compute_effect(handler, move)
             if conjunct.holder == SYSTEM:
                 token = self.token if formula is AT_MOST_ONE_TOKEN() else None
-                kept = token.is_conserved(handler, move) if token else smt.FALSE
-                yield self._step_condition(handler, move, (), kept, text)
+                conserved = token.is_conserved(handler, move) if token else smt.FALSE
+                yield self._step_condition(handler, move, (), conserved, text)
             if conjunct.holder == STATE:
                 yield self._step_condition(handler, move, (), smt.expand(formula, effect.after), text)
             for one, then in effect.leaves:

@@ -75,8 +75,8 @@ class GhostObserver(network.IteratingObserver):
             self.at_departure = self.at_departure | {one.number: then for one in group}
             self._set(KNOWN, known if group is copies else {})
             for d in (one.packet.to for one in group):
-                place = self._increment(PACKETS, p, d)
-                self._set(PACKET_PAST, {(p, d, place, k): self._get(KNOWN, p, k) for k in self.run.processes})
+                position = self._increment(PACKETS, p, d)
+                self._set(PACKET_PAST, {(p, d, position, k): self._get(KNOWN, p, k) for k in self.run.processes})
             if is_send and group is copies and taken.message:
                 self._number_message(*taken.message)
         return taken
@@ -139,30 +139,30 @@ class GhostObserver(network.IteratingObserver):
                 tokens += bool(Interpretation(len(run.processes), [], tables, {ME: p}).evaluate(token.held))
             yield SYSTEM, Interpretation(len(run.processes), [], {AT_MOST_ONE_TOKEN: {(): tokens <= 1}}, {})
 
-    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+    def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas allow each of Python's steps, with recursive calls before or after it."""
         iterations = [one for one in self.protocol.handlers if one.name in (RECURSION_BEFORE, RECURSION_AFTER)]
-        if not iterations or not wanted:
-            return super().agrees(handler, p, about, wanted, samples)
+        if not iterations or not target:
+            return super().agrees(handler, p, arg, target, samples)
 
         def successors(one: Handler, result: StepEffect) -> Iterator[StepEffect]:
             other = self.fork()
             other.run.locals[p] = other.run.locals[p]._replace(state=result[0])
-            call = other.interpret_call(p, about, tuple(wanted))
+            call = other.interpret_call(p, arg, tuple(target))
             for state, packets, delivered in evaluate_steps(self.protocol, one, call, samples):
-                both = Counter(dict(result[1])) + Counter(dict(packets))
-                if any(both <= Counter(dict(step[1])) for step in wanted):
-                    yield state, frozenset(both.items()), result[2] + delivered
+                combined = Counter(dict(result[1])) + Counter(dict(packets))
+                if any(combined <= Counter(dict(step[1])) for step in target):
+                    yield state, frozenset(combined.items()), result[2] + delivered
 
         def closure(name: str, results: list[StepEffect]) -> list[StepEffect]:
             for result in results:
-                if name == RECURSION_AFTER and wanted <= set(results):
+                if name == RECURSION_AFTER and target <= set(results):
                     break
                 results += {x for one in iterations if one.name == name for x in successors(one, result)} - set(results)
             return results
 
         before = closure(RECURSION_BEFORE, [(self.run.states[p], frozenset(), ())])
-        return wanted <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
+        return target <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
 
 
 def sample_with_counters(

@@ -92,10 +92,10 @@ def create_ghost_strategy(
         if protocol.relays or has_groups(protocol.state, protocol.control, *protocol.signals):
             return None
         conditions = GhostConditions(protocol, bounds)
-        carried = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
+        payload = [slot.symbol for shape in protocol.signals for slot in find_slots(shape, SIGNAL, SIGNAL)]
         waits = any(handler.name == SIGNAL and not is_valid(handler.enabled) for handler in protocol.handlers)
-    proof = GhostCounterStrategy(problem, conditions, on_progress)
-    return proof if proof.lemmas or any(symbol.takes or waits or conditions.token for symbol in carried) else None
+    strategy = GhostCounterStrategy(problem, conditions, on_progress)
+    return strategy if strategy.lemmas or any(symbol.takes or waits or conditions.token for symbol in payload) else None
 
 
 def _seems_prompt(loaded: LoadedModel, bounds: Bounds) -> bool:

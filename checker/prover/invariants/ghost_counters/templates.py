@@ -74,6 +74,7 @@ class GhostCandidateGenerator:
 
     def _slot_candidates(self, holder: str, slot: Slot, dropped: Container[Term | None]) -> Iterator[Conjunct]:
         """Yield the first exact value that fits the samples, for the slot or its cases, and weaker facts if needed."""
+
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
@@ -86,16 +87,16 @@ class GhostCandidateGenerator:
                 yield from first_holding([Template(smt.TRUE, "")], statements)
             return
         whole, *parts = (x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free)
-        wholes = [whole, *([Template(self.token.held, "with the token: ")] if self.token and holder == STATE else [])]
+        unsplit = [whole, *([Template(self.token.held, "with the token: ")] if self.token and holder == STATE else [])]
         view = _SlotTemplates(holder, slot, bool(self.token), self._buffers)
         values = list(view.equalities())
-        yield from (exact := first_holding(wholes, values))
+        yield from (exact := first_holding(unsplit, values))
         if slot.symbol.sort == INT:
             for case in () if exact else parts:
                 yield from first_holding([case], values)
             is_determined = any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([whole], values))
             for statement in () if is_determined else view.statements():
-                cases = [*wholes, *(case for case in parts if case.text.startswith("unless"))]
+                cases = [*unsplit, *(case for case in parts if case.text.startswith("unless"))]
                 yield from first_holding(cases, [statement])
 
 
@@ -245,9 +246,9 @@ class _SlotTemplates:
         for a, A in axes.items() if len(axes) == 1 else ():
             text = f"the first {name} packets from {A}"
             yield Template(forall([u], eq(TAKEN(a, u), within(u, x))), f"it has taken exactly {text}")
-            behind = and_(DEST(k, t, ME), le(u, x), le(t, PACKET_PAST(a, ME, u, k)))
+            in_past = and_(DEST(k, t, ME), le(u, x), le(t, PACKET_PAST(a, ME, u, k)))
             text = f"it has delivered the messages to it in the pasts of {text}"
-            yield Template(forall([k, t, u], implies(behind, _delivered(k, t))), text)
+            yield Template(forall([k, t, u], implies(in_past, _delivered(k, t))), text)
         if self.has_token:
             covered = forall([k, t], implies(and_(DEST(k, t, ME), le(AMONG_ALL.position(k, t), x)), _delivered(k, t)))
             yield Template(covered, f"it has delivered the messages to it among the first {name} of all")

@@ -123,12 +123,12 @@ class Transition:
         """Define the global functions after the step in terms of those before it."""
         name, found = self.handler.name, dict[Symbol, Term]()
         for cell in self.move.cells:
-            whole = global_symbol(cell.symbol)
-            p, axes = whole.axes[0], dict(zip(cell.symbol.axes, whole.axes[1:], strict=True))
+            lifted = global_symbol(cell.symbol)
+            p, axes = lifted.axes[0], dict(zip(cell.symbol.axes, lifted.axes[1:], strict=True))
             if name == "start":
-                found[whole] = smt.substitute(cell.value, axes | {ME: p})
+                found[lifted] = smt.substitute(cell.value, axes | {ME: p})
             elif cell.value is not cell.symbol(*cell.symbol.axes):
-                found[whole] = ite(eq(p, ME), smt.substitute(cell.value, axes), whole(*whole.axes))
+                found[lifted] = ite(eq(p, ME), smt.substitute(cell.value, axes), lifted(*lifted.axes))
         for kind in range(len(protocol.signals)):
             found |= self._update_signals(protocol, kind)
         if name == "start":
@@ -140,9 +140,9 @@ class Transition:
             found[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
         if name == "receive":
             found[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
-        both = OLDER.axes
-        follows = and_(TRANSMITTED(*both[:2], both[4]), self._transmits(both[2:]))
-        found[OLDER] = or_(OLDER(*both), follows, transmits_in_order(self.move))
+        pair = OLDER.axes
+        follows = and_(TRANSMITTED(*pair[:2], pair[4]), self._transmits(pair[2:]))
+        found[OLDER] = or_(OLDER(*pair), follows, transmits_in_order(self.move))
         return found | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
@@ -155,11 +155,11 @@ class Transition:
         key = symbols[0].axes
         one, several = (symbol(*key) for symbol in symbols)
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
-            taken = smt.all_equal(key, received_signal_key(protocol, kind))
-            one, several = and_(one, implies(taken, several)), and_(several, implies(taken, SEVERAL_REMAIN))
+            is_taken = smt.all_equal(key, received_signal_key(protocol, kind))
+            one, several = and_(one, implies(is_taken, several)), and_(several, implies(is_taken, SEVERAL_REMAIN))
         new = find_transmissions(self.move, kind, key)
-        comes = or_(*(exists(b.bound, b.test) for b in new))
-        return {symbols[0]: or_(one, comes), symbols[1]: or_(several, and_(one, comes), sym.has_several(new))}
+        is_sent = or_(*(exists(b.bound, b.test) for b in new))
+        return {symbols[0]: or_(one, is_sent), symbols[1]: or_(several, and_(one, is_sent), sym.has_several(new))}
 
     @property
     def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:

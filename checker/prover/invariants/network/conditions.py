@@ -268,7 +268,7 @@ def _copies_are_new(protocol: SymbolicProtocol, handler: Handler, move: Move) ->
 def _signals_die_out(handlers: Sequence[Handler]) -> bool:
     """Return whether no signal causes another of its kind, not even through signals of other kinds."""
     moves = {h.kind: [*h.moves, *(x for m in h.moves if m.next_loop for x in m.next_loop.moves)] for h in handlers}
-    caused = {kind: {x.kind for move in some for x in move.transmissions} for kind, some in moves.items()}
+    caused = {kind: {x.kind for move in steps for x in move.transmissions} for kind, steps in moves.items()}
     try:
         TopologicalSorter(caused).prepare()
     except CycleError:
@@ -335,8 +335,8 @@ def drained_conditions(steps: Iterable[Transition]) -> Iterator[CallCondition]:
     """Yield the conditions which show that between calls no process buffers a deliverable message."""
     for step in (step for step in steps if not drains_buffer(step.move.next_loop)):
         if step.delivers:
-            alone = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), THIS[:2])))
-            yield CallCondition(step.handler, [step.case], alone, NONE_DELIVERABLE)
+            only_this = forall([k, t], implies(network.held(k, t, ME), smt.all_equal((k, t), THIS[:2])))
+            yield CallCondition(step.handler, [step.case], only_this, NONE_DELIVERABLE)
         elif drains_buffer(step.handler):
             assumed = [step.case, network.DELIVERABLE, HELD]
             yield CallCondition(step.handler, assumed, smt.FALSE, NONE_DELIVERABLE, has_copy=True)
@@ -382,17 +382,17 @@ class StepCondition(NamedTuple):
 
 def _head_constraints(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
     """Return the queue-head variables on which the formula depends, and the constraint that defines them."""
-    names, pinned = list[Term](), smt.TRUE
+    names, constraint = list[Term](), smt.TRUE
     for choice in reversed(handler.choices):
-        if any(x in formula.free or x in pinned.free for x in choice.names):
-            names, pinned = [*choice.names, *names], and_(choice.formula, pinned)
-    return names, pinned
+        if any(x in formula.free or x in constraint.free for x in choice.names):
+            names, constraint = [*choice.names, *names], and_(choice.formula, constraint)
+    return names, constraint
 
 
 def _as_hypothesis(handler: Handler, formula: Term) -> Term:
     """Return the formula as a hypothesis, which also asserts that the queue heads exist."""
-    names, pinned = _head_constraints(handler, formula)
-    return exists(names, and_(pinned, formula))
+    names, constraint = _head_constraints(handler, formula)
+    return exists(names, and_(constraint, formula))
 
 
 def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:

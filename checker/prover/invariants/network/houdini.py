@@ -77,10 +77,10 @@ class ClauseCandidates:
     def _to_conjunct(self, cube: Cube) -> Conjunct:
         if cube not in self._conjuncts:
             bound, context, atoms, _ = self.family
-            given, wanted = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
-            wrong = smt.and_(context.term, *(a.term for a in given), *(smt.not_(a.term) for a in wanted))
-            first, second = " and ".join(a.text for a in (context, *given)), " or ".join(a.text for a in wanted)
-            text = f"if {first}, then {second}" if wanted else f"it never happens that {first}"
+            premises, results = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
+            wrong = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in results))
+            first, second = " and ".join(a.text for a in (context, *premises)), " or ".join(a.text for a in results)
+            text = f"if {first}, then {second}" if results else f"it never happens that {first}"
             text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
             self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, wrong)), text)
         return self._conjuncts[cube]
@@ -98,12 +98,12 @@ def _find_unseen_cubes(every: int, masks: list[int], size: int) -> Iterator[Cube
         larger = {}
         for cube, mask in level.items() if len(level) < MAX_CUBES else ():
             for literal in range((cube[-1] | 1) + 1 if cube else 0, len(masks)):
-                both = mask & masks[literal]
-                if both != mask and (length < size or not both):
+                joint = mask & masks[literal]
+                if joint != mask and (length < size or not joint):
                     longer = (*cube, literal)
-                    if all(level.get(part, both) != both for part in combinations(longer, length - 1)):
-                        if both:
-                            larger[longer] = both
+                    if all(level.get(part, joint) != joint for part in combinations(longer, length - 1)):
+                        if joint:
+                            larger[longer] = joint
                         else:
                             yield longer
         level = larger

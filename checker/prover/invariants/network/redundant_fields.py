@@ -70,8 +70,8 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
 def _find_unpreserved(protocol: SymbolicProtocol, chosen: dict[Symbol, Term]) -> Iterator[Symbol]:
     for handler in protocol.handlers:
         for move in handler.moves:
-            carried = (cell for one in move.transmissions for cell in one.cells)
-            for cell in (cell for cell in (*move.cells, *carried) if cell.symbol in chosen):
+            sent_cells = (cell for one in move.transmissions for cell in one.cells)
+            for cell in (cell for cell in (*move.cells, *sent_cells) if cell.symbol in chosen):
                 given = smt.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
                 is_preserved = smt.implies(given, smt.eq(cell.value, chosen[cell.symbol]))
                 if not is_valid(to_global(smt.expand(is_preserved, chosen))):

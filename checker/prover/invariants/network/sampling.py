@@ -69,12 +69,12 @@ def allows_packet_order(
 ) -> bool:
     """Return whether some enabled move agrees with the order of these copies on each channel."""
     copies = (one for one in packets if isinstance(one, Packet))
-    wrong = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
-    if not wrong:
+    inversions = [(*b.message[:2], *a.message[:2], a.to) for a, b in combinations(copies, 2) if a.to == b.to]
+    if not inversions:
         return True
     bind_queue_heads(handler, sample := interpret_call())
     return any(
-        not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in wrong)
+        not any(sample.evaluate(transmits_in_order(move), dict(zip(OLDER.axes, at, strict=True))) for at in inversions)
         for move in handler.moves
         for _ in bind_solutions(sample, move.bound, move.guard)
     )
@@ -209,28 +209,28 @@ class Observer:
                 (several if key in one else one)[key] = True
         return found
 
-    def interpret_call(self, p: int, about: Transit | Message | None, results: Any = ()) -> Interpretation:
+    def interpret_call(self, p: int, arg: Transit | Message | None, results: Any = ()) -> Interpretation:
         """Build the interpretation of one call at process p; `arg` is the offered packet or the message to send.
 
         Quantifiers also range over the numbers in `results`.
         """
-        run, sent, offered = self.run, about if isinstance(about, Message) else None, None
+        run, sent, offered = self.run, arg if isinstance(arg, Message) else None, None
         more: Tables = {}
-        if isinstance(about, Transit) and isinstance(about.packet, Packet) and about.sent:
-            offered = about.packet, about.sent.past
-        elif isinstance(about, Transit):
-            kind = self.find_handler(None, about).kind or 0
-            tabulate(self.protocol.signals[kind], about.packet.control, SIGNAL, more)
+        if isinstance(arg, Transit) and isinstance(arg.packet, Packet) and arg.sent:
+            offered = arg.packet, arg.sent.past
+        elif isinstance(arg, Transit):
+            kind = self.find_handler(None, arg).kind or 0
+            tabulate(self.protocol.signals[kind], arg.packet.control, SIGNAL, more)
         local = p, run.states[p], run.pasts[p]
         sample = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
         sample.tables |= more | {DEST: self.history.get(DEST, {}) | sample.tables[DEST]}
         sample.add_numbers(base.collect_integers(sample.tables) | integers_in(results))
-        sample.variables |= {FROM: about.packet.sender} if isinstance(about, Transit) else {}
+        sample.variables |= {FROM: arg.packet.sender} if isinstance(arg, Transit) else {}
         return sample
 
-    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+    def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call give exactly the steps that Python gave."""
-        return evaluate_steps(self.protocol, handler, self.interpret_call(p, about, tuple(wanted)), samples) == wanted
+        return evaluate_steps(self.protocol, handler, self.interpret_call(p, arg, tuple(target)), samples) == target
 
 
 AnyObserver = TypeVar("AnyObserver", bound=Observer)
@@ -364,29 +364,29 @@ def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) 
         packet = transit.packet
         steps = run.calls.receive(state, packet) if isinstance(packet, Packet) else run.calls.signal(state, packet)
         calls.append((None, transit, steps))
-    for name, about, steps in calls:
-        if not steps or about == (taken.taken or taken.message):
-            handler = before.protocol.handler(name) if name else before.find_handler(None, about)
-            compare_steps(before, handler, p, about, steps, samples)
+    for name, arg, steps in calls:
+        if not steps or arg == (taken.taken or taken.message):
+            handler = before.protocol.handler(name) if name else before.find_handler(None, arg)
+            compare_steps(before, handler, p, arg, steps, samples)
 
 
-def diagnose_mismatch(observer: Observer, handler: Handler, p: int, about: Any, wanted: set[StepEffect]) -> Unsupported:
+def diagnose_mismatch(observer: Observer, handler: Handler, p: int, arg: Any, target: set[StepEffect]) -> Unsupported:
     """Return the error for formulas that disagree with Python. Raises Unsupported if a side condition is false."""
-    bind_queue_heads(handler, sample := observer.interpret_call(p, about, tuple(wanted)))
+    bind_queue_heads(handler, sample := observer.interpret_call(p, arg, tuple(target)))
     for formula, text, location in handler.obligations:
         _require(sample.holds_universally(formula), text, location)
     return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
 
 
 def compare_steps(
-    observer: Observer, handler: Handler, p: int, about: Any, steps: Sequence[Step], samples: Samples
+    observer: Observer, handler: Handler, p: int, arg: Any, steps: Sequence[Step], samples: Samples
 ) -> None:
     """Check that the formulas give the same steps as Python, ignoring the order of signals."""
-    wanted = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
-    interpret = partial(observer.interpret_call, p, about, tuple(wanted))
+    target = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
+    interpret = partial(observer.interpret_call, p, arg, tuple(target))
     in_order = all(allows_packet_order(handler, interpret, step.packets) for step in steps)
-    if not in_order or not observer.agrees(handler, p, about, wanted, samples):
-        raise diagnose_mismatch(observer, handler, p, about, wanted)
+    if not in_order or not observer.agrees(handler, p, arg, target, samples):
+        raise diagnose_mismatch(observer, handler, p, arg, target)
     samples.calls += 1
     samples.values += 1
 
@@ -399,17 +399,17 @@ class IteratingObserver(Observer):
     """An observer that splits each Python step into a move and loop iterations, and records the states `between`."""
 
     def _decompose(
-        self, handler: Handler, p: int, about: Any, wanted: StepEffect, samples: Samples, seen: set[Any]
+        self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]
     ) -> Iterator[list[StepEffect]]:
         """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
-        final, packets, messages = wanted
-        sample = self.interpret_call(p, about, wanted)
+        final, packets, messages = target
+        sample = self.interpret_call(p, arg, target)
         for move in handler.moves:
             for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
-                (state, some, first), left = part, Counter(dict(packets))
-                left.subtract(dict(some))
-                rest = final, frozenset((+left).items()), messages[len(first) :]
-                if -left or messages[: len(first)] != first:
+                (state, some, first), unsent = part, Counter(dict(packets))
+                unsent.subtract(dict(some))
+                rest = final, frozenset((+unsent).items()), messages[len(first) :]
+                if -unsent or messages[: len(first)] != first:
                     continue
                 if not move.next_loop and rest == (state, frozenset(), ()):
                     yield [part]
@@ -421,33 +421,33 @@ class IteratingObserver(Observer):
                     for more in later._decompose(move.next_loop, p, None, rest, samples, seen):
                         yield [part, *more]
 
-    def agrees(self, handler: Handler, p: int, about: Any, wanted: set[StepEffect], samples: Samples) -> bool:
+    def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
-        if not wanted or not any(move.next_loop for move in handler.moves):
-            return super().agrees(handler, p, about, wanted, samples)
-        return all(any(self._decompose(handler, p, about, one, samples, set())) for one in wanted)
+        if not target or not any(move.next_loop for move in handler.moves):
+            return super().agrees(handler, p, arg, target, samples)
+        return all(any(self._decompose(handler, p, arg, one, samples, set())) for one in target)
 
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""
         if not self.protocol.loops:
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        self.between, p, whole, slow = (), event.process, self.fork(), self.fork()
-        handler = self.find_handler(event, (taken := whole.run.take(event)).taken)
+        self.between, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
+        handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
-        packets, about = [one.packet for one in taken.transmitted], taken.taken or taken.message
-        wanted = whole.run.states[p], frozenset(Counter(packets).items()), taken.delivered
-        parts = next(self._decompose(handler, p, about, wanted, Samples(), set()), [])
+        packets, arg = [one.packet for one in taken.transmitted], taken.taken or taken.message
+        target = atomic.run.states[p], frozenset(Counter(packets).items()), taken.delivered
+        parts = next(self._decompose(handler, p, arg, target, Samples(), set()), [])
         steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
         reproduced = [one for step in steps for one in step.packets]
         if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
-            raise diagnose_mismatch(self, handler, p, about, {wanted})
+            raise diagnose_mismatch(self, handler, p, arg, {target})
         for i, step in enumerate(steps):
-            self.between += (slow.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
-            slow.run.calls = _stub_model((step,) * (event.alternative + 1))
-            Observer.take(slow, InternalEvent(p, 0) if i else event)
-        self.history = slow.history
+            self.between += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
+            stepwise.run.calls = _stub_model((step,) * (event.alternative + 1))
+            Observer.take(stepwise, InternalEvent(p, 0) if i else event)
+        self.history = stepwise.history
         return self.run.take(event)
 
 

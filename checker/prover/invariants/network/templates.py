@@ -154,7 +154,7 @@ SENT = Atom(sent(k, t, d), "{k}.{t} was sent to {d}", 0.5)
 def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
     """Yield the templates for a protocol. `occurs` tests whether a formula over k, t and d holds in any sample."""
     protocol, skipped = conditions.protocol, conditions.redundant_fields
-    own, orders, apart = [DELIVERED, *_comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
+    own, orders, differ = [DELIVERED, *_comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
     own += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
@@ -172,14 +172,14 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
         yield key_equality_family(protocol, relation)
         for key, hidden in relation.key_patterns():
             atom = relation.contains(key, hidden)
-            if atom not in own and occurs(and_(apart, atom.term)):
+            if atom not in own and occurs(and_(differ, atom.term)):
                 own.append(atom)
                 if relation.ahead and t in key:
                     own.append(_head_atom(relation, key, hidden))
                     orders.append((relation, key, hidden))
     exists_yet = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
-    two = Atom(apart, "{k} is not {d}", 0)
+    two = Atom(differ, "{k} is not {d}", 0)
     if any(atom.cost >= 2 for atom in own):
         yield Family((k, d, t), two, [SENT, exists_yet, is_last, *own])
     own = [atom for atom in own if atom.cost < 2]
@@ -192,11 +192,11 @@ def _pair_families(
 ) -> Iterator[Family]:
     """Yield the templates that relate a copy to another copy or process. `own` are the atoms about one copy."""
     protocol, apart = conditions.protocol, not_(eq(k, d))
-    timeless = [atom for atom in own if t not in atom.term.free]
+    numberless = [atom for atom in own if t not in atom.term.free]
     is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
     knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
     direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in timeless))
+    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in numberless))
     yield Family((k, t, d, q), knows, atoms)
     in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
     for names, term, text in (
@@ -215,16 +215,16 @@ def _pair_families(
         yield Family((k, t, d, *names.values()), context, _deduplicate(*own, *(a.rename(names) for a in own), *between))
     elsewhere = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
     stages = [atom for atom in own if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
-    yield Family((k, t, d, q, e), elsewhere, [*stages, *(atom.rename({k: q, d: e}) for atom in timeless)], 2)
+    yield Family((k, t, d, q, e), elsewhere, [*stages, *(atom.rename({k: q, d: e}) for atom in numberless)], 2)
     second, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
     two_senders = and_(SENT.term, not_(eq(k, q)), second.term)
     unrelated = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
     yield Family((k, t, d, q, u, e), unrelated, [*stages, *its_stages], 2)
     three = Atom(and_(apart, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
-    yield Family((k, d, e), three, _deduplicate(*timeless, *(atom.rename({d: e}) for atom in timeless)))
+    yield Family((k, d, e), three, _deduplicate(*numberless, *(atom.rename({d: e}) for atom in numberless)))
     both = Atom(and_(apart, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
-    others = (atom.rename({k: q, d: e}) for atom in timeless)
-    yield Family((k, d, q, e), both, _deduplicate(*timeless, *others, equality_atom(k, q), equality_atom(d, e)))
+    others = (atom.rename({k: q, d: e}) for atom in numberless)
+    yield Family((k, d, q, e), both, _deduplicate(*numberless, *others, equality_atom(k, q), equality_atom(d, e)))
 
 
 def equality_atom(a: Term, b: Term) -> Atom:
@@ -301,9 +301,9 @@ class Mention(NamedTuple):
     def fields_of_sort(self, sort: str, *at: Term) -> Iterator[tuple[Term, str]]:
         """Yield the fields that have a value of this sort at the further arguments `at`, with their names."""
         for slot in self.fields:
-            whole = global_symbol(slot.symbol)
-            if (whole.sort, whole.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
-                yield whole(*self.key, *at), _field_name(slot)
+            function = global_symbol(slot.symbol)
+            if (function.sort, function.takes[len(self.key) :]) == (sort, tuple(x.sort for x in at)):
+                yield function(*self.key, *at), _field_name(slot)
 
 
 def _field_name(slot: Slot) -> str:
@@ -332,9 +332,9 @@ def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
 
 def _find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
     slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
-    carried = [x for x in slots if x.symbol not in conditions.redundant_fields]
+    metadata = [x for x in slots if x.symbol not in conditions.redundant_fields]
     shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
-    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), carried)
+    yield Mention(HAS_LEFT, HAS_LEFT.term.data, (k, t, d), (), metadata)
     for relation in find_relations(conditions.protocol, conditions.redundant_fields):
         for key, hidden in (x for x in relation.key_patterns() if t in x[0] and k in x[0]):
             atom = relation.contains(key, hidden)._replace(cost=1)
@@ -352,12 +352,12 @@ def _counters(conditions: NetworkConditions, owner: Term, *at: Term) -> Iterator
             yield global_symbol(slot.symbol)(owner, *at), text
 
 
-def _flag_atoms(one: Mention) -> Iterator[Atom]:
+def _flag_atoms(mention: Mention) -> Iterator[Atom]:
     """Yield the mention's atom, and its refinement by each value of each flag."""
-    yield one.atom
-    for x, name in one.fields_of_sort(BOOL):
-        yield from (one.satisfying(x, f"with {name} = True"), one.satisfying(not_(x), f"with {name} = False"))
-    yield from (one.satisfying(x, f"with {{d}} in {name}") for x, name in one.fields_of_sort(BOOL, d))
+    yield mention.atom
+    for x, name in mention.fields_of_sort(BOOL):
+        yield from (mention.satisfying(x, f"with {name} = True"), mention.satisfying(not_(x), f"with {name} = False"))
+    yield from (mention.satisfying(x, f"with {{d}} in {name}") for x, name in mention.fields_of_sort(BOOL, d))
 
 
 def _is_previous(number: Term) -> Term:
@@ -397,19 +397,19 @@ def _below_atoms(one: Mention, p: Term) -> Iterator[Atom]:
         yield one.satisfying(and_(has, lt(x, t)), f"with ({P}, a number below {{t}}) in {name}", [x])
 
 
-def _successor_entry(one: Mention) -> tuple[Mention, Term]:
+def _successor_entry(mention: Mention) -> tuple[Mention, Term]:
     """For an entry at the receiver, return q's entry for another message of k, and the test that it follows k.t."""
-    later, n = one.rename({d: q}), smt.fresh(INT)
+    later, n = mention.rename({d: q}), smt.fresh(INT)
     atom = later.atom._replace(text=later.atom.text.replace("{t}", "a number above {t}"))
     return later._replace(atom=atom, key=[n if x is t else x for x in later.key], hidden=[n, *later.hidden]), lt(t, n)
 
 
-def _no_older_successor_atoms(one: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
+def _no_older_successor_atoms(mention: Mention, received: Sequence[Mention]) -> Iterator[Atom]:
     """Yield the atoms "the sender has no entry for a successor of k.t numbered below this mention"."""
-    for (number, name), (entry, follows) in product(one.fields_of_sort(INT), map(_successor_entry, received)):
+    for (number, name), (entry, follows) in product(mention.fields_of_sort(INT), map(_successor_entry, received)):
         for place, its_name in (x for x in _wildcard_numbers(entry) if x[0] is not entry.hidden[0]):
             older = entry.satisfying(and_(follows, lt(place, number)), f"with {its_name} below that entry's {name}")
-            yield one.satisfying(not_(older.term), f"and it is not so that {older.text}")
+            yield mention.satisfying(not_(older.term), f"and it is not so that {older.text}")
 
 
 def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
@@ -428,21 +428,21 @@ def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -
     return or_(eq(number, smt.ZERO), and_(DEST(sender, number, receiver), le(number, top)))
 
 
-def _waiting_families(conditions: NetworkConditions, one: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
+def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: Sequence[Mention]) -> Iterator[Family]:
     """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
-    p, reasons, odd = smt.fresh(PROCESS), [], []
-    for x, name in one.fields_of_sort(INT, p):
+    p, reasons, anomalies = smt.fresh(PROCESS), [], []
+    for x, name in mention.fields_of_sort(INT, p):
         strange = not_(_is_message_or_zero(x, p, k, CLOCK(k, t, p)))
         text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
-        odd.append(one.satisfying(strange, text, [p]))
-        odd.append(one.satisfying(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
+        anomalies.append(mention.satisfying(strange, text, [p]))
+        anomalies.append(mention.satisfying(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
         for y, text in _counters(conditions, k, q):
             is_above = lt(smt.substitute(y, {q: p}), x)
-            reasons.append(one.satisfying(is_above, f"with {name}[q] above {text} for some q", [p]))
+            reasons.append(mention.satisfying(is_above, f"with {name}[q] above {text} for some q", [p]))
     reasons += [_for_earlier_message(other.atom) for other in queues]
-    yield Family((k, t, d), ALWAYS._replace(cost=2), odd, 1)
-    yield Family((k, t, d), one.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", 2)], 1)
-    for stage in _flag_atoms(one):
+    yield Family((k, t, d), ALWAYS._replace(cost=2), anomalies, 1)
+    yield Family((k, t, d), mention.atom, [Atom(exists([p], DEST(k, t, p)), "{k}.{t} has a destination", 2)], 1)
+    for stage in _flag_atoms(mention):
         first = and_(stage.term, not_(_for_earlier_message(stage).term))
         yield Family((k, t, d), stage._replace(cost=2), reasons, 2)
         yield Family((k, t, d), Atom(first, stage.text + " and no such entry of an earlier message", 2.5), reasons, 2)
@@ -462,8 +462,8 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
     reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
     beyond = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
-    odd = [x for one in mentions for x in _anomaly_atoms(conditions, one)]
-    yield Family((k, d, t), ALWAYS, [*beyond, *odd], 1)
+    anomalies = [x for one in mentions for x in _anomaly_atoms(conditions, one)]
+    yield Family((k, d, t), ALWAYS, [*beyond, *anomalies], 1)
     yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)

@@ -63,8 +63,8 @@ class WeakConditions(Theory):
         if algorithm.semantic:
             needed = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
             early = (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t))
-            text, held = "on which it depends", smt.not_(receive.guard)
-            own["CausalOrder"] = at_step(receive, early, held, f"a copy waits for the messages {text}")
+            text, blocked = "on which it depends", smt.not_(receive.guard)
+            own["CausalOrder"] = at_step(receive, early, blocked, f"a copy waits for the messages {text}")
             none = smt.not_(smt.exists([k, t], needed))
             own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
@@ -82,19 +82,19 @@ class WeakConditions(Theory):
         delivered, the oldest copy of a channel is ready whenever a younger one is, so the channel keeps the order.
         """
         receive, (in_order, waits, _) = self.algorithm.receive, self.plan
-        offered, held = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), smt.not_(receive.guard)
+        fifo, blocked = (IN_FIFO_ORDER,) * (channel == "fifo-delivery"), smt.not_(receive.guard)
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
             last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
-            early = (*offered, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
-            yield at_step(receive, early, held, f"a copy waits for {waits}")
+            early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
+            yield at_step(receive, early, blocked, f"a copy waits for {waits}")
         if waits and in_order == "channel" and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
-        elif in_order and not offered:
+        elif in_order and not fifo:
             latest = LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME)
             previous = instantiation_hints(receive.guard.symbols, SENDER, latest)
             text = "a copy waits for the earlier ones of its sender"
-            yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *previous), held, text)
+            yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *previous), blocked, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
         earlier = smt.and_(smt.le(smt.ZERO, DEPENDS_ON), smt.le(DEPENDS_ON, STATE_VIEW.events(ME)))
@@ -114,8 +114,8 @@ class WeakConditions(Theory):
         for action in [self.algorithm.send] if is_copy else self.algorithm.actions:
             after = weak.views_after(action.name, self.plan.barriers) | {c.symbol: c.value for c in action.cells}
             assumed = [*self._step_hypotheses(action), *[DEST(ME, NUMBER, TO)] * is_copy]
-            if about := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
-                assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & about]
+            if used := formula.symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO} if action.name != "start" else None:
+                assumed += [one for one in weak.dependency_axioms(action.name) if one.symbols & used]
             yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)
 
     def _assume_fifo(self, term: Term) -> Term:

@@ -69,8 +69,8 @@ class WeakSearch(InvariantSearch):
 
     def candidates(self) -> list[Conjunct]:
         """Return the strongest candidates that hold in the samples and have not been dropped."""
-        left = ([c for c in conjuncts if c not in self.dropped] for conjuncts in self._dependencies)
-        return [*super().candidates(), *(conjuncts[0] for conjuncts in left if conjuncts)]
+        remaining = ([c for c in conjuncts if c not in self.dropped] for conjuncts in self._dependencies)
+        return [*super().candidates(), *(conjuncts[0] for conjuncts in remaining if conjuncts)]
 
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]

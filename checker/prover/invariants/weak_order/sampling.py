@@ -236,10 +236,10 @@ class WeakSamples(Samples):
 
     def interpret(self, barriers: Barriers) -> dict[str, list[Interpretation]]:
         """Build the interpretations of all states and all copies for these barriers."""
-        made = [(walk, InterpretationBuilder(walk.graph, barriers)) for walk in self.walks]
+        builders = [(walk, InterpretationBuilder(walk.graph, barriers)) for walk in self.walks]
         return {
-            STATE: [builder.interpret_state(*state) for walk, builder in made for state in walk.states],
-            CONTROL: [builder.interpret_copy(*copy) for walk, builder in made for copy in walk.copies],
+            STATE: [builder.interpret_state(*state) for walk, builder in builders for state in walk.states],
+            CONTROL: [builder.interpret_copy(*copy) for walk, builder in builders for copy in walk.copies],
         }
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
@@ -336,12 +336,12 @@ class WeakWalk(RandomWalk):
                 if taking or not steps:
                     self._compare(self.algorithm.receive, p, steps, copy=(packet, sent.past))
         self.schedule.append(event)
-        taken = run.take(event)
-        if taken.wrong and self.algorithm.semantic:
+        result = run.take(event)
+        if result.wrong and self.algorithm.semantic:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
         self.states.append(self._local_view(p))
-        self.copies += [(packet, sent) for packet, sent, _ in taken.transmitted if isinstance(packet, Packet) and sent]
+        self.copies += [(packet, sent) for packet, sent, _ in result.transmitted if isinstance(packet, Packet) and sent]
         return True
 
     def _choose_event(self) -> Any:
@@ -358,11 +358,11 @@ class WeakWalk(RandomWalk):
         send = self._choose_send() if rng.random() < 1 / (1 + sum(speeds) * self.receive_bias) else None
         return send or (rng.choices(receives, speeds)[0] if receives else None)
 
-    def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **about: Any) -> None:
+    def _compare(self, action: Action, p: int, steps: tuple[Step, ...], **inputs: Any) -> None:
         """Under semantic order, compare the dependencies that the model offers, and two of its alternatives."""
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
-            return super()._compare(action, p, steps, **about)
-        interpretation = build_interpretation(self.algorithm, self.process_count, self._local_view(p), **about)
+            return super()._compare(action, p, steps, **inputs)
+        interpretation = build_interpretation(self.algorithm, self.process_count, self._local_view(p), **inputs)
         offered = [step.depends_on for step in steps]
         if len(set(offered)) < len(offered):
             what = f"{action.name} gives two alternatives with the same depends_on"
@@ -372,5 +372,5 @@ class WeakWalk(RandomWalk):
                 raise mismatch_error(action.name, self.run.states[p]).at(action.location)
             self.samples.values += 1
         for step in self.rng.sample(steps, min(2, len(steps))):
-            super()._compare(action, p, (step,), **about)
+            super()._compare(action, p, (step,), **inputs)
         return None

@@ -62,5 +62,5 @@ class WeakPropertyInterpreter(PropertyInterpreter):
         counts, pairs, _ = value.items
         if name == "to":
             pairs = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
-        there = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
-        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in there))
+        matches = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in matches))
