@@ -1,5 +1,14 @@
 """Tests of causal order defined over arrivals instead of deliveries (reading X-1a). The reference explorer shows that
-none of the tested algorithms guarantees it."""
+none of the tested algorithms guarantees it.
+
+Its claim, C-X-1a, is that a message is delivered after all messages that precede it when an arrival already counts as a
+receipt. The wrapper `Arrivals` buffers packets and records that relation.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. The reference explorer is a naive
+search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
+of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +44,8 @@ from reference_explorer import explored
 )
 @pytest.mark.parametrize("bounds", [{"sends": 2}, {"sends": 2, "channel": "fifo-arrival"}], ids=str)
 def test_no_algorithm_orders_by_arrivals(inner: Model, bounds: dict[str, Any]) -> None:
-    """1.1 to 2 and 3 has arrived at 2, which sends to 3 before it delivers 1.1; 3 delivers 2.1 first."""
+    """P1 sends 1.1 to P2 and P3. It arrives at P2, which sends 2.1 to P3 before delivering it. P3 delivers 2.1
+    first."""
     model = Arrivals(inner)
     found = explored(model, processes=3, **bounds)
     assert found.violated == {}
@@ -44,7 +54,8 @@ def test_no_algorithm_orders_by_arrivals(inner: Model, bounds: dict[str, Any]) -
 
 @pytest.mark.sweep
 def test_blocking_while_a_packet_waits_does_not_order_by_arrivals() -> None:
-    """With X-6c a process sends only when what has arrived could be delivered, which does not deliver it."""
+    """Under X-6c a process may not send while its oldest packet is blocked. It can still send before it delivers a
+    packet that is not blocked."""
     model = Arrivals(KS(), wait="c")
     found = explored(model, processes=3, sends=2)
     assert false_claims(model, found, "C-X-1a") == {"C-X-1a": 5}

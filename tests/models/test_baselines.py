@@ -2,6 +2,16 @@
 reading (interpretation of an ambiguous step).
 
 The tests pin state counts and counterexample lengths, and cross-check the engine with the reference explorer.
+
+The null model carries no control information, and the oracle carries the whole causal past. The others are named after
+their authors (see models/README.md). A spec is a model's name followed by readings, such as "ses SES-1b". A model's
+load is the widest kind of destination sets that it supports.
+
+The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination; an own copy goes
+to the sender itself. A fact ((sender, number), d) says that d must still get that message; Minimality holds if exactly
+the facts that causal order requires are stored and sent. The reference explorer is a naive search of all reachable
+states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -28,6 +38,7 @@ CAUSAL_ORDER_COUNTS = {"multicast": (8_757, 17_634), "broadcast": (1_085, 2_424)
 """Distinct states and transitions when every delivery is made exactly when causal order allows it."""
 
 NO_FACTS = ("rst", "ses", "bss")
+"""The models whose counters cannot be read as facts, so that Minimality does not apply."""
 
 
 @cache
@@ -83,14 +94,15 @@ VERDICTS: list[tuple[str, tuple[int, int] | None, Shortest]] = [
     ("kimkim", None, {}),
     ("kimkim KK-1b", None, {}),
 ]
+"""Rows of (spec, numbers of states and transitions, violations). None stands for `CAUSAL_ORDER_COUNTS`."""
 
 
 @pytest.mark.sweep("prs PRS-2b")
 @pytest.mark.parametrize(("spec", "own_counts", "shortest"), VERDICTS, ids=[spec for spec, _, _ in VERDICTS])
-def test_three_processes_three_sends_of_the_widest_load(
+def test_each_reading_has_the_expected_counts_and_violations(
     spec: str, own_counts: tuple[int, int] | None, shortest: Shortest
 ) -> None:
-    """Where no counts are given, they are those of causal order itself."""
+    """Explore three processes and three sends."""
     found = explore_spec(spec)
     load = load_model(spec.split()[0]).model.load
     assert counts(found) == (own_counts or CAUSAL_ORDER_COUNTS[load])
@@ -173,7 +185,7 @@ def test_correct_baselines_have_the_same_state_counts_as_the_oracle(bound: dict[
         ("kimkim", {"CausalOrder": 3}),
     ],
 )
-def test_own_copies_through_the_network(spec: str, shortest: Shortest) -> None:
+def test_own_copies_in_the_network_break_most_baselines(spec: str, shortest: Shortest) -> None:
     """The sender's clock and counts already contain a message whose own copy is still in transit."""
     found = explore_spec(spec, processes=2, self_addressed="network")
     assert {name: steps for name, steps in counterexample_lengths(found).items() if name != "Minimality"} == shortest
@@ -189,7 +201,7 @@ def test_bss_1c_delays_its_own_copy_alike_at_the_send_and_in_the_network() -> No
     sweep_except([("broadcast", 4, 5), ("multicast", 4, 5), ("unicast", 6, 7)], lambda case: case[0] == "broadcast"),
 )
 def test_prs_keeps_redundant_facts_under_every_workload(load: str, in_state: int, in_copy: int) -> None:
-    """PRS-5: in broadcast a covered pair stays in CB from 4 steps on, in unicast from 6 steps on."""
+    """PRS keeps a fact that a later message has made redundant: after 4 steps, or 6 with unicasts (PRS-5)."""
     bounds = Bounds(processes=3, sends=3 if load != "unicast" else 4, dests=load)
     found = ReferenceExplorer(load_model("prs", ["PRS-4b"]).model, bounds).explore()
     expected = {"Minimality": in_state, "RedundantInState": in_state, "RedundantInPacket": in_copy}

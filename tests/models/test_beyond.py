@@ -1,6 +1,8 @@
 """Random tests of every model at bounds too large for exhaustive search: up to 8 processes and 40 sends.
 
 A Hypothesis state machine generates each run and then drives it to its end. Passing is evidence, not proof.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -28,9 +30,12 @@ SMALLER_BOUNDS: dict[str, dict[str, Any]] = {
     "birman-joseph-stable": {"processes": 4, "sends": 8},
     "psync-requests": {"processes": 4, "sends": 8},
 }
+"""Bounds for the models that would have too many groups or control messages with eight processes."""
 
 
 def make_state_machine(name: str, *also: str) -> type[RuleBasedStateMachine]:
+    """Return a state machine that takes random steps of the model. It checks CausalOrder and Integrity if the model
+    claims them, and the properties in `also`."""
     loaded = load_model(name)
     size = {"processes": PROCESSES, "sends": SENDS} | SMALLER_BOUNDS.get(name, {})
     bounds = Bounds(dests=loaded.model.load, channel=loaded.model.channel, **size)

@@ -1,5 +1,16 @@
 """Tests of the Birman-Joseph model, which piggybacks earlier messages on each packet: single steps, the readings of
-which messages to piggyback (BJ-1), and small explorations with faults by the reference explorer."""
+which messages to piggyback (BJ-1), and small explorations with faults by the reference explorer.
+
+BUF is the buffer of known messages, each with the processes known to have it. Besides its own message, a packet to d
+carries from BUF: all that d may lack (BJ-1a), those addressed to d (b), those not yet sent to d (c), or those addressed
+and not yet sent to d (d).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A fact ((sender, number), d) says that d must still get that message. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +24,7 @@ from reference_explorer import explored
 
 NONE: Ids = frozenset()
 TO_3, TO_2, ANSWER = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2})), Message(2, 1, frozenset({3}))
-"""1 sends to 3, then to 2; 2, which has delivered that, sends to 3."""
+"""The triangle: P1 sends to P3, then to P2; P2 delivers that message and sends to P3."""
 A, B = Labelled(TO_3, NONE), Labelled(TO_2, frozenset({(1, 1)}))
 C = Labelled(ANSWER, frozenset({(1, 1), (1, 2)}))
 
@@ -24,7 +35,7 @@ def single_step(steps: object) -> Step:
 
 
 def run_triangle(model: BirmanJoseph) -> tuple[dict[int, Any], list[Packet]]:
-    """The states of 1 and 2 and the packets of the three messages, when the third has been sent."""
+    """Send the three messages of the triangle. Return the states of P1 and P2, and the three packets."""
     first = single_step(model.send(model.start(1, 3), TO_3))
     second = single_step(model.send(first.state, TO_2))
     received = single_step(model.receive(model.start(2, 3), second.packets[0]))
@@ -79,7 +90,7 @@ def test_everything_addressed_here_is_delivered_in_order_and_once() -> None:
 
 
 def test_messages_travel_in_causal_order_not_in_that_of_their_senders() -> None:
-    """1 follows a message of 2 to 1 and 3, and then its own."""
+    """P1 delivers a message of P2 and then sends twice. Its last packet lists P2's message before its own."""
     model = BirmanJoseph()
     of_2 = Message(2, 1, frozenset({1, 3}))
     state = single_step(
@@ -92,7 +103,7 @@ def test_messages_travel_in_causal_order_not_in_that_of_their_senders() -> None:
 
 
 def test_messages_that_the_destination_has_are_not_piggybacked() -> None:
-    """3 got all three messages from 2: so 2 has them, and 1 has its own."""
+    """P3 got all three messages from P2, so it knows that P2 has them all and that P1 has its own two."""
     model = BirmanJoseph()
     _, (_, _, answer) = run_triangle(model)
     state = single_step(model.receive(model.start(3, 3), answer)).state
@@ -102,7 +113,7 @@ def test_messages_that_the_destination_has_are_not_piggybacked() -> None:
     assert [m.message for m in to_2.control] == [reply]
 
 
-def test_facts_and_sizes() -> None:
+def test_facts_and_control_sizes_match_the_buffered_messages() -> None:
     model = BirmanJoseph()
     states, (_, to_2, answer) = run_triangle(model)
     assert model.state_facts(states[2]) == {((1, 1), 3), ((2, 1), 3)}
@@ -128,10 +139,10 @@ CHECKED_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Integrity")
         ("d", "fifo", (1_151, 1_986), {"CausalOrder": 5}),
     ],
 )
-def test_three_processes_three_unicasts(
+def test_only_messages_already_sent_on_a_fifo_channel_may_be_omitted(
     letter: str, channel: str, counts: tuple[int, int], shortest: dict[str, int]
 ) -> None:
-    """Only what was sent to the same process before may stay away, and only over FIFO channels."""
+    """BJ-1a always keeps causal order, BJ-1c only on FIFO channels, and the other variants never."""
     found = explored(BirmanJoseph(carried=letter), dests="unicast", channel=channel)
     assert (len(found.states), found.transitions) == counts
     assert {name: steps for name, steps in found.violated.items() if name in CHECKED_PROPERTIES} == shortest
@@ -149,9 +160,9 @@ def test_three_processes_three_unicasts(
         pytest.param("c", {"losses": 1}, {"Delivery": 2, "CausalOrder": 4}, marks=pytest.mark.sweep),
     ],
 )
-def test_two_multicasts_over_fifo_channels_with_faults(
+def test_a_loss_breaks_causal_order_only_if_sent_messages_are_omitted(
     letter: str, faults: dict[str, int], shortest: dict[str, int]
 ) -> None:
-    """A lost message need not come, but nothing that follows it comes before it, unless what was sent stays away."""
+    """A lost message may never be delivered. Under BJ-1a its successors carry it, so they cannot overtake it."""
     found = explored(BirmanJoseph(carried=letter), sends=2, channel="fifo", **faults)
     assert {name: steps for name, steps in found.violated.items() if name in CHECKED_PROPERTIES} == shortest

@@ -1,5 +1,13 @@
 """Tests of Birman-Joseph with acknowledgements: discarding stable messages, retransmission, and forwarding the messages
-of a crashed process. Small bounds are checked with the reference explorer."""
+of a crashed process. Small bounds are checked with the reference explorer.
+
+Each packet piggybacks the earlier messages in the sender's buffer, BUF. A message is stable, and leaves BUF, when all
+its destinations are known to have it. `repeats` limits the retransmissions of each message.
+
+P1 is process 1, and message 1.2 is its second message. A signal is a control message. The reference explorer is a naive
+search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
+of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +22,7 @@ from reference_explorer import ReferenceExplorer, StateGraph
 
 MODEL = BirmanJosephStable()
 TO_3, TO_2, ANSWER = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2})), Message(2, 1, frozenset({3}))
-"""1 sends to 3, then to 2; 2, which has delivered that, sends to 3."""
+"""P1 sends to P3, then to P2; P2 delivers that message and sends to P3."""
 
 
 def single_step(steps: object) -> Step:
@@ -45,7 +53,7 @@ def test_acknowledged_messages_leave_the_senders_buffer() -> None:
 
 
 def relay_state_and_packet() -> tuple[Any, Packet]:
-    """Process 2, which has got both messages of 1 in one packet, and that packet."""
+    """Return the state of P2 after it has received both messages of P1 in one packet, and that packet."""
     state = single_step(MODEL.send(MODEL.start(1, 3), TO_3)).state
     packet = single_step(MODEL.send(state, TO_2)).packets[0]
     assert isinstance(packet, Packet)
@@ -74,7 +82,7 @@ def test_the_retransmission_record_is_dropped_with_its_message() -> None:
 
 
 def test_a_retransmission_piggybacks_only_earlier_messages() -> None:
-    """2 sends to 3 twice: what is sent again has the messages before it, not those after it."""
+    """P2 holds 1.1 and sends twice to P3. A retransmission carries the earlier messages, but not the later ones."""
     state, _ = relay_state_and_packet()
     state = single_step(MODEL.send(state, ANSWER)).state
     state = single_step(MODEL.send(state, Message(2, 2, frozenset({3})))).state
@@ -87,7 +95,7 @@ def test_a_retransmission_piggybacks_only_earlier_messages() -> None:
 
 
 def test_discarded_messages_still_count_for_the_order() -> None:
-    """1 sends twice to 2 and once to 3, and forgets the first two; its next message to 3 still comes last."""
+    """P1 sends twice to P2 and once to P3, and discards the first two. Its later messages are still sorted last."""
     state, acks = MODEL.start(1, 3), []
     at_2 = MODEL.start(2, 3)
     for number, d in ((1, 2), (2, 2), (3, 3)):
@@ -108,13 +116,13 @@ def test_discarded_messages_still_count_for_the_order() -> None:
 
 
 def test_a_survivor_passes_on_what_a_crashed_process_sent() -> None:
-    """The packet of 1 to 3 is lost and 1 crashes: 2, which got the message with its own, sends it to 3."""
+    """P1's packet to P3 never arrives. P2 got that message piggybacked on another, and retransmits it to P3."""
     state, _ = relay_state_and_packet()
     [again] = MODEL.internal(state)
     assert single_step(MODEL.receive(MODEL.start(3, 3), again.packets[0])).delivered == (TO_3,)
 
 
-def test_sizes() -> None:
+def test_a_piggybacked_message_costs_one_unit_and_8_bytes() -> None:
     _, packet = relay_state_and_packet()
     assert (MODEL.control_units(packet), MODEL.control_bytes(packet)) == (1, 8)
 
@@ -154,7 +162,7 @@ def count_disagreements(naive: ReferenceExplorer, found: StateGraph) -> tuple[in
 
 @pytest.mark.sweep
 def test_all_survivors_get_a_message_that_one_survivor_knows() -> None:
-    """One broadcast of 3 processes, a loss and a crash; without repeats the loss stays."""
+    """Explore one broadcast with a loss and a crash. The survivors always agree only if they may retransmit."""
     bounds = {"sends": 1, "dests": "broadcast", "losses": 1, "crashes": 1}
     naive, found = explore_model(BirmanJosephStable(repeats=0), **bounds)
     assert (count_disagreements(naive, found), found.violated) == ((100, 30), {"Delivery": 3})
@@ -164,6 +172,6 @@ def test_all_survivors_get_a_message_that_one_survivor_knows() -> None:
 
 
 def test_where_no_survivor_knows_of_a_message_it_is_gone() -> None:
-    """1 sends to 3, the packet is lost, 1 crashes."""
+    """The only packet is lost and its sender crashes, so the message is never delivered."""
     _, found = explore_model(MODEL, processes=2, sends=1, losses=1, crashes=1)
     assert found.violated == {"Delivery": 3}

@@ -1,4 +1,13 @@
-"""Tests of single steps of BSS (Birman, Schiper and Stephenson's vector clocks) in one group, under each reading."""
+"""Tests of single steps of BSS (Birman, Schiper and Stephenson's vector clocks) in one group, under each reading.
+
+V is a process's vector of message counts, and T the vector on a packet. The guard (delivery condition) for sender i is
+T[i] = V[i] + 1 and T[k] <= V[k] for all other k (BSS-5a). Its variants test only the sender's component (b), only the
+others (c), or T[i] >= V[i] + 1 and the others (d).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +23,7 @@ def single_step(steps: object) -> Step:
 
 
 STATE = BSSState(1, (3, 1, 2))
-"""Process 1 of 3 has sent 3 and delivered 1 of process 2 and 2 of process 3."""
+"""P1 has sent three messages, and has delivered one from P2 and two from P3."""
 
 
 def copy_of(sender: int, T: Vector) -> Packet:
@@ -40,6 +49,7 @@ def test_a_copy_carries_v_with_the_message_counted() -> None:
     ids=["next", "next, and older", "one too many", "another is unknown", "a second time", "both"],
 )
 def test_each_guard_accepts_the_expected_vectors(T: Vector, letters: str) -> None:
+    """`letters` lists the variants of the guard that deliver a message of P2 with the vector T."""
     assert "".join(letter for letter in "abcd" if BSS(guard=letter).receive(STATE, copy_of(2, T))) == letters
 
 
@@ -49,8 +59,9 @@ def test_a_delivery_counts_for_its_sender_and_under_bss_2b_for_the_receiver() ->
     assert single_step(BSS(ticks="b").receive(STATE, copy_of(2, (1, 2, 1)))).state == BSSState(1, (4, 2, 2))
 
 
-def test_the_own_copy() -> None:
-    """Process 1 has sent 3 messages; the copy of its second comes back."""
+def test_an_own_copy_changes_nothing_unless_it_is_treated_like_other_copies() -> None:
+    """P1 has sent three messages and receives its own second one. Under BSS-1b that sets its count back; under BSS-1c
+    the copy fails the guard."""
     own = copy_of(1, (2, 0, 0))
     assert single_step(BSS().receive(STATE, own)).state == STATE
     assert single_step(BSS(own_copy="b").receive(STATE, own)).state == BSSState(1, (2, 1, 2))

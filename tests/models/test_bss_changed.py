@@ -1,6 +1,15 @@
 """Tests of BSS (vector clocks) for overlapping groups when packets carry only the changed vectors (readings BSS-4).
 
 Single steps are checked by hand, and small bounds with the reference explorer.
+
+Under BSS-4a a packet carries the vectors changed since the last packet to the same destination, and the receiver fills
+in the rest on arrival. Under BSS-4b it carries those changed since the last message in the same group, and the receiver
+fills in the rest on delivery.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. The reference explorer
+is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
+of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -78,7 +87,7 @@ def test_bss_4b_delivers_or_leaves_the_packet_where_it_is() -> None:
     assert model.receive(step.state, later) is None
 
 
-def test_sizes() -> None:
+def test_control_size_counts_the_members_of_each_attached_group() -> None:
     copy = Packet(1, 2, Message(1, 2, frozenset({2, 3})), ((A, (1, 0, 0)), (ALL, (1, 0, 0))))
     assert (BSSChanged().control_units(copy), BSSChanged().control_bytes(copy)) == (5, 24)
 
@@ -92,11 +101,11 @@ def test_sizes() -> None:
         ("b", "unordered", (484, 801), {}),
     ],
 )
-def test_three_processes_two_multicasts(
+def test_bss_4a_needs_fifo_channels_and_bss_4b_does_not(
     letter: str, channel: str, counts: tuple[int, int], shortest: dict[str, int]
 ) -> None:
-    """BSS-4a needs FIFO: 1 sends in {1,2}, then in {1,2,3}; the second copy to 2 says nothing of the first group, and
-    arrives first. BSS-4b does not: a message always carries its group's vector, so the one before it there is known."""
+    """P1 sends in {1,2}, then in {1,2,3}. Under BSS-4a the second packet to P2 omits the first group's vector, and can
+    overtake. Under BSS-4b a packet always carries its own group's vector, which identifies its predecessor there."""
     found = explored(BSSChanged(since=letter), sends=2, channel=channel)
     assert ((len(found.states), found.transitions), found.violated) == (counts, shortest)
 
@@ -105,7 +114,7 @@ def test_three_processes_two_multicasts(
 @pytest.mark.parametrize(
     "groups", [pytest.param(TRIANGLE, marks=pytest.mark.sweep), (A, B, ALL)], ids=["triangle", "nested"]
 )
-def test_three_groups(groups: tuple[frozenset[int], ...]) -> None:
+def test_bss_4a_needs_fifo_only_where_two_processes_share_two_groups(groups: tuple[frozenset[int], ...]) -> None:
     """With three messages, FIFO matters only where two processes have two groups in common."""
     bounds: dict[str, Any] = {"sends": 3 if groups == TRIANGLE else 2, "dests": "groups", "groups": groups}
     assert explored(BSSChanged(groups), **bounds).violated == {}
@@ -115,6 +124,6 @@ def test_three_groups(groups: tuple[frozenset[int], ...]) -> None:
 
 @pytest.mark.sweep
 def test_bss_4b_delivers_exactly_when_causal_order_allows_it() -> None:
-    """Three multicasts over unordered channels: the states of causal order itself."""
+    """With three multicasts on unordered channels, the counts equal those of an ideal causal-order algorithm."""
     found = explored(BSSChanged(since="b"), channel="unordered")
     assert (len(found.states), found.transitions, found.violated) == (8_757, 17_634, {})

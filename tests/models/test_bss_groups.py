@@ -1,5 +1,15 @@
 """Tests of BSS with one vector clock for each overlapping group, and of whether a process needs the vectors of other
-groups (BSS-3). Single steps are checked by hand, and small bounds with the reference explorer."""
+groups (BSS-3). Single steps are checked by hand, and small bounds with the reference explorer.
+
+BSS is the algorithm of Birman, Schiper and Stephenson. A message goes to one group. The vectors of groups to which a
+process does not belong are kept and sent (BSS-3a), dropped (b), or kept but never merged (c).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
+maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
+only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -29,7 +39,7 @@ STATE = BSSGroupsState(2, clocks((1, 2, 0), (0, 1, 1), (3, 1, 2)))
 """Process 2 of 3, which is in all three groups."""
 
 
-def test_without_groups_every_set_of_two_or_more_is_one() -> None:
+def test_by_default_every_set_of_two_or_more_processes_is_a_group() -> None:
     state = BSSGroups().start(3, 3)
     assert tuple((g, (0, 0, 0)) for g in (A, frozenset({1, 3}), B, ALL)) == state.V
     assert [g for g, _ in BSSGroups(others="b").start(3, 3).V] == [frozenset({1, 3}), B, ALL]
@@ -90,8 +100,8 @@ def test_control_is_a_4_byte_counter_for_each_member_of_each_group() -> None:
 
 
 @pytest.mark.sweep
-def test_three_processes_three_multicasts() -> None:
-    """Every delivery is made exactly when causal order allows it: the states are those of causal order itself."""
+def test_deliveries_happen_exactly_when_causal_order_allows() -> None:
+    """The counts equal those of an ideal causal-order algorithm for three processes and three multicasts."""
     found = explored(BSSGroups())
     assert (len(found.states), found.transitions, found.violated) == (8_757, 17_634, {})
 
@@ -106,10 +116,10 @@ def test_three_processes_three_multicasts() -> None:
         ("c", (1_151, 1_986), {"CausalOrder": 5}),
     ],
 )
-def test_three_processes_three_unicasts(
+def test_causal_order_needs_the_vectors_of_other_groups(
     letter: str, counts: tuple[int, int], shortest: dict[str, int], channel: str
 ) -> None:
-    """Without the vectors of other groups, 2 cannot tell 3 that 1 sent to it before: 1 to 3, 1 to 2, 2 to 3."""
+    """P1 sends to P3, then to P2, and P2 sends to P3. Without the vector of {1,3}, P2 cannot tell P3 to wait."""
     found = explored(BSSGroups(others=letter), dests="unicast", channel=channel)
     assert ((len(found.states), found.transitions), found.violated) == (counts, shortest)
 

@@ -2,6 +2,17 @@
 
 The reference explorer checks whether the choice among buffered packets matters (X-3), and whether a process may block
 while a packet waits (X-6).
+
+`choice` (X-3) says which packet is delivered next: any (a), the oldest (b), or the oldest of any one sender (c). `wait`
+(X-6) says what a process does while its oldest packet is blocked: everything (a), only send (b), or nothing (c). The
+wrapped models (RST, KS, Jang, BSS) are causal-order algorithms; `Null` orders nothing.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that
+message. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each
+violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with
+`-m sweep`.
 """
 
 from __future__ import annotations
@@ -56,8 +67,8 @@ def test_every_packet_is_taken_on_arrival_and_delivered_when_its_condition_holds
 
 
 @pytest.mark.parametrize(("choice", "now"), [("a", [(1, 1), (1, 3), (2, 1)]), ("b", [(2, 1)]), ("c", [(1, 3), (2, 1)])])
-def test_x_3_which_packet_is_next(choice: str, now: list[tuple[int, int]]) -> None:
-    """1.2 has to wait; of what can be delivered, 2.1 arrived before 1.3, and that before 1.1."""
+def test_the_choice_policy_selects_the_deliverable_packets(choice: str, now: list[tuple[int, int]]) -> None:
+    """The packets arrive in the order 1.2, 2.1, 1.3, 1.1. Only 1.2 has to wait."""
     model = buffered(RST(), choice)
     assert deliverable(model, state_after_arrivals(model, LATE, OTHER, packet_to_3(1, 3), EARLY)) == now
 
@@ -70,7 +81,9 @@ def test_the_buffer_has_an_order_only_where_it_counts(choice: str, same: bool) -
 
 
 @pytest.mark.parametrize(("wait", "now", "sends"), [("a", [(1, 1)], True), ("b", [], True), ("c", [], False)])
-def test_x_6_what_a_process_does_while_a_packet_waits(wait: str, now: list[tuple[int, int]], sends: bool) -> None:
+def test_the_wait_policy_decides_whether_a_blocked_process_delivers_or_sends(
+    wait: str, now: list[tuple[int, int]], sends: bool
+) -> None:
     model = buffered(RST(), wait=wait)
     message = Message(3, 1, frozenset({1}))
     state = state_after_arrivals(model, LATE, EARLY)
@@ -113,10 +126,10 @@ STUCK, STUCK_IN_FIFO = {"NoNeedlessDelay": 4, "Delivery": 4}, {"NoNeedlessDelay"
         pytest.param("a", "c", "fifo", 1519, STUCK_IN_FIFO, marks=pytest.mark.sweep),
     ],
 )
-def test_two_multicasts_of_three_processes(
+def test_any_choice_is_safe_but_blocking_deadlocks(
     choice: str, wait: str, channel: str, states: int, violated: dict[str, int]
 ) -> None:
-    """X-3: any choice keeps the order and delivers all. X-6: to block is to wait for ever, with FIFO channels too."""
+    """Every choice policy keeps causal order and delivers everything. Blocking deadlocks even on FIFO channels."""
     found = explored(buffered(Jang(), choice, wait), processes=3, sends=2, channel=channel)
     assert (len(found.states), found.violated) == (states, violated)
 
@@ -124,7 +137,7 @@ def test_two_multicasts_of_three_processes(
 @pytest.mark.sweep("b-violated1-ks", "a-violated0-ks", "c-violated2-rst", "c-violated2-ks", "b-violated1-rst")
 @pytest.mark.parametrize("inner", [RST(), KS()], ids=["rst", "ks"])
 @pytest.mark.parametrize(("wait", "violated"), [("a", {}), ("b", STUCK), ("c", STUCK)])
-def test_other_algorithms_are_no_different(inner: Model, wait: str, violated: dict[str, int]) -> None:
+def test_blocking_deadlocks_rst_and_ks_too(inner: Model, wait: str, violated: dict[str, int]) -> None:
     assert explored(buffered(inner, wait=wait), processes=3, sends=2).violated == violated
 
 
@@ -140,7 +153,8 @@ def test_two_processes_with_fifo_channels_never_block(wait: str) -> None:
     [pytest.param("a", None, marks=pytest.mark.sweep), ("b", 7), pytest.param("c", 7, marks=pytest.mark.sweep)],
 )
 def test_in_unicast_the_triangle_blocks(wait: str, steps: int | None) -> None:
-    """1 tells 3, then 2; 2 tells 3, whose message arrives first: then nothing but the arrival of the other is left."""
+    """P1 sends to P3, then to P2, and P2 sends to P3. P2's message arrives first and blocks the one that it waits
+    for."""
     found = explored(buffered(RST(), wait=wait), processes=3, sends=3, dests="unicast", channel="fifo")
     assert found.violated.get("Delivery") == steps
 
@@ -158,12 +172,12 @@ def test_no_buffer_policy_orders_unordered_channels_for_the_null_model(choice: s
 def test_fifo_arrivals_are_enough_for_two_processes_when_the_oldest_goes_first(
     choice: str, violated: int | None
 ) -> None:
-    """X-4b: with any pick from the buffer (X-3a), FIFO channels do not even order one channel."""
+    """If any buffered packet may be delivered (X-3a), FIFO arrival does not even order the messages of one channel."""
     found = explored(buffered(Null(), choice), processes=2, sends=2, channel="fifo")
     assert found.violated.get("CausalOrder") == violated
 
 
-def test_broadcasts_from_a_buffer() -> None:
+def test_buffering_does_not_change_the_states_of_bss() -> None:
     plain = explored(BSS(), processes=3, sends=2)
     found = explored(buffered(BSS()), processes=3, sends=2, dests="broadcast")
     assert found.violated == plain.violated == {}

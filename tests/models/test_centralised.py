@@ -1,6 +1,16 @@
 """Tests of ordering through a central coordinator (Kshemkalyani and Singhal, Section 7.1) and its readings (KS-29).
 
 Single steps are checked by hand, and small bounds with the reference explorer.
+
+P1 is the coordinator: a sender sends it a request, and it forwards the message. The first letter (KS-29) says what goes
+through it: everything (a), only multicasts (b), or everything but own copies (c). `numbered` says which channels have
+sequence numbers: none (a), those to the coordinator (b), those from it (c), or both (d).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
+maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
+only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -46,7 +56,7 @@ def test_a_message_that_is_not_for_the_coordinator_is_not_delivered_there() -> N
     assert (step.packets, step.delivered) == ((packet(1, 3, Message(2, 1, THREE_ONLY)),), ())
 
 
-def test_a_message_to_one_may_go_there_directly() -> None:
+def test_under_ks_29b_a_unicast_bypasses_the_coordinator() -> None:
     model, message = Centralised("b"), Message(2, 1, THREE_ONLY)
     assert single_step(model.send(model.start(2, 3), message)).packets == (packet(2, 3, message),)
     assert single_step(model.receive(model.start(3, 3), packet(2, 3, message))).delivered == (message,)
@@ -89,7 +99,8 @@ def test_sequence_numbers_order_the_requests_of_each_process(letter: str, waits:
 
 @pytest.mark.parametrize(("letter", "waits"), [("a", False), ("b", False), ("c", True), ("d", True)])
 def test_sequence_numbers_order_the_coordinators_copies(letter: str, waits: bool) -> None:
-    """The first copy goes to 2 alone; of the next two to 3 the second has to wait."""
+    """The coordinator sends once to P2 and twice to P2 and P3. If copies are numbered, P3 refuses its second one
+    first."""
     model = Centralised(numbered=letter)
     state: Any = model.start(1, 3)
     copies = []
@@ -108,7 +119,7 @@ Verdict = dict[str, int]
 
 
 def check_claims(model: Centralised, **bounds: Any) -> tuple[int, Verdict]:
-    """States, and the lengths of the shortest violations of what is claimed."""
+    """Return the number of states, and the counterexample length of each claimed property that is violated."""
     found = explored(model, processes=3, **bounds)
     return len(found.states), {name: length for name, length in found.violated.items() if name in model.claims}
 
@@ -120,7 +131,7 @@ def test_the_coordinator_orders_all(letter: str) -> None:
 
 
 @pytest.mark.sweep
-def test_own_copies() -> None:
+def test_the_claims_hold_with_self_addressed_messages() -> None:
     assert check_claims(Centralised(), sends=2, self_addressed="network") == (3507, {})
     assert check_claims(Centralised("c"), sends=2, self_addressed="network") == (2197, {})
 
@@ -137,7 +148,7 @@ def test_sequence_numbers_in_both_directions_replace_fifo_channels() -> None:
 
 
 def test_unordered_requests_alone_violate_causal_order() -> None:
-    """2 asks twice for 3: two sends, the later request served, and its copy delivered."""
+    """P2 sends twice to P3. The coordinator forwards the later request first, and P3 delivers it first."""
     to_3 = {"dests": "groups", "groups": (frozenset({2, 3}),), "channel": "unordered"}
     assert check_claims(Centralised(numbered="c"), sends=2, **to_3)[1] == {"CausalOrder": 4}
     assert check_claims(Centralised(numbered="d"), sends=2, **to_3)[1] == {}
@@ -146,6 +157,7 @@ def test_unordered_requests_alone_violate_causal_order() -> None:
 @pytest.mark.sweep("d")
 @pytest.mark.parametrize("letter", "ad")
 def test_bypassing_the_coordinator_violates_causal_order(letter: str) -> None:
-    """2 asks for 1 and 3, and then tells 3; with unicasts alone it takes a third process."""
+    """P2 multicasts through the coordinator, then overtakes that message with a direct one to P3. With unicasts only,
+    the counterexample needs a chain through a third process."""
     assert check_claims(Centralised("b", letter), sends=2)[1] == {"CausalOrder": 3}
     assert check_claims(Centralised("b", letter), sends=3, dests="unicast")[1] == {"CausalOrder": 5}

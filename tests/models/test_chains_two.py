@@ -1,5 +1,19 @@
 """Tests of Kshemkalyani and Singhal's Lemma 8: 2n identifiers per packet order causal chains of one or two messages,
-but not longer ones. Small bounds are checked with the reference explorer."""
+but not longer ones. Small bounds are checked with the reference explorer.
+
+A chain is a sequence of causally related messages that leads from the send of a message to the delivery of a later one
+at the same destination. A packet carries two lists: its sender's latest message to each process, and each process's
+latest message to the receiver. SR holds the last number delivered from each sender.
+
+The three letters of `readings` say whether a receiver records only the first list (a) or both (b); whether the first
+list excludes (a) or includes (b) the current message; and whether the second includes (a) or excludes (b) the sender's
+own messages.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. P1 is process 1. A copy
+is the packet of a message for one destination; an own copy goes to the sender itself. The reference explorer is a naive
+search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
+of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +29,7 @@ from precede.models.chains_two import ChainsTwo, ChainsTwoState, Identifiers
 from reference_explorer import StateGraph, explored
 
 STATE = ChainsTwoState(1, (0, 2, 1), ((0, 3, 4), (2, 0, 1), (1, 0, 0)))
-"""Process 1 of 3."""
+"""The state of P1 among three processes."""
 
 
 def single_step(steps: object) -> Step:
@@ -41,7 +55,9 @@ def respects_chains(found: StateGraph, length: int) -> bool:
         ("abb", (0, 5, 5), (0, 0, 0), (0, 1, 0)),
     ],
 )
-def test_what_a_copy_carries(readings: str, sent: object, to_2: object, to_3: object) -> None:
+def test_a_copy_carries_the_two_lists_that_its_readings_prescribe(
+    readings: str, sent: object, to_2: object, to_3: object
+) -> None:
     step = single_step(ChainsTwo(*readings).send(STATE, Message(1, 5, frozenset({2, 3}))))
     assert [packet.control for packet in step.packets] == [(sent, to_2), (sent, to_3)]
     assert step.state.latest == ((0, 5, 5), (2, 0, 1), (1, 0, 0))
@@ -72,9 +88,10 @@ def test_a_copy_waits_for_the_second_list_and_leaves_its_identifiers() -> None:
         ("abb", {"sends": 2, "channel": "fifo"}, 484, {}, 2),
     ],
 )
-def test_three_processes(
+def test_each_reading_orders_chains_up_to_the_expected_length(
     readings: str, bounds: dict[str, Any], states: int, violated: dict[str, int], respects: int
 ) -> None:
+    """`respects` is the greatest chain length, up to 2, that all deliveries respect."""
     found = explored(ChainsTwo(*readings), **bounds)
     assert (len(found.states), found.violated) == (states, violated)
     assert [length for length in (1, 2) if respects_chains(found, length)] == [1, 2][:respects]
@@ -92,15 +109,15 @@ def test_three_processes(
 def test_chains_of_three_need_a_fourth_process_and_are_not_ordered(
     bounds: dict[str, Any], states: int, shortest: int
 ) -> None:
-    """As in the proof of Theorem 8: m to {x, d}, x to y, y to d; three sends and a receipt of each on the chain."""
+    """As in the proof of Theorem 8: P1 sends to P2 and P4, P2 to P3, and P3 to P4, where the last message overtakes."""
     found = explored(ChainsTwo(), processes=4, dests="groups", **bounds)
     assert (len(found.states), found.violated) == (states, {"CausalOrder": shortest})
     assert [length for length in (1, 2, 3, 4) if respects_chains(found, length)] == [1, 2]
 
 
 @pytest.mark.sweep
-def test_chains_of_three_unicasts() -> None:
-    """Message 1 of process 1 to 4, then 1 to 2, 2 to 3, 3 to 4."""
+def test_a_chain_of_three_unicasts_can_overtake() -> None:
+    """P1 sends to P4. The chain from P1 through P2 and P3 to P4 then overtakes that message."""
     ring = groups({1, 4}, {1, 2}, {2, 3}, {3, 4})
     found = explored(ChainsTwo(), processes=4, sends=4, sends_per_process=2, dests="groups", groups=ring)
     assert (len(found.states), found.violated) == (15_361, {"CausalOrder": 7})

@@ -1,5 +1,13 @@
 """Regression tests on shortest runs after which a reading of KS or Jang stores a redundant fact, one that Kshemkalyani
-and Singhal's propagation constraints do not require. The default readings store none on the same runs."""
+and Singhal's propagation constraints do not require. The default readings store none on the same runs.
+
+KS (Kshemkalyani and Singhal) and Jang (Jang et al.) keep logs of messages that may still be undelivered. A later
+message to d covers an earlier one: it waits for it, so the fact about the earlier one becomes redundant.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message.
+"""
 
 from __future__ import annotations
 
@@ -13,7 +21,7 @@ from precede.checker.core.semantics import Run
 
 
 def redundant_at_the_end(model: str, readings: tuple[str, ...], schedule: tuple[Event, ...]) -> list[set[object]]:
-    """The redundant facts in the state of the last event's process, for each alternative of that event."""
+    """Run `schedule`. For each outcome of its last event, return the redundant facts that its process then stores."""
     *first, last = schedule
     bounds = Bounds(processes=3, sends=5)
     found = []
@@ -33,13 +41,15 @@ def send(process: int, *dests: int) -> SendEvent:
 
 
 KS_2A = (send(1, 2, 3), send(1, 2, 3), ReceiveEvent(3, (1, 1)), send(3, 1), ReceiveEvent(1, (3, 1)))
-"""1.2 to 2 covers 1.1 to 2, and 1 knows it; the copy of 3.1 still names 1.1, and the printed guard lets it in again."""
+"""P1 knows that 1.2 covers 1.1 at P2. But 3.1 still lists 1.1, and the deletion test as printed (KS-2a) lets that entry
+back into P1's log."""
 
 KS_16B = (send(3, 2), send(3, 1), ReceiveEvent(1, (3, 2)), send(1, 2, 3), send(3, 1), ReceiveEvent(3, (1, 1)))
-"""1.1 to 2 covers 3.1 to 2. The entry 3.2 on the copy of 1.1 shows it, unless some order deletes 3.2 first."""
+"""Message 1.1 covers 3.1 at P2. The entry for 3.2 on the packet of 1.1 shows that 3.1 is obsolete, unless deletion
+during the loop (KS-16b) removes that entry first."""
 
 J_3A = (send(3, 1), send(3, 2), ReceiveEvent(2, (3, 2)), send(3, 2), send(3, 2), send(2, 1, 3), ReceiveEvent(3, (2, 1)))
-"""The same for Jang: 2.1 to 1 covers 3.1 to 1, and some order deletes tuple 3.2, which shows it, first."""
+"""The same for Jang (J-3a): 2.1 covers 3.1 at P1, but the tuple of 3.2 that shows it may be deleted first."""
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,11 @@
 """Tests of the two ways to delete log entries, given (victim, cause) pairs: in place, or after marking all victims.
 
 The oracle for in-place deletion tries every permutation of the pairs.
+
+A pair (victim, cause) says that the entry `cause` makes the entry `victim` obsolete. In place, a cause that has already
+been deleted has no effect, so the result depends on the order of the pairs.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -35,6 +40,6 @@ def test_in_place_equals_the_permutations(pairs: list[Pair]) -> None:
     assert set(found) == {delete_in_order(order) for order in permutations(pairs)}
 
 
-def test_marked_deletes_a_cause_and_what_it_deletes() -> None:
+def test_marking_deletes_the_victim_of_a_deleted_cause_but_in_place_may_not() -> None:
     assert marked([((1,), (2,)), ((2,), (3,))]) == [{(1,), (2,)}]
     assert in_place([((1,), (2,)), ((2,), (3,))]) == [{(1,), (2,)}, {(2,)}]

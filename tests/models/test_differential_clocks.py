@@ -2,6 +2,16 @@
 
 The readings SK-1 (which events count) and SK-2 (when a vector is rebuilt) are checked by hand and with the reference
 explorer.
+
+BSS is the vector-clock broadcast of Birman, Schiper and Stephenson. V is the vector clock, and c counts events: sends
+and deliveries (SK-1a), or only sends (b). LS holds the value of c at the last send to each process, and LU at the last
+update of each entry. T holds each sender's full vector, rebuilt on arrival (SK-2a) or on delivery (b).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. The reference explorer is a naive search of all reachable
+states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -17,8 +27,7 @@ from reference_explorer import explored
 ZERO = (0, 0, 0)
 NOTHING = frozenset[tuple[Message, tuple[int, ...]]]()
 STATE = DifferentialClocksState(1, (3, 1, 2), 6, (0, 4, 4), (4, 2, 6), (ZERO, (0, 1, 0), (1, 1, 2)), NOTHING)
-"""Process 1 of 3 has sent 3 and delivered 3 messages: the last event before its last send, event 4, was a delivery of
-process 3, and so was the event after it, event 5; event 6 was another."""
+"""P1 after six events: it has sent three messages, the last at event 4, and has delivered three."""
 
 
 def single_step(steps: object) -> Step:
@@ -90,17 +99,18 @@ def test_control_is_6_bytes_a_pair() -> None:
         ("bb", {"sends": 2, "channel": "unordered"}, (136, 255), {"CausalOrder": 4}),
     ],
 )
-def test_broadcasts_at_small_bounds(
+def test_broadcasts_keep_causal_order_unless_only_sends_are_counted(
     letters: str, bound: dict[str, Any], counts: tuple[int, int], shortest: dict[str, int]
 ) -> None:
-    """Rebuilt at the delivery, vectors need no FIFO: the message before it of the same sender is then delivered."""
+    """`letters` gives the variants of SK-1 and SK-2. Rebuilding on delivery needs no FIFO channels, because the
+    sender's previous message has been delivered by then."""
     found = explored(DifferentialClocks(*letters), **bound)
     assert ((len(found.states), found.transitions), found.violated) == (counts, shortest)
 
 
-def test_without_fifo_vectors_rebuilt_at_the_arrival_demand_too_much() -> None:
-    """Process 1 sends twice, and before the second time delivers an answer of process 2 to the first. At 3 the second
-    overtakes the first, which is then rebuilt with the answer in it, waits for it, and it for the first."""
+def test_without_fifo_vectors_rebuilt_on_arrival_can_deadlock() -> None:
+    """P1 broadcasts 1.1, delivers P2's answer 2.1, and broadcasts 1.2. At P3, 1.2 arrives first, so the vector rebuilt
+    for 1.1 wrongly includes 2.1. Then 1.1 and 2.1 wait for each other."""
     model = DifferentialClocks()
     states = {p: model.start(p, 3) for p in (1, 2, 3)}
 

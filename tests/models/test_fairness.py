@@ -1,5 +1,12 @@
 """Tests of two fairness assumptions (X-11): every enabled receipt happens eventually, or only every process keeps
-receiving. The tests look for starving cycles in the reference explorer's state graph."""
+receiving. The tests look for starving cycles in the reference explorer's state graph.
+
+A state is starving if a fair run can cycle through it for ever without delivering some message.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are
+slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +23,8 @@ from starvation import starving_states, starving_states_by_process
 
 @pytest.mark.sweep
 def test_with_a_circulating_token_fairness_per_process_allows_starvation() -> None:
-    """X-11b: fairness by process is not enough; X-11a, fairness of every receipt, is."""
+    """While the token circulates, a process can keep receiving it and never receive a message. Fairness for each
+    process (X-11b) allows that; fairness for each receipt (X-11a) does not."""
     found = explored(SerialisedBroadcast(), processes=3, sends=2)
     assert len(found.states) == 1332
     assert starving_states(found) == set()

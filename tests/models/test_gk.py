@@ -1,5 +1,18 @@
 """Tests of single steps of Gambhire and Kshemkalyani's algorithm (their Figure 3), and of scripted runs in which an
-alternative reading violates a property."""
+alternative reading violates a property.
+
+GK orders only messages that semantically depend on each other; a send names the latest local event on which it depends
+(0 for none). ECV is the vector time of an event, and MCV that of a prefix of the run that contains all its
+dependencies. PREV[j][l] counts the messages from j to l within that prefix, and CONC[j][l] the later ones. A packet
+carries them as SP and SC. DELIV counts the deliveries from each sender.
+
+Of the steps of a send, E1 tests whether MCV must advance (CONC then moves to PREV), and E7 counts the message. Of those
+of a receipt, R1 waits until DELIV reaches SP, and R7 and R8 merge the matrices.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +29,7 @@ ZERO = zeros(3, 0)
 
 
 def step_at(steps: object, number: int = 0) -> Step:
+    """Return one of a model's alternative steps. For a send, `number` is the event on which it depends."""
     found = [steps] if isinstance(steps, Step) else list(steps or ())  # type: ignore[call-overload]
     step: Step = found[number]
     return step
@@ -47,7 +61,8 @@ def test_e1_moves_conc_to_prev_when_the_send_depends_on_an_event_after_mcv() -> 
 @pytest.mark.parametrize(
     ("letter", "MCV", "PREV", "CONC"), [("a", 2, 1, 1), ("b", 1, 1, 1), ("c", 2, 2, 0), ("d", 2, 2, 0)]
 )
-def test_the_message_of_a_send_whose_e1_is_true(letter: str, MCV: int, PREV: int, CONC: int) -> None:
+def test_gk_1_decides_mcv_and_which_matrix_counts_a_dependent_send(letter: str, MCV: int, PREV: int, CONC: int) -> None:
+    """P1 sends twice to P2, and the second send depends on the first, so E1 is true for it."""
     model = GK(own_message=letter, vectors="c")
     first = step_at(model.send(model.start(1, 2), Message(1, 1, frozenset({2}))))
     second = step_at(model.send(first.state, Message(1, 2, frozenset({2}))), 1)
@@ -55,8 +70,9 @@ def test_the_message_of_a_send_whose_e1_is_true(letter: str, MCV: int, PREV: int
     assert second.packets[0].control[:2] == (((0, 1), (0, 0)), ((0, 0), (0, 0)))
 
 
-def test_r7_and_r8() -> None:
-    """Row 1: the receiver knows 3 messages to 3, 1 in PREV; the copy knows 4, 2 in SP. Its own message goes to SC."""
+def test_a_receipt_merges_prev_and_the_totals_by_maximum() -> None:
+    """Of P1's messages to P3, the receiver knows three (one in PREV) and the packet four (two in SP). The merge gives
+    two in PREV and three in CONC, including the received multicast itself."""
     PREV, CONC = ((0, 0, 1), (0, 0, 0), (0, 0, 0)), ((0, 0, 2), (0, 0, 5), (0, 0, 0))
     SP, SC = ((0, 1, 2), (0, 0, 0), (0, 0, 0)), ((0, 0, 2), (0, 0, 1), (0, 0, 0))
     state = make_state(2, PREV=PREV, CONC=CONC, DELIV=(1, 0, 0))
@@ -78,7 +94,8 @@ def test_r1_tests_sp_and_not_sc() -> None:
     ("letter", "MCV", "ECV"), [("a", (0, 2, 0), (0, 2, 0)), ("b", (0, 2, 0), (0, 2, 0)), ("c", (1, 2, 0), (1, 2, 0))]
 )
 def test_mcv_is_complete_only_if_messages_carry_ecv(letter: str, MCV: object, ECV: object) -> None:
-    """Property 1 names MCV and the local dependency alone; but Definition 5 sets MCV to ECV."""
+    """The paper's Property 1 says that MCV and the local dependency suffice, but Definition 5 sets MCV to ECV. Packets
+    carry no vector (GK-5a), MCV (b), or both (c)."""
     model = GK(vectors=letter)
     first = step_at(model.send(model.start(1, 3), Message(1, 1, frozenset({2}))))
     delivered = step_at(model.receive(model.start(2, 3), first.packets[0]))
@@ -88,7 +105,7 @@ def test_mcv_is_complete_only_if_messages_carry_ecv(letter: str, MCV: object, EC
 
 
 @pytest.mark.parametrize(("letter", "dependencies"), [("a", [0]), ("b", [0, 1, 2]), ("c", [2])])
-def test_what_a_delivery_depends_on(letter: str, dependencies: list[int]) -> None:
+def test_gk_9_selects_the_local_events_on_which_a_delivery_may_depend(letter: str, dependencies: list[int]) -> None:
     packet = Packet(1, 2, Message(1, 1, frozenset({2})), GKControl(ZERO, ZERO))
     steps: Any = GK(deliveries=letter).receive(make_state(2, ECV=(0, 2, 0)), packet)
     assert [step.depends_on for step in steps] == dependencies
@@ -98,8 +115,10 @@ def test_what_a_delivery_depends_on(letter: str, dependencies: list[int]) -> Non
     ("letter", "MCV", "PREV", "E1"),
     [("a", 0, 0, True), ("b", 2, 1, False), ("c", 0, 0, True), ("d", 2, 0, False)],
 )
-def test_internal_events(letter: str, MCV: int, PREV: int, E1: bool) -> None:
-    """After a send, event 1, comes an internal event that depends on it, and a send that depends on this one."""
+def test_gk_7_decides_whether_an_internal_event_advances_mcv_and_prev(
+    letter: str, MCV: int, PREV: int, E1: bool
+) -> None:
+    """P1 sends, has an internal event that depends on that send, and sends again."""
     model = GK(internal_step=letter, internal_events=1)
     sent = step_at(model.send(model.start(1, 2), Message(1, 1, frozenset({2})))).state
     steps: Any = model.internal(sent)
@@ -115,7 +134,8 @@ def test_internal_events(letter: str, MCV: int, PREV: int, E1: bool) -> None:
 
 
 def test_dependent_messages_wait_and_others_do_not() -> None:
-    """The triangle of Figure 2: 1 tells 3, then 2; 2 tells 3."""
+    """As in Figure 2, P1 sends to P3, then to P2, and P2 sends to P3. At P3, 2.1 waits for 1.1 only if P1's second send
+    or P2's send has a dependency."""
     start = (send(1, 3), send(1, 2, depends_on=1), receive(2, 1, 2))
     assert run_script(GK(), send(1, 3), send(1, 2), receive(2, 1, 2), send(2, 3)).receivable == {
         (3, (1, 1)),
@@ -129,14 +149,15 @@ def test_dependent_messages_wait_and_others_do_not() -> None:
 
 
 def test_a_receiver_that_counts_on_its_own_matrix_forgets_a_message() -> None:
-    """GK-8d: 3 has 1.2, so it counts one message from 1 to 2 where there are two; 3.1 then overtakes 1.2 at 2."""
+    """Under GK-8d a receiver counts a message in its own CONC. P3 gets only 1.2, so it counts one message from P1 to P2
+    instead of two. Its message 3.1 then overtakes 1.2 at P2."""
     script = (send(1, 2), send(1, 2, 3), receive(2, 1, 1), receive(3, 1, 2), send(3, 2, depends_on=1))
     assert run_script(GK(order="d"), *script, receive(2, 3, 1)).wrong == {"CausalOrder"}
     assert (2, (3, 1)) not in run_script(GK(), *script).receivable
 
 
-def test_order_of_one_sender_is_kept_without_fifo_and_no_other() -> None:
-    """GK-2b."""
+def test_gk_2b_orders_the_messages_of_one_sender_but_not_of_different_senders() -> None:
+    """GK-2b delivers each sender's messages in order, even on unordered channels."""
     model = GK(tested="b")
     assert run_script(model, send(1, 2), send(1, 2), channel="unordered").receivable == {(2, (1, 1))}
     others = run_script(model, send(1, 3), send(1, 2), receive(2, 1, 2), send(2, 3), channel="unordered")
@@ -144,15 +165,16 @@ def test_order_of_one_sender_is_kept_without_fifo_and_no_other() -> None:
 
 
 def test_sets_of_identities_are_united() -> None:
-    """GK-2c: neither is the larger, as one of two counts would be."""
+    """GK-2c stores sets of message numbers instead of counts. Both the maximum and the sum of sets are their union."""
     left, right = ((frozenset({1, 3}),),), ((frozenset({2, 3}),),)
     assert maximum(left, right) == added(left, right) == ((frozenset({1, 2, 3}),),)
     assert less(left, right) == ((frozenset({1}),),)
     assert (maximum(((2,),), ((3,),)), added(((2,),), ((3,),)), less(((3,),), ((1,),))) == (((3,),), ((5,),), ((2,),))
 
 
-def test_why_the_message_that_e7_leaves_in_conc_needs_fifo() -> None:
-    """1.2 depends on 1.1, so its E1 is true and MCV is 2; 1.3 depends on event 2, which is not after MCV."""
+def test_a_dependent_send_counted_in_conc_needs_fifo_channels() -> None:
+    """Message 1.2 depends on 1.1, so MCV advances to 2, yet 1.2 is counted in CONC. Message 1.3 depends on 1.2 but does
+    not advance MCV, so it does not wait for 1.2. Only FIFO channels, or GK-1b or GK-1c, keep the order."""
     script = (send(1, 2), send(1, 3, depends_on=1), send(1, 3, depends_on=2))
     assert run_script(GK(), *script, receive(3, 1, 3), channel="unordered").wrong == {"CausalOrder"}
     assert run_script(GK(), *script).receivable == {(2, (1, 1)), (3, (1, 2))}
@@ -160,8 +182,8 @@ def test_why_the_message_that_e7_leaves_in_conc_needs_fifo() -> None:
         assert (3, (1, 3)) not in run_script(GK(own_message=letter), *script, channel="unordered").receivable
 
 
-def test_why_counts_need_fifo() -> None:
-    """1.2 has come to 3 before 1.1, on which 2.1 depends: one message of 1 is delivered, and one is waited for."""
+def test_counts_need_fifo_channels_but_sets_of_identities_do_not() -> None:
+    """P3 receives P1's second message first. Its counter then wrongly satisfies 2.1, which depends on P1's first."""
     script = (send(1, 2, 3), send(1, 2, 3), receive(3, 1, 2), receive(2, 1, 1), send(2, 1, 3, depends_on=1))
     counts, sets = GK(own_message="b"), GK(own_message="b", tested="c")
     assert run_script(counts, *script, receive(3, 2, 1), channel="unordered").wrong == {"CausalOrder"}
@@ -170,7 +192,8 @@ def test_why_counts_need_fifo() -> None:
 
 @pytest.mark.parametrize("letter", ["a", "b", "c", "d"])
 def test_internal_events_must_not_move_mcv_without_the_matrices(letter: str) -> None:
-    """1.1 to 2; then 1.2, which depends on it by way of internal events at 1 and 3, to 3; then 3.1 to 2."""
+    """Message 3.1 depends on 1.1 through internal events at P1 and P3, and both go to P2. If an internal event advances
+    MCV but leaves the matrices unchanged (GK-7d), 3.1 can overtake 1.1."""
     model = GK(internal_step=letter, internal_events=1)
     at_3 = (send(1, 2), internal(1, 1), send(1, 3, depends_on=2), receive(3, 1, 2), internal(3, 1))
     script = (*at_3, send(3, 2, depends_on=2))

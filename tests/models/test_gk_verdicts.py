@@ -1,5 +1,16 @@
 """Exhaustive checks of Gambhire and Kshemkalyani's algorithm (their Figure 3) and its readings at small bounds, with
-the reference explorer. One test maps its states to those of RST, the matrix algorithm, and compares the graphs."""
+the reference explorer. One test maps its states to those of RST, the matrix algorithm, and compares the graphs.
+
+GK orders only messages that semantically depend on each other. Its matrix PREV counts the messages that a new one must
+wait for, and travels as SP; CONC counts the other known messages. Step E1 of a send tests whether to move CONC into
+PREV. The keyword arguments of `GK` select readings; models/gk.py describes them.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
+maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
+only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +30,7 @@ UNICAST = (("sends", 3), ("dests", "unicast"))
 BROADCAST = (("sends", 3), ("dests", "broadcast"))
 UNORDERED = (("channel", "unordered"),)
 DELAYED = {"NoNeedlessDelay": 3}
-"""1 sends x to 2, y that depends on x, and z that does not: z waits for x all the same."""
+"""GK's needless delay: P1 sends x, then y that depends on x, then an independent z, which still waits for x."""
 
 Bounds = tuple[tuple[str, Any], ...]
 
@@ -83,7 +94,9 @@ def test_figure_3_orders_semantically_dependent_messages(
         ),
     ],
 )
-def test_readings(readings: dict[str, str], bounds: Bounds, violated: dict[str, int]) -> None:
+def test_each_reading_violates_the_expected_properties(
+    readings: dict[str, str], bounds: Bounds, violated: dict[str, int]
+) -> None:
     assert explore_summary(GK(**readings), bounds).violated == violated
 
 
@@ -110,8 +123,11 @@ def test_deciding_e1_for_each_copy_changes_nothing_unless_copies_are_sends() -> 
         pytest.param({"precedence": "b"}, BROADCAST, None, marks=pytest.mark.sweep),
     ],
 )
-def test_without_fifo(readings: dict[str, str], bounds: Bounds, shortest: int | None) -> None:
-    """Two things need FIFO: the message that E7 leaves in CONC (GK-1a), and counts of multicasts (GK-2a)."""
+def test_only_some_readings_keep_the_order_without_fifo(
+    readings: dict[str, str], bounds: Bounds, shortest: int | None
+) -> None:
+    """Two choices need FIFO channels: counting a dependent send in CONC (GK-1a), and, with multicasts, comparing counts
+    instead of identities (GK-2a). `shortest` is the length of the counterexample, if any."""
     violated = explore_summary(GK(**readings), bounds + UNORDERED).violated
     assert (violated.get("CausalOrder"), "Delivery" in violated) == (shortest, False)
 
@@ -120,14 +136,14 @@ def test_without_fifo(readings: dict[str, str], bounds: Bounds, shortest: int | 
 @pytest.mark.parametrize(
     "letter", ["a", pytest.param("b", marks=pytest.mark.sweep), pytest.param("c", marks=pytest.mark.sweep)]
 )
-def test_internal_events_at_every_process(letter: str) -> None:
+def test_internal_events_violate_no_property(letter: str) -> None:
     model = GK(internal_step=letter, internal_events=1, chained=1)
     assert explore_summary(model, (("sends", 2), ("dests", "unicast"))) == Summary(3272, 6666, 7, {})
 
 
 @pytest.mark.sweep
 def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
-    """GK-12a: when every event depends on the one before, no message waits longer or less long than in RST."""
+    """If every event depends on its predecessor, GK behaves as if E1 were always true, and so like RST."""
     chained, always = GK(chained=1, deliveries="c"), GK(chained=1, deliveries="c", precedence="b")
     assert explore_summary(chained, UNICAST).violated == {}
     assert explore_summary(chained, UNICAST) == explore_summary(always, UNICAST)
@@ -139,7 +155,7 @@ def test_a_total_dependency_chain_gives_ordinary_causal_order() -> None:
 @pytest.mark.parametrize("bounds", [MULTICAST, UNICAST], ids=["multicast", "unicast"])
 @pytest.mark.parametrize("channel", ["fifo", "unordered"])
 def test_gk_equals_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> None:
-    """GK-12b: the same states and steps, with SENT = PREV + CONC and RST's matrix as SP."""
+    """Under GK-12b the state graphs are equal, if PREV + CONC is taken as RST's matrix SENT."""
     within = dict(bounds) | {"channel": channel}
     gk, rst = explored(GK(precedence="b"), **within), explored(RST(), **within)
     assert {as_rst(state) for state in gk.states} == rst.states
@@ -148,7 +164,7 @@ def test_gk_equals_rst_when_e1_is_always_true(bounds: Bounds, channel: str) -> N
 
 
 def as_rst(state: ReferenceState) -> ReferenceState:
-    """The state without semantic dependencies, in the matrices of RST."""
+    """Convert a global state of GK to one of RST: add up the matrices and drop the semantic dependencies."""
     locals_ = tuple(local._replace(state=rst_state(local.state), past=strip_past(local.past)) for local in state.locals)
     return ReferenceState(
         locals_, frozenset((strip_key(key), strip_content(content)) for key, content in state.network)
@@ -183,7 +199,7 @@ def strip_past(past: Past) -> Past:
 
 
 @pytest.mark.sweep
-def test_self_addressed_messages() -> None:
+def test_self_addressed_messages_are_ordered_unless_counted_twice() -> None:
     assert [GK(own_copy=letter).self_addressed for letter in "abcd"] == [False, True, True, True]
     network = (("processes", 2), ("sends", 2), ("self_addressed", "network"))
     at_send = (("processes", 2), ("sends", 3), ("self_addressed", "at-send"))

@@ -1,5 +1,16 @@
 """Tests of ordering through clusters and their representatives (Kshemkalyani and Singhal, Section 7.1), with its
-readings (KS-30). Single steps are checked by hand, and small bounds with the reference explorer."""
+readings (KS-30). Single steps are checked by hand, and small bounds with the reference explorer.
+
+The smallest member of a cluster represents it. A zone is a set of processes that run one ordering algorithm among
+themselves: KS (Kshemkalyani and Singhal's), or Null, which adds no control information. Within a cluster, messages go
+through the representative (KS-30a), directly with KS (b), or directly with Null (c). KS-30d is like a, but
+representatives forward on arrival instead of on delivery.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. The reference explorer is a naive search of all reachable states. A result
+such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked
+`sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -43,7 +54,7 @@ def test_the_reading_selects_the_zones_within_a_cluster() -> None:
 
 
 def test_a_cluster_of_clusters_is_a_level() -> None:
-    """1 represents {1,2} and {1,2,3,4}; 3 represents {3,4}, within which 1 stands above it."""
+    """P1 represents {1,2} and {1,2,3,4}. P3 represents {3,4} and reports to P1."""
     levels = {(1, 5): "KS", (1, 3): "Null", (1, 2): "Null", (3, 4): "Null", (5, 6): "Null"}
     assert zone_algorithms(Hierarchical(THREE_LEVELS), 6) == levels
     assert zone_algorithms(Hierarchical(THREE_LEVELS, "b"), 6) == dict.fromkeys(levels, "KS")
@@ -54,7 +65,7 @@ def test_a_cluster_of_all_is_the_centralised_organisation() -> None:
 
 
 def test_a_message_goes_up_across_and_down() -> None:
-    """2 tells 4 and 6: to 1 without control information, by KS to 3 and 5, and to each in its cluster."""
+    """P2's message for P4 and P6 goes up to P1, across to P3 and P5 under KS, and down into their clusters."""
     model, message = Hierarchical(), Message(2, 1, frozenset({4, 6}))
     (up,) = single_step(model.send(model.start(2, 6), message)).packets
     assert isinstance(up, Packet)
@@ -88,13 +99,13 @@ Verdict = dict[str, int]
 
 
 def check_claims(model: Hierarchical, **bounds: Any) -> tuple[int, Verdict]:
-    """States, and the lengths of the shortest violations of what is claimed."""
+    """Return the number of states, and the counterexample length of each claimed property that is violated."""
     found = explored(model, **bounds)
     return len(found.states), {name: length for name, length in found.violated.items() if name in model.claims}
 
 
 @pytest.mark.sweep
-def test_three_processes() -> None:
+def test_the_claims_hold_with_three_processes() -> None:
     assert check_claims(Hierarchical(), processes=3, sends=3) == (9258, {})
 
 
@@ -110,9 +121,9 @@ def test_with_ks_in_the_clusters_channels_need_not_be_fifo() -> None:
 
 
 TRIANGLE = sets({1, 2}, {1, 4}, {2, 4})
-"""Of four processes three, which tell each other."""
+"""Destination groups in which only P1, P2 and P4 exchange messages."""
 LEVELS = sets({2, 3, 4}, {3, 4})
-"""1; 2 above 3 above 4."""
+"""Nested clusters: P2 represents {2,3,4}, P3 represents {3,4}, and P1 is alone."""
 
 
 @pytest.mark.sweep("a-3051")
@@ -120,7 +131,7 @@ LEVELS = sets({2, 3, 4}, {3, 4})
     ("letter", "states"),
     [("a", 3051), pytest.param("b", 4015, marks=pytest.mark.sweep), pytest.param("c", 3051, marks=pytest.mark.sweep)],
 )
-def test_three_levels(letter: str, states: int) -> None:
+def test_the_claims_hold_with_three_levels(letter: str, states: int) -> None:
     found = check_claims(Hierarchical(LEVELS, letter), processes=4, sends=3, dests="groups", groups=TRIANGLE)
     assert found == (states, {})
 
@@ -135,8 +146,9 @@ def test_three_levels(letter: str, states: int) -> None:
         pytest.param("d", {"CausalOrder": 6}, marks=pytest.mark.sweep),
     ],
 )
-def test_a_representative_forwards_on_delivery(letter: str, verdict: Verdict) -> None:
-    """3 represents 4. 1 tells 4, then 2; 2 tells 4; at 3 the message of 2 arrives first, and is sent on."""
+def test_a_representative_must_forward_on_delivery_not_on_arrival(letter: str, verdict: Verdict) -> None:
+    """P3 represents P4. P1 sends to P4, then to P2, and P2 sends to P4. P2's message reaches P3 first, and under KS-30d
+    P3 forwards it too early."""
     clusters = sets({3, 4})
     found = check_claims(Hierarchical(clusters, letter), processes=4, sends=3, dests="groups", groups=TRIANGLE)
     assert found[1] == verdict
@@ -148,5 +160,5 @@ def test_two_representatives_may_forward_on_arrival() -> None:
 
 @pytest.mark.parametrize(("letter", "verdict"), [("a", {}), ("b", {}), ("c", {"CausalOrder": 4}), ("d", {})])
 def test_messages_within_a_cluster_of_three_need_ordering(letter: str, verdict: Verdict) -> None:
-    """1 tells 2 and 3; 2, which has it, tells 3."""
+    """P1 sends to P2 and P3; P2 delivers that and sends to P3. Under KS-30c the second message can overtake."""
     assert check_claims(Hierarchical(sets({1, 2, 3}), letter), processes=3, sends=2)[1] == verdict

@@ -1,5 +1,20 @@
 """Tests of the algorithm of Jang et al.: the steps of their Section 4.2 under each reading (J-1 to J-11), and small
-explorations with the reference explorer."""
+explorations with the reference explorer.
+
+CI is a process's log of tuples (sender, number, destinations that may still lack the message). DC lists the (sender,
+number) pairs that a packet must wait for. DLV holds the last number delivered from each sender.
+
+In a send, S2 moves each destination from CI to DC, and S3 deletes empty tuples. In a receipt, R1 waits for DC, R4
+inserts the new message's tuple, R5 deletes obsolete tuples, R6 intersects two tuples of one message, and R8 removes a
+destination from the older of two tuples of one sender.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that
+message; Minimality holds if exactly the facts that causal order requires are stored and sent. The reference explorer is
+a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of
+steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -19,6 +34,7 @@ def packet(ci: Tuples, dc: set[tuple[int, int]], dests: set[int], sender: int = 
 
 
 def ci_after_receive(model: Jang, ci: Tuples, copy: Packet) -> list[Tuples]:
+    """Return P1's CI after it receives `copy`, for each alternative outcome."""
     steps = model.receive(JangState(1, 0, ci, (0,) * 5), copy)
     assert isinstance(steps, list)
     return [step.state.CI for step in steps]
@@ -57,7 +73,7 @@ def test_r5_deletes_what_a_later_tuple_of_the_same_sender_shows() -> None:
 
 
 def test_r5_in_place_depends_on_the_order_of_the_pairs() -> None:
-    """Tuple 3 is deleted because of 7, and 7 because of 9: when 7 goes first, 3 stays."""
+    """Tuple 7 makes tuple 3 obsolete, and tuple 9 makes 7 obsolete. If 7 is deleted first, 3 stays."""
     ci, copy = tuples((2, 7, {5})), packet(tuples((2, 3, {3}), (2, 9, {5})), set(), {1})
     alternatives = ci_after_receive(Jang(deletion="a"), ci, copy)
     assert [{t for k, t, _ in found if k == 2} for found in alternatives] == [{9}, {3, 9}]
@@ -81,7 +97,7 @@ def test_r8_strikes_a_destination_from_the_older_tuple() -> None:
     [("b", [set()]), ("c", [set(), {1}]), ("d", [set()])],
     ids=["replaces", "keeps both", "intersects"],
 )
-def test_j_2_with_the_tuple_of_the_message_on_its_own_copy(letter: str, own: list[set[int]]) -> None:
+def test_j_2_decides_how_r4_merges_a_tuple_that_the_packet_already_carries(letter: str, own: list[set[int]]) -> None:
     model = Jang(own_tuple=letter)
     step = model.send(model.start(4, 5), Message(4, 1, frozenset({1})))
     assert isinstance(step, Step)
@@ -109,7 +125,8 @@ def test_facts_of_a_copy_are_its_ci_and_its_own_dc() -> None:
 
 
 def test_j_1c_takes_the_destinations_in_every_order() -> None:
-    """1 sends to itself and to 2, and knows of 2.1 to both. When 2 comes first, 1 is struck before it is looked for."""
+    """P1 sends to itself and P2, and its CI lists 2.1 for both. If S2 handles P2 first, it removes P1 from the tuple
+    too early, so P1's own copy does not wait for 2.1."""
     state = JangState(1, 0, tuples((2, 1, {1, 2})), (0, 0))
     message = Message(1, 1, frozenset({1, 2}))
     steps = Jang(struck="c").send(state, message)
@@ -120,7 +137,7 @@ def test_j_1c_takes_the_destinations_in_every_order() -> None:
 
 
 @pytest.mark.parametrize(("letter", "dlv"), [("a", 2), ("b", 5), ("c", frozenset({5, 2}))])
-def test_j_5_what_dlv_keeps_when_an_older_message_is_delivered_again(letter: str, dlv: object) -> None:
+def test_j_5_decides_whether_a_duplicate_sets_dlv_back(letter: str, dlv: object) -> None:
     model = Jang(last=letter)
     state = JangState(1, 0, frozenset(), (0, 0, 0, frozenset({5}) if letter == "c" else 5))
     (step,) = model.receive(state, packet(frozenset(), set(), {1}, number=2))  # type: ignore[union-attr, misc]
@@ -141,8 +158,9 @@ def test_j_6b_passes_over_the_tuples_of_the_destination() -> None:
 
 
 @pytest.mark.parametrize(("letter", "at_3", "at_4"), [("a", True, False), ("b", False, False), ("c", True, False)])
-def test_j_8_what_r1_tests(letter: str, at_3: bool, at_4: bool) -> None:
-    """1 knows of 2.1 to 3, delivered there, and of 2.2 to 4, which is not; its message goes to both."""
+def test_under_j_8b_a_copy_also_waits_for_messages_to_other_destinations(letter: str, at_3: bool, at_4: bool) -> None:
+    """P1's CI lists 2.1 for P3, which has delivered it, and 2.2 for P4, which has not. P1 sends to both. `at_3` and
+    `at_4` say whether they can deliver the message."""
     model = Jang(constraints=letter)
     state = JangState(1, 0, tuples((2, 1, {3}), (2, 2, {4})), (0,) * 4)
     step = model.send(state, Message(1, 1, frozenset({3, 4})))
@@ -172,7 +190,7 @@ def test_j_9_leaves_out_r5_or_r6(letter: str, of_2: list[tuple[int, int, set[int
 
 
 @pytest.mark.parametrize(("letter", "own"), [("a", [set()]), ("b", []), ("c", [{1}])])
-def test_j_10_what_r4_inserts(letter: str, own: list[set[int]]) -> None:
+def test_j_10_decides_which_tuple_r4_inserts(letter: str, own: list[set[int]]) -> None:
     copy = packet(frozenset(), set(), {1})
     assert ci_after_receive(Jang(inserted=letter), frozenset(), copy) == [tuples(*((4, 1, dests) for dests in own))]
 
@@ -202,7 +220,9 @@ REDUNDANT_IN_STATE = {"Minimality": 4, "RedundantInState": 4}
     ],
     ids=lambda value: str(value) if isinstance(value, int) else None,
 )
-def test_two_multicasts_of_three_processes(model: Jang, states: int, violated: dict[str, int], channel: str) -> None:
+def test_each_reading_has_the_expected_violations_with_two_multicasts(
+    model: Jang, states: int, violated: dict[str, int], channel: str
+) -> None:
     """FIFO channels change nothing: the algorithm orders each channel itself."""
     found = explored(model, processes=3, sends=2, channel=channel)
     assert (len(found.states), found.violated) == (states, violated)
@@ -224,13 +244,13 @@ def test_without_r5_redundant_information_takes_three_multicasts() -> None:
     ],
 )
 def test_r6_is_needed_in_unicast_too(model: Jang, violated: dict[str, int]) -> None:
-    """Section 4.3 says that it "applies only for multicast". Where DC has one component, J-8 has one variant."""
+    """Section 4.3 says that R6 "applies only for multicast", but without it (J-9b) unicasts leave redundant facts."""
     found = explored(model, processes=3, sends=3, dests="unicast")
     assert (len(found.states), found.violated) == (1145, violated)
 
 
 def test_the_answer_to_a_message_needs_r6() -> None:
-    """2 answers 1.1, which it has delivered: its copy says so by the empty tuple of 1.1, which only R6 looks at."""
+    """P2 delivers 1.1 and answers. The answer reports that delivery by an empty tuple for 1.1, which only R6 uses."""
     for letter, left in (("a", set()), ("b", {((1, 1), 2)}), ("c", set()), ("d", {((1, 1), 2)})):
         model = Jang(comparison=letter)
         sent = model.send(model.start(1, 2), Message(1, 1, frozenset({2})))
@@ -244,7 +264,7 @@ def test_the_answer_to_a_message_needs_r6() -> None:
 
 @pytest.mark.parametrize("letter", ["a", "b", "c"])
 def test_a_duplicate_sets_dlv_back_unless_it_is_a_maximum_or_a_set(letter: str) -> None:
-    """1.1 arrives again after 1.2: 1.3 waits for 1.2 for ever when DLV is assigned."""
+    """A duplicate of 1.1 arrives after 1.2. If DLV is simply assigned (J-5a), 1.3 then waits for 1.2 for ever."""
     found = explored(Jang(last=letter), processes=2, sends=3, duplicates=1)
     for_ever = {"Delivery": 7, "NoNeedlessDelay": 7} if letter == "a" else {}
     assert found.violated == {"Integrity": 4} | for_ever
@@ -259,16 +279,18 @@ def test_a_duplicate_sets_dlv_back_unless_it_is_a_maximum_or_a_set(letter: str) 
         (Jang(own_messages="b"), 297, {"CausalOrder": 3, "Minimality": 2}),
     ],
 )
-def test_messages_to_oneself_through_the_network(model: Jang, states: int, violated: dict[str, int]) -> None:
-    """The text of Section 4.1 excludes them from DC (J-6b); then the second overtakes the first."""
+def test_self_addressed_messages_are_ordered_only_under_the_default_reading(
+    model: Jang, states: int, violated: dict[str, int]
+) -> None:
+    """Section 4.1 leaves a process's messages to itself out of DC (J-6b), so its second one can overtake its first."""
     found = explored(model, processes=2, sends=2, self_addressed="network")
     own = {name: steps for name, steps in found.violated.items() if name in ("CausalOrder", "Delivery", "Minimality")}
     assert (len(found.states), own) == (states, violated)
 
 
 @pytest.mark.parametrize("processes", [3, 4, 5])
-def test_worst_case_of_section_6_1(processes: int) -> None:
-    """J-11: every process unicasts to every other, to process 1 last, which then delivers what is sent to it."""
+def test_the_worst_case_of_section_6_1_stores_quadratically_many_tuples(processes: int) -> None:
+    """Every process unicasts to every other, to P1 last. P1 then delivers its messages and holds n (n - 1) tuples."""
     model = Jang()
     states = {p: model.start(p, processes) for p in range(1, processes + 1)}
     to_1 = []

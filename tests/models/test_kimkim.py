@@ -1,5 +1,15 @@
 """Tests of the Kim-Kim model, where a broadcast names its direct predecessors (DP). Both variants of the reading KK-1
-keep the same DP in all states of a small bound."""
+keep the same DP in all states of a small bound.
+
+DP is the set of known messages that no other known message follows: the leaves of the causal graph. Step d1 is the
+delivery condition. Step d3 removes from DP a delivered message's direct predecessors (KK-1a), or also its indirect ones
+(KK-1b).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that
+message.
+"""
 
 from __future__ import annotations
 
@@ -19,7 +29,7 @@ def single_step(steps: object) -> Step:
 
 
 STATE = KimKimState(1, (3, 1, 2), frozenset({(1, 3), (3, 2)}), frozenset())
-"""Process 1 of 3 has sent 3 messages, and after the last delivered the second of process 3."""
+"""P1 has sent three messages, and has then delivered 3.2."""
 
 
 def copy_of(sender: int, number: int, DP: set[tuple[int, int]]) -> Packet:
@@ -49,7 +59,7 @@ def test_d3_removes_the_predecessors_of_the_message() -> None:
 
 
 def test_kk_1b_removes_the_predecessors_of_the_predecessors_too() -> None:
-    """2.1 precedes 1.3, which precedes 3.2, which precedes the message."""
+    """The causal order is 2.1, 1.3, 3.2, and then the received message 2.2."""
     none = frozenset[tuple[int, int]]()
     graph = frozenset({((3, 2), frozenset({(1, 3)})), ((1, 3), frozenset({(2, 1)})), ((2, 1), none)})
     state = STATE._replace(DP=frozenset({(2, 1), (1, 3), (3, 2)}), graph=graph)
@@ -67,7 +77,7 @@ def test_the_own_copy_is_delivered_at_once_and_changes_nothing() -> None:
 
 @pytest.mark.parametrize("letter", ["a", "b"])
 def test_dp_is_always_the_leaves_of_the_known_graph(letter: str) -> None:
-    """So both variants of KK-1 keep the same DP: whatever comes before a predecessor was removed with it before."""
+    """Hence both variants of KK-1 keep the same DP: indirect predecessors have already been removed."""
     bounds = Bounds(processes=3, sends=3, dests="broadcast")
     calls = ModelCalls(load_model("kimkim", [f"KK-1{letter}"]), bounds)
     seen = set()
@@ -79,7 +89,7 @@ def test_dp_is_always_the_leaves_of_the_known_graph(letter: str) -> None:
     assert seen == {0, 1, 2, 3}
 
 
-def test_facts_and_sizes() -> None:
+def test_facts_and_control_sizes_follow_from_dp() -> None:
     copy = Packet(1, 3, Message(1, 4, frozenset({2, 3})), STATE.DP)
     assert KimKim().state_facts(STATE) == {((1, 3), 2), ((1, 3), 3), ((3, 2), 2)}
     assert KimKim().packet_facts(copy) == {((1, 3), 3)}

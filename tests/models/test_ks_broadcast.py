@@ -1,6 +1,17 @@
 """Tests of KS specialised to broadcast, where the destination sets are constant and the log becomes a vector clock.
 
 The reference explorer shows that its state graph equals that of BSS, and that plain KS carries less.
+
+KS is Kshemkalyani and Singhal's algorithm, and BSS the vector-clock broadcast of Birman, Schiper and Stephenson. LOG
+holds the latest known clock of each sender, O_M is its value on a packet, and SR holds the last clock delivered from
+each sender. Dests, the destinations of a logged message, excludes the sender, or under KS-24b includes it.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. A fact ((sender,
+number), d) says that d must still get that message; Minimality holds if exactly the facts that causal order requires
+are stored and sent. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder":
+4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and
+run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -14,7 +25,7 @@ from precede.models.ks_broadcast import KSBroadcast, KSBroadcastState
 from reference_explorer import Local, ReferenceState, Transit, explored
 
 STATE = KSBroadcastState(1, 3, (0, 1, 2), (3, 1, 2))
-"""Process 1 of 3 has sent 3 and delivered 1 of process 2 and 2 of process 3."""
+"""P1 has sent three messages, and has delivered one from P2 and two from P3."""
 
 
 def single_step(steps: object) -> Step:
@@ -49,7 +60,7 @@ def test_clocks_stand_for_entries_with_the_constant_dests() -> None:
 
 
 def to_bss_state(state: ReferenceState) -> ReferenceState:
-    """The state with KS's clocks as vector clocks: SR with the own clock, and O_M with the message's own."""
+    """Convert a global state to one of BSS, by putting the own clock into SR and the message's clock into O_M."""
 
     def local(known: Local) -> Local:
         j, clock, SR, LOG = known.state
@@ -84,14 +95,14 @@ def test_the_same_states_and_transitions_as_bss(bounds: tuple[int, int]) -> None
 
 
 @pytest.mark.sweep
-def test_three_processes_three_broadcasts() -> None:
+def test_broadcasts_are_ordered_but_carry_redundant_facts() -> None:
     found = explored(KSBroadcast(), sends=3)
     assert (len(found.states), found.transitions) == (1085, 2424)
     assert found.violated == {"Minimality": 2, "RedundantInPacket": 2, "RedundantInState": 3}
 
 
 def test_dests_is_not_constant_in_ks() -> None:
-    """What KS carries names the receiver alone, or nobody."""
+    """Under broadcast, each entry on a packet of plain KS names only that packet's receiver, or no process."""
     found = explored(KS(), sends=3, dests="broadcast")
     packets = {t.packet for state in found.states for t, _ in state.network}  # type: ignore[attr-defined]
     carried = {(len(D), {packet.to} >= D) for packet in packets for _, D in packet.control}

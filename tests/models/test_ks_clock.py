@@ -1,5 +1,16 @@
 """Tests of KS with a clock that also ticks at deliveries, or at all events (reading KS-15). The reference explorer
-shows that the properties still hold."""
+shows that the properties still hold.
+
+KS is Kshemkalyani and Singhal's algorithm. Its LOG identifies each message by (sender, clock), and SR holds the last
+clock delivered from each sender. The paper's clock ticks only at sends; it also ticks at deliveries under KS-15b, and
+at internal events too under KS-15c.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
+d must still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -45,13 +56,14 @@ def clock_of(sent: Sent) -> int:
 
 
 def facts(state: Any, past: Past) -> set[Any]:
+    """Return the facts in LOG, with clock values translated to message numbers."""
     number = {(s.message.sender, clock_of(s)): s.id for s in past.sent}
     return {(number[st], d) for st, D in state.ks.LOG for d in D}
 
 
 @pytest.mark.sweep
 def test_ticks_at_deliveries_change_names_only() -> None:
-    """KS-15b, 3 multicasts: as many states as KS has, and LOG holds exactly the required facts."""
+    """With three multicasts, KS-15b has as many states as plain KS, and LOG holds exactly the required facts."""
     found = explored(KSClock())
     assert (len(found.states), found.transitions, found.violated) == (8757, 17634, {})
     locals_ = {local for state in found.states for local in state.locals}
@@ -61,6 +73,6 @@ def test_ticks_at_deliveries_change_names_only() -> None:
 
 @pytest.mark.sweep
 def test_ticks_at_every_event_change_nothing_either() -> None:
-    """KS-15c, 2 multicasts and an internal event of each process."""
+    """KS-15c violates no property with two multicasts and one internal event at each process."""
     found = explored(KSClock(ticks="c"), sends=2)
     assert (len(found.states), found.transitions, found.violated) == (8216, 22446, {})

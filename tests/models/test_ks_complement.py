@@ -1,6 +1,16 @@
 """Tests of KS that sends a destination set or its complement, whichever is smaller (Section 6.2, reading KS-4).
 
 The reference explorer shows that the encoding changes no run, unless the set of processes changes.
+
+KS is Kshemkalyani and Singhal's algorithm. A packet carries O_M, a set of entries ((sender, clock), Dests), where Dests
+are the destinations that may still lack that message. nd measures the transmitted sets of one sender: by their union
+(KS-4a), the sum of their sizes (b), or the largest (c).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
+d must still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -48,7 +58,7 @@ def test_copies_are_encoded_and_decoded() -> None:
 @pytest.mark.parametrize(
     ("letter", "sizes"), [("a", {1: 1, 2: 2, 3: 0}), ("b", {1: 2, 2: 2, 3: 0}), ("c", {1: 1, 2: 2, 3: 0})]
 )
-def test_what_nd_counts(letter: str, sizes: dict[int, int]) -> None:
+def test_nd_counts_the_union_the_sum_or_the_largest_set(letter: str, sizes: dict[int, int]) -> None:
     model = KSComplement(counted=letter)
     assert model.nd(COPY) == sizes
     assert model.control_units(COPY) == sum(sizes.values())
@@ -73,6 +83,6 @@ def test_the_encoding_changes_no_run() -> None:
 
 @pytest.mark.sweep
 def test_a_changing_set_of_processes_violates_causal_order() -> None:
-    """3 multicasts: the shortest run that is not causal has 8 steps."""
+    """A complement is decoded wrongly if sender and receiver know different sets of processes."""
     found = explored(KSComplementChanging())
     assert (len(found.states), found.transitions, found.violated) == (18899, 47463, {"CausalOrder": 8})

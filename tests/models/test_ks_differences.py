@@ -1,5 +1,19 @@
 """Tests of KS that omits entries already sent on the same channel (Section 3.5, reading KS-8): single steps, scripted
-runs, and small explorations with the reference explorer."""
+runs, and small explorations with the reference explorer.
+
+KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
+message), and O_M is the part that travels on a packet. Under KS-8a a packet just omits entries that were sent before.
+Under KS-8b, the default, it also lists removed entries, and the receiver rebuilds O_M. KS-8d is like KS-8a, but LOG
+also drops entries that were sent on every channel. A later message to d covers an earlier one, whose entry then no
+longer names d.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message; Minimality holds if exactly the
+facts that causal order requires are stored and sent. The reference explorer is a naive search of all reachable states.
+A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample.
+Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -21,12 +35,13 @@ def send_from_1(model: KSDifferences, state: Any, number: int, *dests: int) -> S
 
 
 def contents(packet: Any) -> tuple[dict[tuple[int, int], set[int]], set[tuple[int, int]]]:
+    """Return a packet's entries, without the initial ones, and the ids that it lists as removed."""
     entries, removed = packet.control
     return {st: set(D) for st, D in entries if st[1]}, set(removed)
 
 
 def five_messages(model: KSDifferences) -> list[tuple[dict[tuple[int, int], set[int]], set[tuple[int, int]]]]:
-    """Process 1 sends to 2, to 3 twice, to 2 again, and to 3 again: the copies."""
+    """Let P1 send to P2, P3, P3, P2 and P3, and return the contents of the five packets."""
     state, copies = model.start(1, 4), []
     for number, dests in enumerate([{2}, {3}, {3}, {2}, {3}], 1):
         step = send_from_1(model, state, number, *dests)
@@ -35,8 +50,8 @@ def five_messages(model: KSDifferences) -> list[tuple[dict[tuple[int, int], set[
     return copies
 
 
-def test_entries_that_were_sent_as_they_are_are_left_out() -> None:
-    """KS-8a: 1.1 to 2 is said to 3 once; with KS-8b its end is said too, once 1.4 to 2 has covered it."""
+def test_unchanged_entries_are_sent_only_once_on_each_channel() -> None:
+    """P3 is sent the entry of 1.1 only once. Under KS-8b it is also told of its removal, after 1.4 has covered it."""
     nothing: set[tuple[int, int]] = set()
     first = [({}, nothing), ({(1, 1): {2}}, nothing), ({(1, 2): {3}}, nothing)]
     assert five_messages(KSDifferences(duplicates="a"))[:3] == first
@@ -65,7 +80,7 @@ def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:
 
 
 def test_ks_8d_drops_an_entry_once_it_was_sent_on_every_channel() -> None:
-    """KS-8d: 1.2 to 3 is on the copies of 3.1 to 1 and of 3.2 to 2, and leaves LOG; 1.1 to 2 is covered by 3.2."""
+    """P3 sends to P1 and to P2. The entry of 1.2 travels on both packets, so under KS-8d it leaves LOG."""
     log, logs = frozenset({((1, 1), frozenset({2})), ((1, 2), frozenset({3}))}), {}
     for letter in "abd":
         model = KSDifferences(duplicates=letter)
@@ -80,7 +95,7 @@ def test_ks_8d_drops_an_entry_once_it_was_sent_on_every_channel() -> None:
 
 
 def test_ks_8d_remembers_which_entries_were_sent() -> None:
-    """KS-8d: 1.2 to 3 is back in LOG after a copy to 1 without it, and leaves LOG again at the next send."""
+    """The entry of 1.2 is put back into LOG after it was sent on every channel. The next send drops it again."""
     model, entry = KSDifferences(duplicates="d"), ((1, 2), frozenset({3}))
     state = model.start(3, 3)
     for number, (to, log) in enumerate([(1, {entry}), (2, {entry}), (1, set()), (2, {entry})], 1):
@@ -111,7 +126,7 @@ ARRIVALS = {"fifo": (10521, 21750), "unordered": (16398, 38232)}
         ("d", "fifo", ARRIVALS["fifo"], {"Minimality": 5, "MissingInState": 5}),
     ],
 )
-def test_three_processes_three_multicasts(
+def test_only_ks_8b_on_fifo_channels_violates_no_property(
     letter: str, channel: str, counts: tuple[int, int], violated: dict[str, int]
 ) -> None:
     """KS-8c is KS-8b on channels that are not FIFO. Minimality: of what is stored."""
@@ -128,12 +143,13 @@ OMISSION_SCRIPT = [
     send(3, 2),
     receive(2, 3, 1),
 ]
-"""1.3 leaves 1.1 to 2 out, which 1.2 has told; at 3 the entry 1.2 on it then shows that 1.1 needs no entry."""
+"""Message 1.3 omits the entry of 1.1, which 1.2 has already carried. P3 takes the omission to mean that 1.1 is
+delivered, so its message 3.1 overtakes 1.1 at P2."""
 
 
 @pytest.mark.parametrize("letter", "ad")
 def test_omitting_entries_without_removals_violates_causal_order(letter: str) -> None:
-    """FIFO channels, 4 unicasts; the run is a shortest one."""
+    """The script is a shortest counterexample: four unicasts on FIFO channels."""
     assert run_script(KSDifferences(duplicates=letter), *OMISSION_SCRIPT).wrong == {"CausalOrder"}
 
 

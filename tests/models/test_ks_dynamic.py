@@ -1,5 +1,18 @@
 """Tests of KS with processes that join and leave (reading KS-5). The reference explorer shows that the properties hold
-only if a joining process gets a new id."""
+only if a joining process gets a new id.
+
+KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
+message), and SR the last clock delivered from each sender. A view is the membership that a process believes in.
+
+`identity` selects the id of the joining process: the leaver's id, while the others keep their data (a) or reset it (b);
+a new id (c); or the leaver's id with a clock that starts at `INCARNATION` (d). With `announced`, the others add an
+empty entry for the new process.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. The reference explorer
+is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
+of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +30,8 @@ LOG: FrozenEntries = frozenset({((1, 1), frozenset({2, 3})), ((3, 2), frozenset(
 
 
 def state_after_join(identity: str, process: int, **parameters: int) -> Any:
-    """The state of a process of 1..4, with LOG and SR[3] = 2, after 4 has taken the place of 3."""
+    """Return the state of `process` after P4 has replaced P3. Before that, P1 to P3 have `LOG` and two deliveries from
+    P3."""
     model = KSDynamic(identity=identity, **parameters)
     state = model.start(process, 4)
     state = state._replace(ks=state.ks._replace(SR=(0, 0, 2, 0), LOG=LOG)) if process < 4 else state
@@ -33,14 +47,14 @@ def state_after_join(identity: str, process: int, **parameters: int) -> Any:
         ("d", (0, 0, 2, 0), {*LOG, ((3, INCARNATION), EMPTY)}),
     ],
 )
-def test_what_the_others_do_when_a_process_joins(identity: str, SR: tuple[int, ...], log: set[Any]) -> None:
+def test_a_join_updates_sr_and_log_as_the_reading_says(identity: str, SR: tuple[int, ...], log: set[Any]) -> None:
     state = state_after_join(identity, 1)
     assert (state.ks.SR, set(state.ks.LOG), state.view) == (SR, log, 1)
     new = {"a": set(), "b": {((3, 0), EMPTY)}, "c": {((4, 0), EMPTY)}, "d": {((3, INCARNATION), EMPTY)}}[identity]
     assert set(state_after_join(identity, 1, announced=0).ks.LOG) == log - new
 
 
-def test_who_may_send_to_whom() -> None:
+def test_only_members_of_a_view_may_send_and_only_to_members() -> None:
     model = KSDynamic()
     old, new = model.start(1, 4), state_after_join("c", 1)
     may_send = {
@@ -58,7 +72,9 @@ def test_who_may_send_to_whom() -> None:
 @pytest.mark.parametrize(
     ("identity", "name"), [("a", (3, 1)), ("b", (3, 1)), ("c", (4, 1)), ("d", (3, INCARNATION + 1))]
 )
-def test_what_the_message_of_a_new_process_is_called(identity: str, name: tuple[int, int]) -> None:
+def test_the_reading_decides_the_id_and_clock_of_the_first_message_after_a_join(
+    identity: str, name: tuple[int, int]
+) -> None:
     model = KSDynamic(identity=identity)
     step = model.send(state_after_join(identity, 4), Message(4, 1, frozenset({1})))
     assert isinstance(step, Step)
@@ -97,24 +113,25 @@ STALE_ENTRY_VIOLATIONS = {"NoNeedlessDelay": 3, "Delivery": 4, "CausalOrder": 6}
         pytest.param("d", 0, 1232, {"NoNeedlessDelay": 4, "Delivery": 6, "CausalOrder": 6}, marks=pytest.mark.sweep),
     ],
 )
-def test_two_processes_and_one_that_joins(identity: str, together: int, states: int, violated: dict[str, int]) -> None:
-    """3 multicasts: only with a new id is the algorithm what it was."""
+def test_the_properties_hold_only_if_the_joining_process_gets_a_new_id(
+    identity: str, together: int, states: int, violated: dict[str, int]
+) -> None:
+    """Explore two processes and one that joins, with three multicasts."""
     found = explored(KSDynamic(identity=identity, together=together))
     assert (len(found.states), found.violated) == (states, violated)
 
 
 @pytest.mark.parametrize("jump", [4, 5, 1000])
 def test_how_far_the_clock_of_a_reused_id_jumps_does_not_matter(monkeypatch: pytest.MonkeyPatch, jump: int) -> None:
-    """X-10c, the old id and a clock that goes on: KS compares timestamps of one id and does nothing else with them, so
-    KS-5d, which starts above all earlier ones, is that; 3 multicasts use timestamps up to 3. (A clock that starts at 3
-    has the timestamp of the last of them, and one state less.)"""
+    """KS only compares the timestamps of one id, so all starting values above the earlier timestamps behave alike
+    (X-10c). Three multicasts use timestamps up to 3."""
     monkeypatch.setattr(ks_dynamic, "INCARNATION", jump)
     found = explored(KSDynamic(identity="d"))
     assert (len(found.states), found.transitions, found.violated) == (406, 567, STALE_ENTRY_VIOLATIONS)
 
 
 def test_a_clock_that_starts_below_the_earlier_timestamps_is_not_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
-    """KS-5a, but for the announced entry."""
+    """A clock that restarts at 0 is like KS-5a, apart from the announced entry, and gives another state space."""
     monkeypatch.setattr(ks_dynamic, "INCARNATION", 0)
     assert len(explored(KSDynamic(identity="d")).states) != 406
 
@@ -132,6 +149,6 @@ def test_a_clock_that_starts_below_the_earlier_timestamps_is_not_the_same(monkey
 def test_with_a_new_id_the_empty_entries_do_not_matter(
     parameters: dict[str, int], null_entries: str, states: int
 ) -> None:
-    """3 processes and one that joins, 3 unicasts."""
+    """Explore three processes and one that joins, with three unicasts."""
     found = explored(KSDynamic(null_entries=null_entries, **parameters), processes=4, dests="unicast")
     assert (len(found.states), found.transitions, found.violated) == (states, {5715: 10921, 4932: 9297}[states], {})

@@ -1,5 +1,17 @@
 """Tests of KS on hardware multicast (reading KS-9), where all destinations get the same packet. Deliveries and logs
-equal those of plain KS; only the packets carry redundant facts."""
+equal those of plain KS; only the packets carry redundant facts.
+
+KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
+message). In plain KS, step SND(2) reduces the log for each destination. Here the receiver does that: on delivery
+(KS-9a), on arrival (b), or on delivery without deleting empty entries (c).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
+d must still get that message; Minimality holds if exactly the facts that causal order requires are stored and sent. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
+"""
 
 from __future__ import annotations
 
@@ -70,7 +82,8 @@ def test_empty_entries_are_deleted_unless_ks_9c() -> None:
     ],
 )
 def test_only_the_copies_hold_more_than_required(letter: str, channel: str) -> None:
-    """C-KS-V1, 3 multicasts: nothing is missing, and what is redundant does not reach LOG."""
+    """With three multicasts no required fact is missing, and the redundant facts on packets never reach LOG
+    (C-KS-V1)."""
     found = explored(KSHardware(reduction=letter), channel=channel)
     assert (len(found.states), found.transitions) == (8757, 17634)
     assert found.violated == {"Minimality": 2, "RedundantInPacket": 2}

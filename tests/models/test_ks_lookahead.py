@@ -2,6 +2,21 @@
 packet still waits, and of the forms of that wait (KS-13).
 
 Scripted runs and the reference explorer show which variants violate causal order.
+
+KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
+message), O_M is the part on a packet, and SR holds the last clock delivered from each sender. A later message to d
+covers an earlier one, whose entry then no longer names d.
+
+`ahead` (KS-3) says what is merged early: O_M as it is (a); only its deletions (b); O_M and the message's own entry,
+without the receiver (c) or with it (d); or nothing (e). `wait` (KS-13) says what the packet waits for: all entries at
+once (a), one after another (b), or the entries as the lookahead has changed them (c).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message; Minimality holds if exactly the
+facts that causal order requires are stored and sent. The reference explorer is a naive search of all reachable states.
+A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -22,7 +37,7 @@ LOG: Entries = {(4, 1): frozenset({3, 5}), (4, 2): frozenset({5})}
 O_M: Entries = {(4, 1): frozenset({3}), (4, 3): frozenset({1}), (5, 1): frozenset({1, 2})}
 COPY = Packet(2, 1, Message(2, 1, frozenset({1, 3})), frozenset(O_M.items()))
 WAITING = ArrivalState(KSState(1, 0, (0,) * 5, frozenset(LOG.items())))
-"""Process 1 has not delivered 4.3 and 5.1, which O_M names."""
+"""P1 before it has delivered 4.3 and 5.1, for which `COPY` must wait."""
 
 
 def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:
@@ -49,8 +64,8 @@ def sets(entries: Iterable[Any]) -> dict[tuple[int, int], set[int]]:
         ("e", {(4, 1): {3, 5}, (4, 2): {5}}),
     ],
 )
-def test_what_the_lookahead_makes_of_log(ahead: str, log: dict[tuple[int, int], set[int]]) -> None:
-    """4.2 is not in O_M, which has 4.3: it is deleted, with every letter but e."""
+def test_each_lookahead_changes_log_as_expected(ahead: str, log: dict[tuple[int, int], set[int]]) -> None:
+    """O_M has 4.3 but not 4.2, so every lookahead deletes 4.2 from LOG."""
     state = state_after_arrival(ahead)
     assert sets(state.ks.LOG) == log
     assert state.ks.SR == WAITING.ks.SR
@@ -75,7 +90,8 @@ def test_the_wait_ends_with_rcv_2_to_5_on_the_received_o_m() -> None:
 
 
 def test_ks_13c_tests_the_entries_as_the_lookahead_changed_them() -> None:
-    """KS-13c: with KS-3c the removal of j has taken the wait away; with KS-3d the message waits for itself."""
+    """Under KS-3c the receiver has been removed from the entries, so nothing is awaited. Under KS-3d the message waits
+    for itself."""
     tested = {
         ahead: {st for st, D in copy.tested if 1 in D}
         for ahead in "abcd"
@@ -85,7 +101,8 @@ def test_ks_13c_tests_the_entries_as_the_lookahead_changed_them() -> None:
 
 
 def test_waits_one_after_another_do_not_test_again_what_is_passed() -> None:
-    """KS-13b: 4.3 is passed; when SR goes back, which it never does in a run, only 5.1 is tested."""
+    """Under KS-13b the entry 4.3, once satisfied, is not tested again. The test shows that by setting SR back, which
+    never happens in a real run."""
     passed = state_after_arrival("e", "b", ArrivalState(WAITING.ks._replace(SR=(0, 0, 0, 3, 0))))
     assert [sets(copy.tested) for copy in passed.buffer] == [{(5, 1): {1, 2}}]
     back = passed._replace(ks=passed.ks._replace(SR=(0, 0, 0, 0, 1)))
@@ -119,7 +136,7 @@ WRONG_FACTS_FIFO = {name: steps + 1 for name, steps in WRONG_FACTS.items()}
     ],
     ids=str,
 )
-def test_three_processes_three_multicasts(
+def test_every_lookahead_stores_wrong_facts_with_three_multicasts(
     readings: dict[str, str], channel: str, states: int, violated: dict[str, int]
 ) -> None:
     found = explored(KSLookahead(**readings), channel=channel)
@@ -137,21 +154,22 @@ def test_three_processes_three_multicasts(
     ],
 )
 def test_the_changed_o_m_breaks_the_wait(ahead: str, states: int, order: int | None, stuck: int | None) -> None:
-    """KS-13c, 2 processes and 4 messages."""
+    """Explore KS-13c with two processes and four messages. `order` and `stuck` are the lengths of the shortest
+    violations of CausalOrder and Delivery, if any."""
     found = explored(KSLookahead(ahead=ahead, wait="c"), processes=2, sends=4)
     assert len(found.states) == states
     assert (found.violated.get("CausalOrder"), found.violated.get("Delivery")) == (order, stuck)
 
 
 def test_sequential_waits_are_equivalent_to_a_single_test() -> None:
-    """KS-13b, 2 processes and 4 messages: SR never goes back."""
+    """SR never decreases, so an entry that was satisfied once stays satisfied."""
     found = explored(KSLookahead(wait="b"), processes=2, sends=4)
     assert (len(found.states), found.transitions, found.violated) == (480, 898, {})
 
 
 @pytest.mark.sweep
 def test_ks_3c_violates_causal_order_with_two_processes() -> None:
-    """KS-3c, 4 messages: 2 tells 1 that 1.1 and 1.2 are done with, while they wait at 2."""
+    """Under KS-3c, P2 reports 1.1 and 1.2 to P1 as delivered while they are still waiting at P2."""
     found = explored(KSLookahead(ahead="c"), processes=2, sends=4)
     assert (len(found.states), found.violated["CausalOrder"]) == (706, 7)
     others = [explored(KSLookahead(ahead=ahead), processes=2, sends=4).violated for ahead in "abde"]
@@ -167,8 +185,8 @@ UNORDERED_SCRIPT = [
     send(2, 3),
     receive(3, 2, 2),
 ]
-"""1.2 to 3 covers 2.1 to 3. It arrives at 2 and waits for 1.1; the lookahead strikes 2.1 to 3 from LOG, and 2.2 to 3
-carries neither 2.1 nor 1.2."""
+"""Message 1.2 covers 2.1 at P3. While it waits at P2 for 1.1, the lookahead deletes 2.1 from P2's log. So 2.2 lists
+neither 2.1 nor 1.2, and overtakes 2.1 at P3."""
 
 COVERED_SCRIPT = [
     send(1, 2, 3),
@@ -180,7 +198,7 @@ COVERED_SCRIPT = [
     send(3, 1),
     receive(1, 3, 1),
 ]
-"""The same with FIFO channels: 2.2 to 1 covers 2.1 to 1, and waits at 3 for 1.1 on another channel."""
+"""The same on FIFO channels: 2.2 covers 2.1 at P1, and waits at P3 for 1.1, which is on another channel."""
 
 NOT_DELIVERED_SCRIPT = [
     send(1, 2, 3),
@@ -192,7 +210,8 @@ NOT_DELIVERED_SCRIPT = [
     send(3, 2),
     receive(2, 3, 2),
 ]
-"""3.1 waits at 2 for 1.1. The lookahead has removed 2, so 2.1 tells 3 that 3.1 is delivered, and 3.2 does not wait."""
+"""Message 3.1 waits at P2 for 1.1. The lookahead removes P2 from its entry, so 2.1 tells P3 that 3.1 is delivered, and
+3.2 overtakes it."""
 
 
 @pytest.mark.parametrize(
@@ -207,7 +226,8 @@ NOT_DELIVERED_SCRIPT = [
 def test_the_lookahead_of_the_paper_is_not_causal_even_with_fifo_channels(
     ahead: str, channel: str, script: list[tuple[Any, ...]]
 ) -> None:
-    """KS-3a, b and c with 4 multicasts; these runs are the shortest. No run of KS-3d on FIFO channels is not causal."""
+    """The scripts are shortest counterexamples for KS-3a, KS-3b and KS-3c with four multicasts. KS-3d has none on FIFO
+    channels at that bound."""
     assert run_script(KSLookahead(ahead=ahead), *script, channel=channel).wrong == {"CausalOrder"}
 
 

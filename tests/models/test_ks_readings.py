@@ -1,5 +1,16 @@
 """Exhaustive checks of the readings of KS (interpretations of its ambiguous steps) with the reference explorer, mostly
-for 3 processes and 3 multicasts."""
+for 3 processes and 3 multicasts.
+
+KS is Kshemkalyani and Singhal's algorithm. LOG holds entries ((sender, clock), destinations that may still lack the
+message), and SR the last clock delivered from each sender. The keyword arguments of `KS` select readings; models/ks.py
+describes them.
+
+The ids are listed in checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination;
+an own copy goes to the sender itself. A fact ((sender, number), d) says that d must still get that message; Minimality
+holds if exactly the facts that causal order requires are stored and sent. The reference explorer is a naive search of
+all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a
+shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -37,13 +48,15 @@ def counts(of: StateGraph) -> tuple[int, int]:
     ids=str,
 )
 def test_these_readings_make_no_difference(readings: dict[str, str]) -> None:
-    """KS-6b, KS-6d, KS-14b, KS-34b."""
+    """The cases are two other ways to build each copy's entries (KS-6b, KS-6d), updating SR by maximum (KS-14b), and
+    removing the receiver from the entries after the merge instead of before (KS-34b)."""
     assert (counts(explore_reading(**readings)), explore_reading(**readings).violated) == (CAUSAL_ORDER_COUNTS, {})
 
 
 @pytest.mark.sweep
 def test_one_copy_for_all_destinations_is_not_causal() -> None:
-    """KS-6c: of two multicasts to 2 and 3, the second copy to 3 does not name the first."""
+    """Under KS-6c all copies share one set of entries. Of two multicasts to P2 and P3, the second one's copy for P3
+    then does not list the first."""
     unordered, fifo = explore_reading(copies="c"), explore_reading("fifo", copies="c")
     missing = {"Minimality": 2, "MissingInPacket": 2}
     assert counts(unordered) == (10925, 22270)
@@ -53,13 +66,13 @@ def test_one_copy_for_all_destinations_is_not_causal() -> None:
 
 @pytest.mark.sweep
 def test_with_the_maximum_in_sr_a_lost_order_leaves_no_message_stuck() -> None:
-    """KS-6c with KS-14b: SR goes back only where causal order is already lost."""
+    """KS-6c still violates causal order, but if SR never decreases (KS-14b), no message waits for ever."""
     both = explore_reading(copies="c", last_delivered="b")
     assert both.violated == {"Minimality": 2, "MissingInPacket": 2, "CausalOrder": 3}
 
 
 def test_with_its_own_entry_no_message_is_ever_delivered() -> None:
-    """KS-32b."""
+    """Under KS-32b a packet lists its own message, and so waits for itself."""
     stuck = explore_reading(own_entry="b")
     assert (counts(stuck), stuck.violated) == ((334, 576), {"Delivery": 1, "NoNeedlessDelay": 1})
 
@@ -76,7 +89,8 @@ def sr_decreases(of: StateGraph) -> bool:
 
 @pytest.mark.sweep
 def test_sr_never_decreases_on_either_channel() -> None:
-    """KS-1; so KS-14a and b, and the waits of KS-13a and b, come to the same."""
+    """Hence assigning SR equals taking the maximum, and an entry need not be tested twice. SR decreases only under a
+    reading that already violates causal order, such as KS-6c."""
     assert not sr_decreases(explore_reading()) and not sr_decreases(explore_reading("fifo"))
     assert sr_decreases(explore_reading(copies="c"))
 
@@ -95,10 +109,10 @@ def test_sr_never_decreases_on_either_channel() -> None:
     ],
 )
 @pytest.mark.parametrize("channel", CHANNELS)
-def test_self_addressed_messages(
+def test_self_addressed_messages_are_ordered_but_ks_7c_keeps_a_redundant_fact(
     self_addressed: str, states: tuple[int, int], redundant: dict[str, int], channel: str
 ) -> None:
-    """KS-7, 2 processes: b and d are exact; c keeps the own id, which is redundant, and orders all the same."""
+    """Under KS-7c a process that delivers its own copy stays listed as a destination that may lack it."""
     for letter, violated in (("b", {}), ("c", redundant), ("d", {})):
         of = explore_reading(channel, self_addressed, own_copy=letter)
         assert (counts(of), of.violated) == (states, violated)
@@ -106,7 +120,8 @@ def test_self_addressed_messages(
 
 @pytest.mark.sweep
 def test_removing_the_receiver_from_log_loses_its_own_messages_to_itself() -> None:
-    """KS-34b with self-addressed messages in the network: an outstanding own copy is no longer named."""
+    """Under KS-34b a receiver removes itself from all of LOG, and so forgets its own copies that are still in
+    transit."""
     missing = {"Minimality": 3, "MissingInState": 3, "MissingInPacket": 4}
     assert explore_reading("unordered", "network", removal="b").violated == missing | {"CausalOrder": 5}
     assert explore_reading("fifo", "network", removal="b").violated == missing

@@ -1,4 +1,13 @@
-"""Tests of KS with sequence numbers on each channel (readings KS-31, KS-1c). They only put arrivals in FIFO order."""
+"""Tests of KS with sequence numbers on each channel (readings KS-31, KS-1c). They only put arrivals in FIFO order.
+
+KS is Kshemkalyani and Singhal's algorithm. Under KS-31b a packet arrives in sequence and may then wait in a buffer.
+Under KS-31c it stays in the network until it is both in sequence and deliverable.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. The reference explorer
+is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number
+of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +26,7 @@ def as_step_list(steps: Step | Iterable[Step] | None) -> list[Step]:
 
 
 def send_three_messages(model: KSSequence) -> list[Any]:
-    """1.1 to 2 and 3, 1.2 to 3, 1.3 to 2 and 3: the copies."""
+    """Let P1 send to {2,3}, {3} and {2,3}, and return the five packets."""
     state, copies = model.start(1, 3), []
     for number, dests in enumerate([{2, 3}, {3}, {2, 3}], 1):
         (step,) = as_step_list(model.send(state, Message(1, number, frozenset(dests))))
@@ -56,6 +65,7 @@ def test_a_copy_in_sequence_that_waits_for_another_sender_arrives_only_with_b(le
 @pytest.mark.sweep
 @pytest.mark.parametrize(("letter", "counts"), [("b", (10521, 21750)), ("c", (8757, 17634))])
 def test_sequence_numbers_only_order_arrivals(letter: str, counts: tuple[int, int]) -> None:
-    """3 multicasts, unordered: with b the runs are those of KS with arrivals on FIFO channels, with c those of KS."""
+    """With three multicasts on unordered channels, KS-31b has the counts of KS with a buffer on FIFO channels, and
+    KS-31c those of plain KS."""
     found = explored(KSSequence(in_sequence=letter))
     assert (len(found.states), found.transitions, found.violated) == (*counts, {})

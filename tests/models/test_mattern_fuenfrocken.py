@@ -1,5 +1,17 @@
 """Tests of Mattern and Fuenfrocken's protocol, which orders unicasts with buffers and acknowledgements alone;
-multicasts also need a release signal. Small bounds are checked with the reference explorer."""
+multicasts also need a release signal. Small bounds are checked with the reference explorer.
+
+A sender queues messages in OUT and transmits the next only when the previous one is acknowledged. A receiver queues
+them in IN. The three letters of `readings` say: whether the application takes the head of IN (a) or any message (b);
+whether a multicast is refused (a), sent as successive unicasts (b), sent at once (c), or held at the receivers until
+the sender releases it (d); and whether a message is acknowledged on arrival (a) or on delivery (b).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A copy is the packet of a message for one destination. A signal is a control message. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
+"""
 
 from __future__ import annotations
 
@@ -39,7 +51,7 @@ def test_the_application_never_waits_and_the_transport_waits_for_the_acknowledge
 
 
 @pytest.mark.parametrize("letter", ["a", "b"])
-def test_when_a_message_is_acknowledged(letter: str) -> None:
+def test_a_message_is_acknowledged_on_arrival_or_on_delivery(letter: str) -> None:
     model = MatternFuenfrocken(acknowledged=letter)
     arrival = single_step(model.receive(MFState(2), Packet(1, 2, TO_2, None)))
     (delivery,) = model.internal(arrival.state)
@@ -50,13 +62,13 @@ def test_when_a_message_is_acknowledged(letter: str) -> None:
 
 
 @pytest.mark.parametrize(("letter", "taken"), [("a", [TO_2]), ("b", [TO_2, BOTH])])
-def test_what_the_application_may_take(letter: str, taken: list[Message]) -> None:
+def test_the_application_takes_the_head_of_the_queue_or_any_message(letter: str, taken: list[Message]) -> None:
     steps = list(MatternFuenfrocken(taken=letter).internal(MFState(2, IN=(TO_2, BOTH))))
     assert [step.delivered for step in steps] == [(message,) for message in taken]
     assert list(MatternFuenfrocken(taken=letter).internal(MFState(2))) == []
 
 
-def test_what_a_multicast_is() -> None:
+def test_a_multicast_is_refused_sent_in_turn_or_sent_at_once() -> None:
     assert MatternFuenfrocken().send(MFState(1), BOTH) is None
     in_turn = single_step(MatternFuenfrocken(multicast="b").send(MFState(1), BOTH))
     assert [packet.to for packet in in_turn.packets] == [2]
@@ -100,7 +112,9 @@ def explore_three_unicasts(readings: str = "aaa") -> StateGraph:
         pytest.param("bab", 5082, 10_680, {}, marks=pytest.mark.sweep),
     ],
 )
-def test_three_processes_three_unicasts(readings: str, states: int, transitions: int, violated: dict[str, int]) -> None:
+def test_unicasts_are_ordered_unless_an_early_acknowledged_queue_is_read_out_of_order(
+    readings: str, states: int, transitions: int, violated: dict[str, int]
+) -> None:
     found = explore_three_unicasts(readings)
     assert (len(found.states), found.transitions, found.violated) == (states, transitions, violated)
 
@@ -115,7 +129,9 @@ def test_three_processes_three_unicasts(readings: str, states: int, transitions:
         ("adb", 316, {"Delivery": 2, "NoNeedlessDelay": 2}),
     ],
 )
-def test_three_processes_two_multicasts(readings: str, states: int, violated: dict[str, int]) -> None:
+def test_multicasts_are_ordered_only_if_held_until_released(
+    readings: str, states: int, violated: dict[str, int]
+) -> None:
     found = explored(MatternFuenfrocken(*readings), sends=2, dests="multicast")
     assert (len(found.states), found.violated) == (states, violated)
 
@@ -126,7 +142,7 @@ def in_transit(state: ReferenceState) -> list[Transit]:
 
 @pytest.mark.sweep
 def test_no_sender_has_more_than_one_message_without_acknowledgement() -> None:
-    """C-B-2: of one sender at most one packet or acknowledgement is in transit."""
+    """For each sender, at most one packet or acknowledgement is in transit (claim C-B-2)."""
     most = 0
     for state in explore_three_unicasts().states:
         for p in (1, 2, 3):
@@ -143,8 +159,9 @@ def has_arrived(state: ReferenceState, message: Message) -> bool:
 
 @pytest.mark.sweep
 def test_transmission_waits_for_arrival_but_not_delivery_of_earlier_messages() -> None:
-    """KS-28, with M before M': Arrive(M) precedes the transmission of M'; it may follow Send(M'), and M may be
-    undelivered when M' is transmitted. (Kshemkalyani and Singhal, Section 7.1: Delivery(M) precedes Send(M').)"""
+    """Let M causally precede M'. M has always arrived when M' is transmitted, but perhaps not when the application
+    sends M', and M may still be undelivered. Kshemkalyani and Singhal (Section 7.1) say instead that M is delivered
+    before M' is sent (KS-28)."""
     late_delivery = late_arrival = False
     for state in explore_three_unicasts().states:
         for sent in (t.sent for t in in_transit(state) if t.sent):
@@ -161,7 +178,7 @@ def test_transmission_waits_for_arrival_but_not_delivery_of_earlier_messages() -
 @pytest.mark.sweep("unordered-8")
 @pytest.mark.parametrize(("channel", "shortest"), [("unordered", 8), pytest.param("fifo", 12, marks=pytest.mark.sweep)])
 def test_a_released_message_must_keep_the_place_of_its_arrival(channel: str, shortest: int) -> None:
-    """MF-2d with a message that enters IN when it is released."""
+    """A mutant that queues a message when it is released, instead of when it arrives, violates causal order."""
 
     class PlacedAtRelease(MatternFuenfrocken):
         def signal(self, state: MFState, signal: Signal) -> Steps:

@@ -2,6 +2,19 @@
 MR-1 and MR-2. A "null" is a control message that announces a phase.
 
 Single steps and deadlocking runs are checked by hand, and small bounds with the reference explorer.
+
+A phase is a logical time of a group. K holds the phases that a process knows of, C those that it has reached in its own
+groups, `seen` those that each member has announced, and T those on a packet.
+
+`phase` (MR-1) gives a send in group k a phase: above all known ones (a); C[k] + 1 (b); or max(C[k], K[k]) + 1 (c).
+Variants d and e are like c, but the send waits until all members of k, or of all the sender's groups, have caught up.
+`updated` (MR-2) says whether C and K change on arrival or on delivery.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A signal is a control message. The reference explorer is a naive
+search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
+of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -25,11 +38,12 @@ def single_step(steps: object) -> Step:
 
 
 def phases(a: int, b: int, c: int, every: int) -> Phases:
+    """Return the phases of the groups {1,2}, {1,3}, {2,3} and {1,2,3}."""
     return (A, a), (B, b), (C, c), (ALL, every)
 
 
 def make_state(seen: dict[tuple[frozenset[int], int], int], *buffer: Packet, C_all: int = 2) -> MRState:
-    """Process 2 of 3, in all groups but {1,3}, from whose phase 4 it has heard."""
+    """Return a state of P2, which is in every group except {1,3} and knows that this group has reached phase 4."""
     nothing = {(A, 1): 0, (C, 3): 0, (ALL, 1): 0, (ALL, 3): 0}
     K, own = phases(1, 4, 2, 2), ((A, 1), (C, 0), (ALL, C_all))
     return MRState(2, K, own, tuple((nothing | seen).items()), frozenset(buffer))
@@ -99,8 +113,8 @@ def test_an_announced_phase_never_decreases() -> None:
     assert step == Step(make_state({(ALL, 1): 2}))
 
 
-def test_of_two_messages_that_need_not_wait_any_more_the_smaller_phase_goes_first() -> None:
-    """Both know of phase 1 in {1,2,3}, of which 3 has not told yet."""
+def test_of_two_unblocked_messages_the_smaller_phase_is_delivered_first() -> None:
+    """Both messages wait for P3 to announce phase 1 in {1,2,3}."""
     in_A = Packet(1, 2, Message(1, 2, frozenset({2})), phases(3, 0, 0, 1))
     in_C = Packet(3, 2, Message(3, 1, frozenset({2})), phases(0, 0, 2, 1))
     waiting = make_state({(ALL, 1): 2, (A, 1): 3, (C, 3): 2}, in_A, in_C)
@@ -118,7 +132,7 @@ def test_a_message_waits_until_all_have_reached_the_phase_before() -> None:
 
 
 def test_a_message_waits_for_the_phases_of_the_receivers_other_groups() -> None:
-    """It says nothing of {1,3}, whose messages do not come here."""
+    """The message waits for phase 2 in {2,3}, but not for {1,3}, to which the receiver does not belong."""
     model, message = MostefaouiRaynal(), Message(1, 1, frozenset({2, 3}))
     packet = Packet(1, 2, message, phases(0, 9, 2, 3))
     heard = {(ALL, 1): 2, (ALL, 3): 2}
@@ -129,7 +143,7 @@ def test_a_message_waits_for_the_phases_of_the_receivers_other_groups() -> None:
 
 
 def test_a_message_waits_for_buffered_messages_of_earlier_phases() -> None:
-    """1.1, of phase 2, waits for 3's phase 1 in {2,3}; 3.1, of phase 3, waits for 1.1 alone."""
+    """Message 1.1 (phase 2) waits for P3 to announce phase 1 in {2,3}. Message 3.1 (phase 3) waits only for 1.1."""
     model = MostefaouiRaynal()
     early = Packet(1, 2, Message(1, 1, frozenset({2, 3})), phases(0, 0, 1, 2))
     late = Packet(3, 2, Message(3, 1, frozenset({1, 2})), phases(0, 0, 0, 3))
@@ -140,7 +154,7 @@ def test_a_message_waits_for_buffered_messages_of_earlier_phases() -> None:
     assert (step.delivered, step.state.buffer) == ((early.message, late.message), frozenset())
 
 
-def test_what_is_updated_at_the_arrival_of_a_message_that_waits() -> None:
+def test_mr_2_decides_which_phases_a_waiting_message_updates() -> None:
     packet = Packet(1, 2, Message(1, 1, frozenset({2, 3})), phases(3, 9, 0, 5))
     found = {}
     for letter in "abcd":
@@ -150,8 +164,8 @@ def test_what_is_updated_at_the_arrival_of_a_message_that_waits() -> None:
     assert found == {"a": (4, 5, 2), "b": (9, 5, 2), "c": (4, 5, 2), "d": (4, 2, 0)}
 
 
-def test_what_is_updated_at_a_delivery() -> None:
-    """A state that no run has: heard of phase 3 in {1,2} without having reached it."""
+def test_only_mr_2c_raises_the_phases_of_other_groups_at_a_delivery() -> None:
+    """The state is unreachable: P2 has heard of phase 3 in {1,2} without having reached it."""
     packet = Packet(1, 2, Message(1, 1, frozenset({2, 3})), phases(3, 9, 0, 3))
     heard = {(ALL, 1): 2, (ALL, 3): 2, (A, 1): 3}
     found = {}
@@ -187,7 +201,9 @@ Verdict = dict[str, int]
         pytest.param(MostefaouiRaynal(groups=PAIRS, updated="d"), 3, 3160, 6438, {}, marks=pytest.mark.sweep),
     ],
 )
-def test_three_processes(model: Any, sends: int, states: int, transitions: int, violated: Verdict) -> None:
+def test_the_claims_hold_unless_all_updates_wait_for_the_delivery(
+    model: Any, sends: int, states: int, transitions: int, violated: Verdict
+) -> None:
     found = explored(model, processes=3, sends=sends)
     claimed = {name: length for name, length in found.violated.items() if name in model.claims}
     assert (len(found.states), found.transitions, claimed) == (states, transitions, violated)
@@ -195,7 +211,7 @@ def test_three_processes(model: Any, sends: int, states: int, transitions: int, 
 
 @pytest.mark.sweep
 def test_a_message_to_two_processes_causes_at_most_four_nulls() -> None:
-    """The longest run: 2 sends, 4 arrivals of messages, and of 8 nulls."""
+    """The longest run of two broadcasts has two sends, four arrivals of messages and eight arrivals of nulls."""
     assert explored(MostefaouiRaynal(groups=(ALL,)), processes=3, sends=2).depth == 2 + 4 + 8
     assert explored(MostefaouiRaynal(groups=PAIRS), processes=3, sends=2).depth == 2 + 2 + 2
 
@@ -217,21 +233,22 @@ def test_a_message_may_wait_for_nulls_alone() -> None:
     ],
 )
 def test_channels_have_to_be_fifo(letter: str, length: int) -> None:
-    """A null or a later message that overtakes says that the phase before has been heard of."""
+    """A null or message that overtakes an earlier message makes the receiver think that the earlier phase is
+    complete."""
     model = MostefaouiRaynal(groups=PAIRS, phase=letter)
     assert explored(model, processes=3, sends=3, channel="unordered").violated["CausalOrder"] == length
 
 
 class RunEnd(NamedTuple):
-    """After a run in which everything arrived: its steps, and who still waits for which message."""
+    """The end of a run: its number of steps, and the (process, message) pairs that are still waiting."""
 
     steps: int
     waiting: set[tuple[int, tuple[int, int]]]
 
 
 def run_to_end(model: MostefaouiRaynal, processes: int, *events: tuple[int, set[int]] | tuple[int, int]) -> RunEnd:
-    """The end of the run of `events`: sends (p, {to}), and arrivals (from, to) of the oldest packet of a channel if it
-    has one. Everything else arrives at the end, or before a send that would have to wait."""
+    """Run `events`, then let all packets arrive. An event (p, set) is a send; (p, q) is the arrival of the oldest
+    packet from p to q, if any. Before a send that would block, all packets arrive too."""
     states = {p: model.start(p, processes) for p in range(1, processes + 1)}
     channels: dict[tuple[int, int], list[Packet | Signal]] = {}
     numbers = dict.fromkeys(states, 0)
@@ -269,8 +286,8 @@ def run_to_end(model: MostefaouiRaynal, processes: int, *events: tuple[int, set[
 
 @pytest.mark.parametrize("letter", ["b", "c", "d"])
 def test_phases_that_follow_the_own_group_alone_end_in_a_deadlock(letter: str) -> None:
-    """1 tells 2 and 3. 3, which has heard, tells all, and 2, which has not, tells all and then 1. At 1 the message of 3
-    waits for phase 1 of {1,2}, that of 2 for phase 1 of {1,2,3}: for each other."""
+    """P1 sends to P2 and to P3. P3 receives that and broadcasts; P2, before receiving, broadcasts and sends to P1. At
+    P1, 3.1 waits for phase 1 of {1,2} and 2.2 for phase 1 of {1,2,3}, so they block each other."""
     run = (1, {2}), (1, {3}), (2, {1, 3}), (2, {1}), (1, 3), (3, {1, 2})
     assert run_to_end(MostefaouiRaynal(phase=letter), 3, *run) == RunEnd(15, {(1, (3, 1)), (1, (2, 2))})
     for repaired in "a", "e":
@@ -279,7 +296,7 @@ def test_phases_that_follow_the_own_group_alone_end_in_a_deadlock(letter: str) -
 
 @pytest.mark.parametrize("letter", ["b", "c", "d"])
 def test_four_messages_deadlock_in_two_groups_that_share_three(letter: str) -> None:
-    """2 tells the large group and then the small one, 3 the other way round, before anything arrives."""
+    """Before anything arrives, P2 sends in the large group and then in the small one, and P3 in the opposite order."""
     run = (2, {1, 3, 4}), (2, {1, 3}), (3, {1, 2}), (3, {1, 2, 4})
     groups = frozenset({1, 2, 3}), frozenset({1, 2, 3, 4})
     found = run_to_end(MostefaouiRaynal(groups=groups, phase=letter), 4, *run)

@@ -1,5 +1,9 @@
 """Tests of the two extreme baselines: `Null` carries no control information, and `Oracle` carries the whole causal
-past."""
+past.
+
+A copy is the packet of a message for one destination. A fact ((sender, number), d) says that d must still get that
+message.
+"""
 
 from __future__ import annotations
 
@@ -57,7 +61,7 @@ def test_the_oracle_waits_for_what_was_sent_to_its_destination_before() -> None:
     assert Oracle().receive(Oracle().start(2, 3), second.packets[0]) is None
 
 
-def test_the_facts_of_the_oracle_are_what_is_outstanding() -> None:
+def test_the_oracles_facts_are_the_latest_messages_not_known_to_be_delivered() -> None:
     first, second, third = oracle_sends(TO_2_AND_3, TO_2, TO_3)
     assert Oracle().state_facts(first.state) == {((1, 1), 2), ((1, 1), 3)}
     assert Oracle().state_facts(second.state) == {((1, 2), 2), ((1, 1), 3)}

@@ -1,5 +1,12 @@
 """Tests of the algorithms that delay messages at the sender (hybrid buffering, Cykas, isolated buffers), beyond their
-entries in the claims registry: starvation, retransmission and larger bounds."""
+entries in the claims registry: starvation, retransmission and larger bounds.
+
+In these algorithms a message that is sent while earlier ones are unacknowledged is a secret: its receiver may not
+transmit until the sender follows it with a permit. SB is the send buffer of hybrid buffering, and c1 and c2 are the two
+steps of its retransmission timer.
+
+P1 is process 1. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +33,7 @@ class Network:
         self.states = {p: model.start(p, 3) for p in self.sent}
 
     def take(self, p, step):
+        """Apply `step` at process p, and put its packets in transit."""
         self.states[p] = step.state
         self.transit += step.packets
 
@@ -41,7 +49,8 @@ class Network:
         self.take(to, call(self.states[to], packet))
 
     def tell_a_secret(self, teller, other, old_permit):
-        """The teller gives process 2 a new secret before the other's permit arrives. Yields after each receipt."""
+        """Let `teller` give P2 a new secret before the permit for the secret of `other` arrives, if `old_permit` says
+        that there is one. Yields after each receipt."""
         self.send(teller, other)
         self.send(teller, 2)
         for channel in [(teller, 2), (teller, other), *[(other, 2)] * old_permit, (other, teller), (2, teller)]:
@@ -50,7 +59,8 @@ class Network:
 
 
 def test_two_senders_starve_a_cykas_process_under_every_reading():
-    """Each turn receives all older packets and ends in the same situation, apart from the numbers of messages."""
+    """P1 and P3 take turns to give P2 a new secret, so P2 may never transmit. Each turn receives all older packets and
+    ends in the same state up to message numbers, so the schedule can repeat for ever."""
     wanted = Message(2, 1, frozenset({1}))
     for letters in product("abc", "abc", "abc", "ab"):
         net = Network(Cykas(*letters))

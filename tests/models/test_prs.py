@@ -1,5 +1,15 @@
 """Tests of single steps of PRS (Prakash, Raynal and Singhal), whose packets carry causal barriers (CB), under each
-reading."""
+reading.
+
+CB[d] is the set of (sender, number) pairs that the next message to d must wait for. DELIV is the matrix of known
+deliveries. Step s3 updates CB at a send. In a receipt, d1 waits, d3 learns of deliveries at the sender, d4 updates CB
+for the other destinations, and d6 prunes delivered pairs. A later message to d covers an earlier one, whose pair is
+then redundant.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message.
+"""
 
 from __future__ import annotations
 
@@ -27,7 +37,7 @@ def single_step(steps: object) -> Step:
 
 
 STATE = PRSState(1, 4, ZERO, cb({(2, 1)}, {(3, 1)}, {(1, 4), (2, 1)}, {(1, 3)}))
-"""Process 1 of 4, the last of whose four messages went to 3."""
+"""P1 of four processes. It has sent four messages, the last one to P3."""
 
 
 def carried_barriers(letter: str) -> list[Barriers]:
@@ -64,7 +74,7 @@ def test_d1_waits_for_the_pairs_of_the_receiver_alone() -> None:
 
 
 COPY = Packet(2, 1, Message(2, 3, frozenset({1, 3})), cb(set(), {(3, 1), (1, 2)}, {(1, 4)}, {(1, 2), (3, 7)}))
-"""A message of 2 to 1 and 3; 2 has delivered message 1 of 3 and 2 of 1."""
+"""A message from P2 to P1 and P3. P2 has delivered 3.1 and 1.2."""
 
 
 def state_after_receive(**readings: str) -> PRSState:
@@ -96,8 +106,9 @@ def test_d4_unites_under_prs_2b() -> None:
     assert rows == {"a": {(1, 4), (2, 3)}, "b": {(1, 4), (2, 3), (4, 1)}}
 
 
-def test_self_addressed_messages_by_prs_1() -> None:
-    """Process 1 sends twice to itself through the network, and gets the second copy first."""
+def test_an_own_copy_can_overtake_only_under_prs_1d() -> None:
+    """P1 sends twice to itself and gets the second copy first. PRS-1d treats the pairs in its own barrier as
+    delivered."""
     passes = {}
     for letter in "bcd":
         model = PRS(own_pairs=letter)
@@ -108,7 +119,7 @@ def test_self_addressed_messages_by_prs_1() -> None:
     assert [PRS(own_pairs=letter).self_addressed for letter in "abcd"] == [False, True, True, True]
 
 
-def test_facts_and_sizes() -> None:
+def test_facts_and_control_sizes_follow_from_the_barriers() -> None:
     outstanding = {((3, 1), 2), ((1, 4), 3), ((2, 1), 3), ((1, 3), 4)}
     copy = Packet(1, 4, Message(1, 5, frozenset({4})), STATE.CB)
     assert PRS().state_facts(STATE) == PRS().packet_facts(copy) == outstanding
@@ -118,7 +129,7 @@ def test_facts_and_sizes() -> None:
 
 
 def test_a_pair_that_a_later_message_covers_stays_in_cb_in_broadcast_too() -> None:
-    """1.1 to 3 covers 2.1 to 3, and 2 could see it: the copy of 1.1 has 2.1 in CB[3], which d4 overwrites."""
+    """Message 1.1 covers 2.1 at P3, and its packet shows that to P2. But P2 keeps the redundant pair in CB[3]."""
     bounds = Bounds(processes=3, sends=2, dests="broadcast")
     run = Run(ModelCalls(load_model("prs"), bounds), bounds)
     for event in (SendEvent(2, frozenset({1, 3})), ReceiveEvent(1, (2, 1)), SendEvent(1, frozenset({2, 3}))):

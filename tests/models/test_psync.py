@@ -1,5 +1,17 @@
 """Tests of Psync, where a message names the leaves of its sender's context graph: subsets as destinations (PS-1), and
-the variant that requests lost messages. Small bounds are checked with the reference explorer."""
+the variant that requests lost messages. Small bounds are checked with the reference explorer.
+
+The context graph, or view, holds the known messages, each with its direct predecessors; a leaf has no successor. Step
+d1 is the delivery condition. A named predecessor that is not addressed to the receiver is awaited under PS-1b and
+ignored under PS-1c; PS-1a allows only broadcasts.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A signal is a control message. A fact ((sender, number), d) says
+that d must still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +29,7 @@ NONE = frozenset[Message]()
 M1, M2, M3 = (Message(p, 1, frozenset({1, 2, 3}) - {p}) for p in (1, 2, 3))
 NEXT = Message(1, 2, M1.dests)
 VIEW = frozenset({(M1, NONE), (M2, frozenset({M1})), (M3, frozenset({M1}))})
-"""2 and 3 have both followed 1.1, and not each other."""
+"""A view in which 2.1 and 3.1 both follow 1.1 and are concurrent."""
 
 
 def single_step(steps: object) -> Step:
@@ -40,8 +52,8 @@ def test_d1_waits_for_all_that_is_named() -> None:
     assert step == Step(PsyncState(2, 3, VIEW | {(NEXT, frozenset({M2, M3}))}), (), (NEXT,))
 
 
-def test_ps_1_where_a_named_message_is_not_addressed_to_the_receiver() -> None:
-    """1 sends to 3, and then to 2."""
+def test_a_predecessor_addressed_elsewhere_is_awaited_or_ignored() -> None:
+    """P1 sends to P3 and then to P2. The second message names the first, which P2 will never get."""
     to_3, to_2 = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2}))
     assert Psync().send(Psync().start(1, 3), to_3) is None
     for letter, delivers in (("b", False), ("c", True)):
@@ -57,7 +69,7 @@ def test_the_own_copy_is_delivered_at_once_and_changes_nothing() -> None:
     assert step == Step(PsyncState(1, 3, VIEW), (), (M1,))
 
 
-def test_facts_and_sizes() -> None:
+def test_facts_and_control_sizes_follow_from_the_leaves() -> None:
     copy = Packet(1, 3, NEXT, frozenset({M2, M3}))
     assert Psync().state_facts(PsyncState(1, 3, VIEW)) == {((2, 1), 3), ((3, 1), 2)}
     assert Psync().packet_facts(copy) == {((2, 1), 3)}
@@ -66,8 +78,8 @@ def test_facts_and_sizes() -> None:
 
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
-def test_three_processes_three_broadcasts(channel: str) -> None:
-    """Exact, and with the states of causal order itself, like Kim-Kim, whose predecessors are the same leaves."""
+def test_broadcasts_violate_no_property(channel: str) -> None:
+    """The counts equal those of an ideal causal-order algorithm."""
     found = explored(Psync(), channel=channel)
     assert (len(found.states), found.transitions, found.violated) == (1_085, 2_424, {})
 
@@ -82,8 +94,10 @@ def test_three_processes_three_broadcasts(channel: str) -> None:
         pytest.param("c", "fifo", 1_151, {"CausalOrder": 5}, marks=pytest.mark.sweep),
     ],
 )
-def test_three_unicasts(letter: str, channel: str, states: int, shortest: dict[str, int]) -> None:
-    """What is awaited and not addressed here never comes; what is ignored hides what came before it."""
+def test_unicasts_either_block_or_violate_causal_order(
+    letter: str, channel: str, states: int, shortest: dict[str, int]
+) -> None:
+    """A predecessor addressed elsewhere never arrives (PS-1b). Ignoring it also hides its own predecessors (PS-1c)."""
     found = explored(Psync(subsets=letter), dests="unicast", channel=channel)
     assert len(found.states) == states
     assert {n: s for n, s in found.violated.items() if n in ("CausalOrder", "Delivery", "NoNeedlessDelay")} == shortest
@@ -98,7 +112,7 @@ WITH_REQUESTS = PsyncRequests()
 
 
 def test_a_missing_predecessor_is_requested_and_delivered_first() -> None:
-    """3 gets 2.1, which follows 1.1, before 1.1."""
+    """P3 receives 2.1 before its predecessor 1.1, and asks P2 for that message."""
     state: PsyncRequestsState = WITH_REQUESTS.start(3, 3)
     step = single_step(WITH_REQUESTS.receive(state, Packet(2, 3, M2, frozenset({M1}))))
     assert (step.delivered, step.packets) == ((), (Signal(3, 2, M1),))
@@ -130,7 +144,7 @@ def test_a_request_is_repeated_as_often_as_the_parameter_says() -> None:
 
 
 def explore_and_count_stuck(model: PsyncRequests, **bounds: Any) -> tuple[StateGraph, int]:
-    """The states, and how many of those in which nothing moves have a message that arrived and is not delivered."""
+    """Return the state graph, and the number of terminal states in which an arrived message is still undelivered."""
     naive = ReferenceExplorer(model, Bounds(**({"dests": model.load} | bounds)))
     found = naive.explore(50_000)
     holding = [g for g in found.states if any(local.state != "down" and local.held for local in g.locals)]
@@ -154,7 +168,7 @@ def explore_and_count_stuck(model: PsyncRequests, **bounds: Any) -> tuple[StateG
 def test_requests_recover_the_predecessors_of_an_arrived_message(
     repeats: int, bounds: dict[str, Any], states: int, held: int, shortest: dict[str, int]
 ) -> None:
-    """One loss more than there are requests, or the crash of who named it, leaves a message waiting for ever. Nobody
-    asks for a lost message that no other names: Delivery needs more than requests."""
+    """An arrived message waits for ever only if losses outnumber requests, or if the process that is asked crashes.
+    Delivery still fails after any loss, because nobody requests a message that no other message names."""
     found, stuck = explore_and_count_stuck(PsyncRequests(repeats=repeats), **bounds)
     assert (len(found.states), stuck, found.violated) == (states, held, shortest)

@@ -3,6 +3,9 @@ sends in under a minute, with the expected state counts.
 
 `pytest -m sweep tests/models/test_reach.py --durations=0` prints the times. They are meaningful only on an idle
 machine.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. A copy is the packet of a
+message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from precede.models.catalog import CATALOG
 
 SECONDS = 60
 TOO_LARGE = ("birman-joseph-stable", "mostefaoui-raynal", "abcast", "lamport")
-"""Acknowledgements of every copy and nulls of every group multiply the states."""
+"""The models whose control messages, such as acknowledgements, create too many states for this bound."""
 
 COUNTS = {
     "separators": (182_663, 358_802),

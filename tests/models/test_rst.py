@@ -1,5 +1,16 @@
 """Tests of RST (Raynal, Schiper and Toueg's matrix algorithm) under each reading: single steps by hand, and small
-bounds with the reference explorer. The tests of message identities in place of counts (X-5) also cover PRS."""
+bounds with the reference explorer. The tests of message identities in place of counts (X-5) also cover PRS.
+
+SENT[i][j] counts the known messages from i to j, and DELIV the deliveries from each sender. A packet carries SENT and
+waits until DELIV reaches the receiver's column. PRS is the algorithm of Prakash, Raynal and Singhal. The keyword
+arguments of `RST` select readings; models/rst.py describes them.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
+maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
+only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -28,7 +39,7 @@ def test_a_copy_carries_sent_as_it_was_before_its_own_message() -> None:
 
 
 def test_the_triangle_waits_for_the_direct_message() -> None:
-    """1 tells 3, then 2; 2 tells 3: at 3 the message of 2 waits for the one of 1."""
+    """P1 sends to P3, then to P2, and P2 sends to P3. At P3, P2's message waits for P1's."""
     model = RST()
     to_3 = single_step(model.send(model.start(1, 3), Message(1, 1, frozenset({3}))))
     to_2 = single_step(model.send(to_3.state, Message(1, 2, frozenset({2}))))
@@ -49,16 +60,17 @@ def test_the_receiver_records_the_copies_to_all_destinations() -> None:
     assert recorded == {"a": (0, 1, 1), "b": (0, 1, 0), "c": (0, 0, 0)}
 
 
-def test_order_of_increment_and_maximum() -> None:
-    """Process 2 knows of one message from 1 to 3 that is not on the copy; the copy is the first of two to both."""
+def test_incrementing_the_local_matrix_can_count_a_copy_twice() -> None:
+    """P2 already counts one message from P1 to P3, and receives P1's first multicast to both. Only RST-2a, which
+    increments the packet's matrix before taking the maximum, leaves that count at one."""
     state = RSTState(2, ((0, 0, 1), (0, 0, 0), (0, 0, 0)), (0, 0, 0))
     packet = Packet(1, 2, Message(1, 1, frozenset({2, 3})), ZERO)
     rows = {letter: single_step(RST(order=letter).receive(state, packet)).state.SENT[0] for letter in ("a", "b", "c")}
     assert rows == {"a": (0, 1, 1), "b": (0, 1, 2), "c": (0, 1, 2)}
 
 
-def test_own_copy_is_counted_by_its_reading() -> None:
-    """The send has counted the copy of 1 to itself; d4 must not count it twice."""
+def test_only_rst_3c_counts_an_own_copy_twice() -> None:
+    """The send has already counted P1's copy to itself, so the receipt must not count it again."""
     message = Message(1, 1, frozenset({1, 2}))
     rows = {}
     for letter in ("b", "c", "d"):
@@ -96,7 +108,8 @@ def test_rst_6b_keeps_one_cell_of_the_matrix() -> None:
     assert state.SENT == ((0, 2, 0), (0, 0, 0), (0, 0, 0))
 
 
-def test_gk_19a_tests_what_the_receiver_knew_before() -> None:
+def test_testing_the_local_matrix_lets_a_message_overtake() -> None:
+    """Gambhire and Kshemkalyani restate RST with the receiver's matrix in the delivery condition (GK-19a)."""
     second = Packet(1, 2, Message(1, 2, frozenset({2})), ((0, 1, 0), (0, 0, 0), (0, 0, 0)))
     assert RST().receive(RST().start(2, 3), second) is None
     overtaken = single_step(RST(tested="a").receive(RST().start(2, 3), second)).state
@@ -105,7 +118,8 @@ def test_gk_19a_tests_what_the_receiver_knew_before() -> None:
 
 
 def test_x_5b_counts_nothing_twice() -> None:
-    """The first message of 1 is delivered twice; the third waits for the second."""
+    """P2 delivers P1's first message twice. A counter then admits the third message; a set of identities (X-5b) still
+    waits for the second."""
     first, third = (Packet(1, 2, Message(1, n, frozenset({2})), ((0, n - 1), (0, 0))) for n in (1, 3))
     passes = {}
     for letter in "ab":
@@ -118,7 +132,7 @@ def test_x_5b_counts_nothing_twice() -> None:
 
 
 @pytest.mark.parametrize(("delivered", "passes"), [({1, 2}, True), ({2}, False), ({1}, False), ({2, 3}, False)])
-def test_x_5b_wants_every_message_before(delivered: set[int], passes: bool) -> None:
+def test_with_identities_a_message_waits_for_every_earlier_one(delivered: set[int], passes: bool) -> None:
     third = Packet(1, 2, Message(1, 3, frozenset({2})), ((0, 2), (0, 0)))
     state = RSTState(2, ((0, 0), (0, 0)), (frozenset(delivered), frozenset()))
     assert (RST(compared="b").receive(state, third) is not None) == passes
@@ -135,7 +149,9 @@ def test_x_5b_wants_every_message_before(delivered: set[int], passes: bool) -> N
         (RST(compared="b"), 484, {}),
     ],
 )
-def test_two_multicasts_of_three_processes(model: RST, states: int, violated: dict[str, int], channel: str) -> None:
+def test_each_reading_has_the_expected_violations_with_two_multicasts(
+    model: RST, states: int, violated: dict[str, int], channel: str
+) -> None:
     found = explored(model, processes=3, sends=2, channel=channel)
     assert (len(found.states), found.violated) == (states, violated)
 
@@ -152,8 +168,11 @@ def test_two_multicasts_of_three_processes(model: RST, states: int, violated: di
         (RST(tested="a", recorded="c"), 1337, {"CausalOrder": 3, "Delivery": 4, "NoNeedlessDelay": 4}),
     ],
 )
-def test_restatements_in_unicast(model: RST, states: int, violated: dict[str, int]) -> None:
-    """RST-6: Sanchez and Alvarez record no copies (RST-1c), which unicast does not need."""
+def test_restatements_of_rst_have_the_expected_violations_with_unicasts(
+    model: RST, states: int, violated: dict[str, int]
+) -> None:
+    """Other papers restate RST. Recording no copies at the receiver (RST-1c, Sanchez and Alvarez) is harmless with
+    unicasts. Merging only one cell (RST-6b) or testing the local matrix (GK-19a) is not."""
     found = explored(model, processes=3, sends=3, dests="unicast")
     assert (len(found.states), found.violated) == (states, violated)
 
@@ -168,7 +187,7 @@ def test_restatements_in_unicast(model: RST, states: int, violated: dict[str, in
     ],
 )
 def test_identities_survive_a_duplicate_and_counts_do_not(model: RST | PRS, violated: dict[str, int]) -> None:
-    """RST counts the duplicate for the next message; PRS sets its count back and waits for ever."""
+    """RST mistakes a duplicate for the next message. PRS sets its counter back and then waits for ever."""
     found = explored(model, processes=2, sends=3, duplicates=1)
     judged = ("Integrity", "CausalOrder", "Delivery", "NoNeedlessDelay")
     assert {name: steps for name, steps in found.violated.items() if name in judged} == violated

@@ -1,6 +1,17 @@
 """Tests of SA (Sanchez and Alvarez), which keeps its matrix below K non-zero entries by sending extra messages.
 
 Single steps are checked by hand, and each reading at small bounds with the reference explorer.
+
+M[a][b] = x means that b must first deliver x messages of a, so column b holds the constraints for b. DELIV counts the
+deliveries from each sender. An extra message takes a column to its process, after which the sender needs only one entry
+there. K=0 selects the default, n + 1; K=9 is never exceeded by three processes. The keyword arguments of `SA` select
+readings; models/sa.py describes them.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states. A
+result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
+marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -25,7 +36,7 @@ M = (
     (0, 0, 3),
     (0, 1, 0),
 )
-"""Of process 1: 2 must deliver 2 messages of 1 and one of 3; 3 must deliver one of 1 and 3 of 2."""
+"""A matrix of P1: P2 must deliver two messages of P1 and one of P3, and P3 must deliver one of P1 and three of P2."""
 STATE = SAState(1, M, (0, 4, 1))
 
 
@@ -51,7 +62,7 @@ def test_a_send_attaches_the_matrix_and_replaces_the_destinations_column() -> No
     ("letter", "attached"),
     [("b", ((0, 2, 1), (0, 0, 0), (0, 1, 0))), ("c", ((0, 2, 2), (0, 0, 0), (0, 1, 0)))],
 )
-def test_what_sa_1_attaches(letter: str, attached: object) -> None:
+def test_sa_1b_and_sa_1c_attach_the_matrix_after_the_update(letter: str, attached: object) -> None:
     step = single_step(SA(K=9, attached=letter).send(STATE, message_to(3)))
     assert step.packets[0].control == attached
     assert step.state == single_step(SA(K=9).send(STATE, message_to(3))).state
@@ -72,7 +83,8 @@ def test_a_delivery_merges_all_but_the_own_column() -> None:
 
 
 def test_sa_9a_replaces_the_columns_of_the_other_destinations() -> None:
-    """SA-9a: column 2 of the copy becomes the count of the message."""
+    """P1 receives a multicast that also goes to P2. Under SA-9a it replaces the packet's column 2 by that message
+    alone."""
     packet = Packet(3, 1, message_to(1, 2, sender=3), ((0, 5, 0), (0, 0, 0), (0, 6, 0)))
     states = [single_step(SA(K=9, multicast=letter).receive(STATE, packet)).state.M for letter in "abc"]
     assert states[0] == ((0, 2, 1), (0, 0, 3), (0, 7, 0))
@@ -86,7 +98,7 @@ def test_unicasts_one_after_the_other_count_each_other() -> None:
 
 
 def test_the_fourth_entry_sends_the_fullest_column_and_counts_the_extra_message() -> None:
-    """n = 3, K = 3: M has four entries, two in each column; column 2 has the lowest id."""
+    """M has four entries for K = 3, two in each of two columns. By default the tie goes to the lower process id."""
     packet = Packet(3, 1, message_to(1, sender=3), ((0, 1, 2), (4, 0, 1), (1, 2, 0)))
     step = single_step(SA(K=3).receive(STATE, packet))
     assert step.packets == (Signal(1, 2, (2, 0, 2)),)
@@ -111,7 +123,7 @@ def test_the_limit_is_met_by_as_many_extra_messages_as_it_takes() -> None:
 
 
 @pytest.mark.parametrize(("letter", "counts"), [("a", (2, 1)), ("b", (1, 0)), ("c", (2, 0)), ("d", (1, 1))])
-def test_where_extra_messages_count(letter: str, counts: tuple[int, int]) -> None:
+def test_sa_6_decides_whether_m_and_deliv_count_extra_messages(letter: str, counts: tuple[int, int]) -> None:
     model = SA(K=1, extras_counted=letter)
     state = SAState(1, ((0, 1, 0), (0, 0, 0), (0, 1, 0)), (0, 0, 0))
     sent, extra = model.replaced(1, state.M, 2)
@@ -149,7 +161,7 @@ def test_k_is_n_plus_1_unless_it_is_set() -> None:
 
 
 NEEDLESS_DELAY = {"NoNeedlessDelay": 6}
-"""C-SA-DLY: a message waits for an extra message alone."""
+"""The price of extra messages (C-SA-DLY): a user message can wait for nothing but an extra message."""
 CAUSAL_ORDER_COUNTS = (8_757, 17_634)
 """Distinct states and transitions where every delivery is made exactly when causal order allows it."""
 
@@ -184,7 +196,7 @@ CAUSAL_ORDER_COUNTS = (8_757, 17_634)
     ],
     ids=str,
 )
-def test_three_processes_three_multicasts(
+def test_each_reading_has_the_expected_violations_with_three_multicasts(
     readings: dict[str, Any], counts: tuple[int, int], violated: dict[str, int]
 ) -> None:
     found = explored(SA(**readings), processes=3, sends=3)
@@ -206,7 +218,9 @@ def test_three_processes_three_multicasts(
     ],
     ids=str,
 )
-def test_three_processes_four_unicasts(readings: dict[str, Any], states: int, violated: dict[str, int]) -> None:
+def test_each_reading_has_the_expected_violations_with_four_unicasts(
+    readings: dict[str, Any], states: int, violated: dict[str, int]
+) -> None:
     """Unicasts are the workload of the paper."""
     found = explored(SA(**readings), processes=3, sends=4, dests="unicast")
     assert (len(found.states), found.violated) == (states, violated)
@@ -234,7 +248,7 @@ def test_three_processes_four_unicasts(readings: dict[str, Any], states: int, vi
 def test_fifo_channels_repair_no_faulty_reading(
     channel: str, readings: dict[str, Any], violated: dict[str, int]
 ) -> None:
-    """SA-17, three broadcasts."""
+    """With three broadcasts, each faulty reading still fails on FIFO channels (SA-17)."""
     found = explored(SA(**readings), processes=3, sends=3, dests="broadcast", channel=channel)
     assert found.violated == violated
 
@@ -251,7 +265,7 @@ def test_fifo_channels_repair_no_faulty_reading(
 def test_own_copies_are_ordered_only_if_they_are_delivered_at_the_send(
     letter: str, self_addressed: str, violated: dict[str, int]
 ) -> None:
-    """SA-8: the own column is what would order the messages of a process to itself."""
+    """SA zeroes a process's own column, which is the one that would order its messages to itself (SA-8)."""
     model = SA(K=9, own_column=letter)
     assert explored(model, processes=2, sends=3, self_addressed=self_addressed).violated == violated
 

@@ -1,5 +1,16 @@
 """Tests of the threshold K of SA (Sanchez and Alvarez), the number of non-zero matrix entries above which a process
-sends extra messages: which values work, how large matrices get, and when extra messages never stop."""
+sends extra messages: which values work, how large matrices get, and when extra messages never stop.
+
+M[a][b] = x means that b must first deliver x messages of a; DELIV counts those deliveries. An extra message takes one
+column, the victim, to its process, after which the sender needs only one entry there. K defaults to n + 1. The keyword
+arguments of `SA` select readings; models/sa.py describes them.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A signal is a control message. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +32,7 @@ def as_step_list(steps: Steps) -> list[Step]:
 
 
 def in_transit(found: StateGraph) -> set[Packet | Signal]:
-    """Everything that is ever in an unordered channel."""
+    """Return all packets and extra messages that are in transit in some reachable state."""
     transits = {item for state in found.states for item, _ in state.network}
     return {transit.packet for transit in transits if isinstance(transit, Transit)}
 
@@ -46,8 +57,10 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
     ],
     ids=str,
 )
-def test_the_largest_matrices(readings: dict[str, Any], stored: int, attached: int) -> None:
-    """SA-4, and SA-5: K = n - 1 works, since the own column is zero; below it the repetition would never end."""
+def test_the_largest_stored_and_attached_matrices_have_the_expected_sizes(
+    readings: dict[str, Any], stored: int, attached: int
+) -> None:
+    """K = n - 1 can be met, because a process's own column is zero. A smaller K cannot."""
     found = explored(SA(**readings), processes=3, sends=3)
     carried = {entries(packet.control) for packet in in_transit(found) if isinstance(packet, Packet)}
     assert max(entries(local.state.M) for state in found.states for local in state.locals) == stored
@@ -55,7 +68,7 @@ def test_the_largest_matrices(readings: dict[str, Any], stored: int, attached: i
 
 
 def test_a_repetition_that_would_not_end_is_broken_off() -> None:
-    """SA-5, SA-11single: with K = n - 2 an extra message to a column with one entry leaves as many as there were."""
+    """With K = n - 2, sending a column of one entry does not reduce the number of entries, so the loop must stop."""
     state = SAState(1, ((0, 1, 1), (0, 0, 0), (0, 0, 0)), (0, 0, 0))
     model = SA(K=1, single="b")
     assert list(model.cleared(1, state.M, "send")) == [(((0, 2, 1), (0, 0, 0), (0, 0, 0)), (Signal(1, 2, (1, 0, 0)),))]
@@ -64,7 +77,8 @@ def test_a_repetition_that_would_not_end_is_broken_off() -> None:
 
 
 def test_the_own_column_is_replaced_only_where_that_is_allowed() -> None:
-    """SA-11own, after a message to itself: only SA-8b has such a column, and never with two entries."""
+    """After a message to itself, a process has an entry in its own column (SA-8b). That column can be the victim only
+    under SA-11own, variant b."""
     M = ((1, 1), (0, 0))
     assert SA(K=1, single="b", own_column="b").victims(1, M) == [2]
     assert SA(K=1, single="b", own_column="b", own_victim="b").victims(1, M) == [1]
@@ -87,13 +101,14 @@ class OwnThresholds(SA):
 @pytest.mark.sweep
 @pytest.mark.parametrize("first", [0, 1])
 def test_processes_may_have_different_thresholds(first: int) -> None:
-    """C-SA-FW3."""
+    """Different thresholds cause at most needless delays. That answers the paper's open question C-SA-FW3 at this
+    bound."""
     assert set(explored(OwnThresholds(first=first), processes=3, sends=3).violated) <= {"NoNeedlessDelay"}
 
 
 def run_script(model: Model, script: list[tuple[Any, ...]], **bounds: Any) -> tuple[ReferenceState, set[str]]:
-    """The state after a script of sends (process, destinations) and receipts (process, sender, number), and what the
-    last step violates."""
+    """Run a script of sends (process, destinations) and receipts (process, sender, number). Return the final state and
+    the properties that the last step violates. Raises ValueError if a step is not enabled."""
     within = Bounds(**({"processes": 4, "sends": 9} | bounds))
     naive = ReferenceExplorer(model, within)
     state = naive.initial
@@ -129,12 +144,12 @@ EIGHT_ENTRIES_SCRIPT = [
     (4, dest_set(1)),
     (1, 4, 2),
 ]
-"""Four processes: process 1 has four entries, and a delivery brings four more."""
+"""A run of four processes in which P1 has four entries and its last delivery adds four more."""
 
 
 @pytest.mark.parametrize(("letter", "left"), [("a", 6), ("b", 4)])
 def test_one_extra_message_does_not_meet_the_limit(letter: str, left: int) -> None:
-    """SA-3a: K = n + 1 = 5, and six entries are stored, and attached to the next message."""
+    """With K = 5, a single extra message (SA-3a) leaves six entries, and the next user message carries them all."""
     state, _ = run_script(SA(repeated=letter), EIGHT_ENTRIES_SCRIPT)
     assert entries(state.locals[0].state.M) == left
     after, _ = run_script(SA(repeated=letter), [*EIGHT_ENTRIES_SCRIPT, (1, dest_set(2))])
@@ -154,13 +169,15 @@ RELAYED_SCRIPT = [
     (2, 1, 1),
     (2, 4, 1),
 ]
-"""The extra message of 1 to 2 stands for 3.1 to 2; 4.1 names no more than 1.1, and overtakes 3.1 at 2."""
+"""P1's extra message to P2 takes over the wait for 3.1. If it is not counted, 4.1 waits only for 1.1, and overtakes 3.1
+at P2."""
 
 
 @pytest.mark.parametrize("channel", ["unordered", "fifo", "fifo-delivery"])
 @pytest.mark.parametrize("letter", ["b", "d"])
 def test_extra_messages_that_do_not_count_lose_causal_order_with_any_channel(letter: str, channel: str) -> None:
-    """SA-6b and d, five unicasts among four processes; with three, channels in order hide it."""
+    """SA-6b and SA-6d do not count extra messages in M. With three processes FIFO channels hide the error; with four
+    they do not. Under the default reading the script's last receipt is not enabled."""
     _, wrong = run_script(SA(K=1, extras_counted=letter), RELAYED_SCRIPT, channel=channel, dests="unicast")
     assert wrong == {"CausalOrder"}
     with pytest.raises(ValueError, match="not enough values"):
@@ -192,7 +209,8 @@ def after_broadcasts(model: Model, n: int) -> tuple[list[Any], list[Any]]:
 
 
 def run_receipts(model: Model, states: list[Any], network: list[Any]) -> Iterator[list[Any]]:
-    """Receipts alone, the oldest packet first that can be received: what is in transit, before each of them."""
+    """Repeatedly receive the oldest receivable packet, updating `states`. Yield the packets in transit before each
+    receipt and at the end."""
     while True:
         yield network
         taken = next(((q, steps[0]) for q in network if (steps := receive_steps(model, states[q.to - 1], q))), None)
@@ -211,7 +229,8 @@ MERGING = {"carried": "b", "extras_merged": "b"}
 
 
 def test_merged_extra_messages_may_go_on_for_ever() -> None:
-    """SA-7b with SA-13b, n = 3, K = n - 1: after three broadcasts, step 29 leads back to where step 11 has led."""
+    """If extra messages carry the whole matrix and are merged (SA-13b, SA-7b), they can cause each other for ever.
+    After three broadcasts with K = 2, receipt 29 returns to the state after receipt 11."""
     model = SA(K=2, **MERGING)
     states, network = after_broadcasts(model, 3)
     seen: dict[object, int] = {}
@@ -224,7 +243,8 @@ def test_merged_extra_messages_may_go_on_for_ever() -> None:
 
 
 def test_merged_extra_messages_multiply_at_k_n_plus_1() -> None:
-    """The same with n = 4 and K = 5: what is in transit grows, as far as it is followed, after four broadcasts."""
+    """With four processes and the default K, merged extra messages multiply throughout 800 receipts. If they carry only
+    a column, the run ends."""
     model = SA(**MERGING)
     numbers = [len(now) for now, _ in zip(run_receipts(model, *after_broadcasts(model, 4)), range(801), strict=False)]
     assert [numbers[k] for k in (0, 100, 200, 400, 800)] == [12, 26, 36, 53, 84]

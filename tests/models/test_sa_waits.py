@@ -1,5 +1,14 @@
 """Tests of needless waits in SA (Sanchez and Alvarez): a user message can wait only for extra messages, each of which
-waits for the next. Such chains have no bound on their length (SA-18)."""
+waits for the next. Such chains have no bound on their length (SA-18).
+
+A process whose matrix of delivery constraints has more than K non-zero entries sends one column away in an extra
+(control) message. DELIV counts the deliveries from each sender.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. A signal is a control
+message. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only
+with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +46,8 @@ def chain_lengths(state: ReferenceState) -> Iterator[int]:
 
 
 def longest_chain(t: Transit, to_p: list[Transit], delivered: tuple[int, ...]) -> int:
-    """The longest chain of extra messages in transit from which `t` waits for the first."""
+    """Return the length of the longest chain of extra messages in `to_p` that `t` waits for, each waiting for the
+    next."""
     column = carried_column(t.packet)
     if all(x <= y for x, y in zip(column, delivered, strict=True)):
         return 0
@@ -46,7 +56,7 @@ def longest_chain(t: Transit, to_p: list[Transit], delivered: tuple[int, ...]) -
 
 
 def requires_extra(column: tuple[int, ...], extra: Transit) -> bool:
-    """Whether `column` requires this extra message: it is one of the first so many of its sender."""
+    """Return whether the count in `column` for the extra message's sender includes that message."""
     k = extra.packet.sender - 1
     return column[k] >= carried_column(extra.packet)[k] + 1
 
@@ -57,15 +67,18 @@ def requires_extra(column: tuple[int, ...], extra: Transit) -> bool:
     [({"sends": 3}, {1: 66}), ({"sends": 4, "dests": "unicast"}, {})],
     ids=str,
 )
-def test_states_by_their_longest_chain(bounds: dict[str, Any], states: dict[int, int]) -> None:
-    """K = n - 1, 3 processes: a message waits for one extra message, for no chain of two."""
+def test_at_small_bounds_a_message_waits_for_at_most_one_extra_message(
+    bounds: dict[str, Any], states: dict[int, int]
+) -> None:
+    """`states` maps a chain length to the number of states whose longest chain has that length."""
     found = explored(SA(K=2), processes=3, **bounds)
     assert Counter(most for state in found.states if (most := max(chain_lengths(state), default=0))) == states
 
 
 def chain_script(length: int) -> tuple[Any, ...]:
-    """1 and 2 send to 3, and then to each other in turns: with every delivery one of them sends an extra message to 3
-    that names the last one of the other. At last the sender of the last one sends to 3, and all that is due comes."""
+    """Return a run that builds a chain of `length` extra messages to P3. P1 and P2 send to P3, then to each other in
+    turn. Each delivery causes an extra message to P3 that waits for the previous one. Finally one of them sends to P3,
+    which receives only the first two user messages."""
     script = [send(2, 3), send(2, 1), receive(1, 2, 2), send(1, 3), send(1, 2), receive(2, 1, 2)]
     number, sender, other = {1: 2, 2: 2}, 2, 1
     for _ in range(length - 1):
@@ -77,15 +90,15 @@ def chain_script(length: int) -> tuple[Any, ...]:
 
 @pytest.mark.parametrize("length", range(1, 7))
 def test_chains_of_waits_have_no_bound(length: int) -> None:
-    """One user message more makes the chain one longer; `length` + 5 unicasts, K = n - 1."""
+    """Each further user message makes the chain one longer."""
     script = chain_script(length)
     state = run_script(SA(K=2), *script, processes=3, sends=length + 5).state
     assert max(chain_lengths(state)) == length
 
 
 @pytest.mark.parametrize("length", [1, 2])
-def test_nothing_waits_where_extra_messages_arrive_first(length: int) -> None:
-    """K = n^2: there are none."""
+def test_nothing_waits_needlessly_without_extra_messages(length: int) -> None:
+    """K = 9 is never exceeded by three processes, so no extra message is sent."""
     assert max(chain_lengths(run_script(SA(K=9), *chain_script(length), processes=3, sends=length + 5).state)) == 0
 
 
@@ -94,7 +107,7 @@ SCENARIO = Path(__file__).parents[2] / "checker" / "papers" / "scenarios" / "SA-
 
 @pytest.mark.parametrize(("K", "longest"), [(2, 3), (9, 0)])
 def test_the_claims_about_chains_say_the_same(K: int, longest: int) -> None:
-    """C-SA-18-0 to C-SA-18-3: a copy of the scenario waits for a chain of three."""
+    """C-SA-18-n says that no chain is longer than n. With K = 2 the stored scenario has a chain of three."""
     model = SAWitness(K=K)
     scenario = load_scenario(SCENARIO)
     bounds = scripted_bounds(scenario, Bounds())

@@ -1,6 +1,15 @@
 """Tests of which user and extra messages the counts in the matrix of SA (Sanchez and Alvarez) stand for.
 
 `SAWitness` adds a ghost record of the sent messages to SA; the reference explorer enumerates its states.
+
+M[a][b] = x means that b must first deliver x messages of a. When M has more than K non-zero entries, the process sends
+one column away in an extra message. A ghost record is read only by the checker.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A signal is a control message. A fact ((sender, number), d) says that d must
+still get that message. The reference explorer is a naive search of all reachable states. A result such as
+{"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -23,7 +32,7 @@ from reference_explorer import StateGraph, Transit, explored
 
 
 def in_transit(found: StateGraph) -> set[Packet | Signal]:
-    """Everything that is ever in an unordered channel."""
+    """Return all packets and extra messages that are in transit in some reachable state."""
     transits = {item for state in found.states for item, _ in state.network}
     return {transit.packet for transit in transits if isinstance(transit, Transit)}
 
@@ -34,7 +43,7 @@ WORKLOADS: list[dict[str, Any]] = [{"sends": 3}, {"sends": 4, "dests": "unicast"
 @pytest.mark.sweep
 @pytest.mark.parametrize(("K", "bounds"), [(2, WORKLOADS[0]), (1, WORKLOADS[1])])
 def test_every_count_is_of_messages_sent_before_and_no_extra_message_is_left(K: int, bounds: dict[str, Any]) -> None:
-    """C-SA-ACC and C-SA-T6, extra messages included."""
+    """Every message that a packet waits for was sent before it (C-SA-ACC), and nothing stays in transit (C-SA-T6)."""
     found = explored(SAWitness(K=K), processes=3, **bounds)
     for packet in in_transit(found):
         control, counted, _ = packet.control
@@ -62,7 +71,8 @@ def columns_of(M: Matrix) -> dict[int, Vector]:
 def test_sa_keeps_redundant_facts_and_extra_messages_replace_required_ones(
     K: int, bounds: dict[str, Any], wrong: dict[str, int]
 ) -> None:
-    """SA-10: known deliveries stay in M; only an extra message removes what is required."""
+    """M keeps constraints that are known to be met. A required fact is missing only after an extra message replaces
+    it."""
     violated = explored(SAWitness(K=K), processes=3, **bounds).violated
     assert {name: steps for name, steps in violated.items() if "In" in name} == wrong
 
@@ -70,7 +80,7 @@ def test_sa_keeps_redundant_facts_and_extra_messages_replace_required_ones(
 @pytest.mark.sweep
 @pytest.mark.parametrize("bounds", WORKLOADS)
 def test_the_ghost_record_does_not_change_the_behaviour_of_sa(bounds: dict[str, Any]) -> None:
-    """The same steps of SA: its states and what is in transit, the record left out."""
+    """Without the record, the local states and the packets are exactly those of plain SA."""
     plain, recorded = (explored(model, processes=3, **bounds) for model in (SA(K=2), SAWitness(K=2)))
     assert {local.state for state in plain.states for local in state.locals} == {
         local.state.sa  # type: ignore[attr-defined]
@@ -88,13 +98,13 @@ c: 2 -> 3
 d: 3 -> 2 after c
 e: 1 -> 2 after a, b
 """
-"""With K = 2 the send of d makes 3 send an extra message to 1, which must wait for a and b."""
+"""A scenario of five messages. With K = 2, sending d makes P3 send an extra message to P1, which waits for a and b."""
 
 
 @pytest.mark.parametrize(("readings", "verdict"), [({}, "violated"), ({"extras_merged": "b", "carried": "b"}, "holds")])
 def test_an_extra_message_orders_nothing_unless_it_is_merged(readings: dict[str, str], verdict: str) -> None:
-    """SA-12b: e may be delivered before d, which was sent before the extra message that 1 has delivered before e. What
-    would order them is an extra message that carries all of M and is merged (SA-13b, SA-7b)."""
+    """P3 sends d before its extra message, and P1 delivers that before it sends e. Yet e can overtake d, which refutes
+    C-SA-12b (causal order through extra messages), unless extra messages carry all of M and are merged."""
     model = SAWitness(K=2, **readings)
     scenario = parse_scenario(THROUGH_AN_EXTRA, "through an extra message")
     bounds = scripted_bounds(scenario, Bounds())

@@ -1,5 +1,17 @@
 """Tests of causal separators, where each zone of processes orders its own messages and gateways forward between zones,
-under the readings RV-1. Single steps are checked by hand, and small bounds with the reference explorer."""
+under the readings RV-1. Single steps are checked by hand, and small bounds with the reference explorer.
+
+A gateway is a process in several zones. `connected` (RV-1) selects an acyclic layout with single gateways (a), a cycle
+of zones (b), direct messages between zones (c), two gateways between the same zones (d), or forwarding on arrival
+instead of on delivery (e). `inner` selects the algorithm within a zone: Kshemkalyani and Singhal's KS (a), or the
+matrix algorithm RST (b). A packet's `ahead` holds the destinations that it must still reach.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
+maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
+only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +53,9 @@ LEFT, MIDDLE, RIGHT = CHAIN
         ("d", 4, [{1, 2, 3}, {2, 3, 4}]),
     ],
 )
-def test_default_zones(letter: str, processes: int, zones: list[set[int]]) -> None:
+def test_each_reading_has_its_default_zones_unless_zones_are_given(
+    letter: str, processes: int, zones: list[set[int]]
+) -> None:
     assert list(Separators(connected=letter).orderings(processes)) == zones
     assert list(Separators(sets({3, 1}), letter).orderings(processes)) == [{1, 3}]
 
@@ -64,7 +78,7 @@ def test_members_are_numbered_in_their_zone_and_know_no_one_else() -> None:
 
 
 def test_a_send_is_one_message_in_each_zone_that_it_goes_through() -> None:
-    """2 tells all others: member 2 of {1,2} tells 1; member 1 of {2,3} tells 2, for 3 and 4."""
+    """P2 broadcasts. It sends one message in zone {1,2}, and one in zone {2,3}, to P3, on behalf of P3 and P4."""
     model, message = Separators(CHAIN, inner="b"), Message(2, 1, frozenset({1, 3, 4}))
     step = single_step(model.send(model.start(2, 4), message))
     to_1, to_3 = Message(2, 1, frozenset({1})), Message(1, 1, frozenset({2}))
@@ -94,7 +108,7 @@ def test_a_gateway_delivers_what_is_for_itself_and_sends_on_the_rest() -> None:
 
 
 def test_each_member_gets_its_own_share_of_the_destinations() -> None:
-    """2 tells 1 and 3, which is a gateway to 4: one message of the zone {1,2,3}, with two copies."""
+    """P2 sends one message in zone {1,2,3}. The copy for the gateway P3 is also responsible for P4."""
     model, message = Separators(sets({1, 2, 3}, {3, 4})), Message(2, 1, frozenset({1, 3, 4}))
     packets = single_step(model.send(model.start(2, 4), message)).packets
     copies = [(p.to, p.control.message, set(p.control.ahead)) for p in packets if isinstance(p, Packet)]
@@ -103,7 +117,7 @@ def test_each_member_gets_its_own_share_of_the_destinations() -> None:
 
 
 def test_a_copy_that_is_only_for_others_is_not_delivered() -> None:
-    """In a cycle a destination can be on the way to another one, and get its own copy elsewhere."""
+    """In a cycle of zones, a destination can forward one copy and receive its own by another route."""
     model, message = Separators(CHAIN), Message(2, 1, frozenset({3, 4}))
     (packet,) = single_step(model.send(model.start(2, 4), message)).packets
     assert isinstance(packet, Packet)
@@ -113,7 +127,7 @@ def test_a_copy_that_is_only_for_others_is_not_delivered() -> None:
 
 
 def two_messages_via_gateway(letter: str) -> tuple[Separators, Packet, Packet]:
-    """Two messages from 1 to 3, which go by 2."""
+    """Return the model and the packets of two messages from P1 to P3, on their way to the gateway P2."""
     model = Separators(connected=letter)
     first = single_step(model.send(model.start(1, 3), Message(1, 1, frozenset({3}))))
     second = single_step(model.send(first.state, Message(1, 2, frozenset({3}))))
@@ -132,7 +146,7 @@ def test_a_gateway_forwards_in_the_order_of_its_zone() -> None:
 
 
 def test_under_rv_1e_a_gateway_forwards_on_arrival() -> None:
-    """It delivers in the zone later: here, where it is a destination too, when the first message has arrived."""
+    """The gateway forwards a message at once, but still delivers its own messages in the order of the zone."""
     model, first, second = two_messages_via_gateway("e")
     late = single_step(model.receive(model.start(2, 3), second))
     assert [p.message for p in late.packets if isinstance(p, Packet)] == [second.message]
@@ -149,7 +163,7 @@ def test_under_rv_1e_a_gateway_forwards_on_arrival() -> None:
 
 
 def test_a_message_that_bypasses_the_gateways_carries_nothing() -> None:
-    """RV-1c: 1 tells 2 in their zone and 3 directly."""
+    """Under RV-1c, P1 reaches P2 through their zone and P3 directly."""
     model, message = Separators(connected="c"), Message(1, 1, frozenset({2, 3}))
     to_2, to_3 = single_step(model.send(model.start(1, 3), message)).packets
     assert to_3 == Packet(1, 3, message, None) and to_2.to == 2
@@ -164,7 +178,7 @@ def test_a_process_in_no_zone_is_not_reached() -> None:
 
 
 def test_the_control_information_is_that_of_the_zone() -> None:
-    """A matrix of 2 x 2 counters among 4 processes; KS's two initial entries, and none about a destination."""
+    """In a zone of two, RST sends a 2 x 2 matrix and KS its two initial entries: less than for all four processes."""
     for inner, units, size in ("b", 4, 16), ("a", 0, 12):
         model = Separators(CHAIN, inner=inner)
         (packet,) = single_step(model.send(model.start(1, 4), Message(1, 1, frozenset({4})))).packets
@@ -177,12 +191,12 @@ def test_the_control_information_is_that_of_the_zone() -> None:
 
 
 TRIANGLE = sets({1, 3}, {1, 4}, {3, 4})
-"""Of four processes three, which tell each other."""
+"""Destination groups in which only P1, P3 and P4 exchange messages."""
 Verdict = dict[str, int]
 
 
 def check_claims(model: Separators, **bounds: Any) -> tuple[int, int, Verdict]:
-    """States, transitions, and the lengths of the shortest violations of what is claimed."""
+    """Return the numbers of states and transitions, and the counterexample length of each violated claim."""
     found = explored(model, **bounds)
     claimed = {name: length for name, length in found.violated.items() if name in model.claims}
     return len(found.states), found.transitions, claimed
@@ -190,7 +204,7 @@ def check_claims(model: Separators, **bounds: Any) -> tuple[int, int, Verdict]:
 
 @pytest.mark.sweep
 @pytest.mark.parametrize(("inner", "states", "transitions"), [("a", 9752, 17164), ("b", 9205, 16708)])
-def test_three_processes_in_two_zones(inner: str, states: int, transitions: int) -> None:
+def test_the_claims_hold_with_three_processes_in_two_zones(inner: str, states: int, transitions: int) -> None:
     assert check_claims(Separators(inner=inner), processes=3, sends=3) == (states, transitions, {})
 
 
@@ -207,7 +221,7 @@ STAR = sets({1, 2}, {1, 3}, {1, 4})
     ("zones", "states"),
     [pytest.param((), 2647, marks=pytest.mark.sweep), pytest.param(CHAIN, 4015, marks=pytest.mark.sweep), (STAR, 1912)],
 )
-def test_four_processes(zones: Sets, states: int) -> None:
+def test_the_claims_hold_with_four_processes_in_acyclic_zones(zones: Sets, states: int) -> None:
     found = check_claims(Separators(zones), processes=4, sends=3, dests="groups", groups=TRIANGLE)
     assert (found[0], found[2]) == (states, {})
 
@@ -216,7 +230,7 @@ def test_four_processes(zones: Sets, states: int) -> None:
     ("letter", "channel", "length"),
     [("b", "unordered", 4), ("b", "fifo", 4), ("c", "unordered", 3), ("c", "fifo", 4), ("e", "unordered", 4)],
 )
-def test_what_breaks_with_two_multicasts_of_three_processes(letter: str, channel: str, length: int) -> None:
+def test_cycles_bypasses_and_early_forwarding_violate_causal_order(letter: str, channel: str, length: int) -> None:
     found = check_claims(Separators(connected=letter), processes=3, sends=2, channel=channel)
     assert found[2] == {"CausalOrder": length}
 
@@ -232,10 +246,9 @@ def test_what_breaks_with_two_multicasts_of_three_processes(letter: str, channel
         pytest.param("e", "fifo", 6, marks=pytest.mark.sweep),
     ],
 )
-def test_what_breaks_with_three_unicasts_of_four_processes(letter: str, channel: str, length: int) -> None:
-    """b: the message from 1 to 3 goes by 2, those from 1 to 4 and from 4 to 3 the other way round. d: that from 1 to 4
-    by the gateway 2, those from 1 to 3 and from 3 to 4 not. e: 3 tells 1, then 4; 4 tells 1; at the gateway 2 the
-    second arrives first, and is sent on."""
+def test_only_acyclic_zones_with_single_gateways_order_three_unicasts(letter: str, channel: str, length: int) -> None:
+    """Under b and d, a chain of two messages takes another route than the message that it overtakes. Under e, P3 sends
+    to P1, then to P4, and P4 sends to P1; the gateway P2 gets P4's message first and forwards it at once."""
     found = check_claims(
         Separators(connected=letter), processes=4, sends=3, dests="groups", groups=TRIANGLE, channel=channel
     )

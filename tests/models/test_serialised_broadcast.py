@@ -1,5 +1,17 @@
 """Tests of broadcast serialised by a token. One (sender, number) pair per packet suffices, if the token carries the
-pair and a sender counts its own broadcast in order. Small bounds are checked with the reference explorer."""
+pair and a sender counts its own broadcast in order. Small bounds are checked with the reference explorer.
+
+The token numbers the broadcasts, and SR holds the last number delivered from each sender. `identity` (KS-25) says which
+pair is attached: that of the sender's last sent or delivered broadcast (a), the latest of those in token order (b), or
+the last in the whole system, passed with the token (c). `own_copy` says when a sender counts its own broadcast as
+delivered: at the send (x), after the attached broadcast (y), or when its copy comes through the network (z).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
+the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states. A
+result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
+marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -12,7 +24,7 @@ from starvation import starving_states
 
 EMPTY = frozenset[Packet]()
 HOLDER = SerialisedBroadcastState(1, 4, (3, 4, 0), (2, 4), EMPTY)
-"""Process 1 of 3 has the token after 4 broadcasts; it has delivered them, the last is 4, of process 2."""
+"""P1 holds the token after four broadcasts and has delivered them all. P2 sent the last one."""
 BEHIND = HOLDER._replace(SR=(3, 0, 0))
 """The same, but broadcast 4 is not delivered yet."""
 OWN = Message(1, 2, frozenset({2, 3}))
@@ -47,7 +59,9 @@ def test_a_copy_waits_for_the_attached_broadcast() -> None:
 
 
 @pytest.mark.parametrize(("letter", "tracked"), [("a", (3, 2)), ("b", (2, 4)), ("c", (2, 4))])
-def test_what_the_delivery_of_an_older_broadcast_leaves_tracked(letter: str, tracked: tuple[int, int]) -> None:
+def test_delivering_an_older_broadcast_replaces_the_pair_only_under_ks_25a(
+    letter: str, tracked: tuple[int, int]
+) -> None:
     packet = copy_of(3, 2, NONE)
     assert single_step(SerialisedBroadcast(identity=letter).receive(HOLDER, packet)).state.last == tracked
 
@@ -72,7 +86,7 @@ def test_an_own_copy_through_the_network_passes_the_same_test() -> None:
 
 
 @pytest.mark.parametrize(("letter", "token", "kept"), [("b", (4, NONE), (2, 4)), ("c", (4, (2, 4)), NONE)])
-def test_the_token(letter: str, token: object, kept: tuple[int, int]) -> None:
+def test_the_token_carries_the_last_pair_only_under_ks_25c(letter: str, token: object, kept: tuple[int, int]) -> None:
     model = SerialisedBroadcast(identity=letter)
     steps = list(model.internal(HOLDER))
     assert [step.packets for step in steps] == [(Signal(1, 2, token),), (Signal(1, 3, token),)]
@@ -86,7 +100,7 @@ def test_the_token(letter: str, token: object, kept: tuple[int, int]) -> None:
 
 
 @pytest.mark.sweep
-def test_three_processes_three_broadcasts() -> None:
+def test_the_default_reading_orders_and_delivers_three_broadcasts() -> None:
     found = explored(SerialisedBroadcast(), sends=3)
     assert (len(found.states), found.transitions, found.violated) == (15_048, 45_942, {"NoNeedlessDelay": 4})
     assert starving_states(found) == set()
@@ -107,7 +121,9 @@ def test_three_processes_three_broadcasts() -> None:
         pytest.param("cz", 1300, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
     ],
 )
-def test_two_processes_three_broadcasts(readings: str, states: int, violated: dict[str, int]) -> None:
+def test_order_needs_the_pair_on_the_token_and_own_broadcasts_counted_in_order(
+    readings: str, states: int, violated: dict[str, int]
+) -> None:
     found = explored(SerialisedBroadcast(*readings), processes=2, sends=3)
     assert (len(found.states), found.violated) == (states, violated)
     assert starving_states(found) == set()
@@ -125,7 +141,7 @@ def test_two_processes_three_broadcasts(readings: str, states: int, violated: di
         pytest.param("z", 2, "network", {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
     ],
 )
-def test_own_copies_that_are_messages(
+def test_self_addressed_broadcasts_are_ordered_unless_counted_at_the_send(
     letter: str, processes: int, self_addressed: str, violated: dict[str, int]
 ) -> None:
     sends = 3 if processes == 2 else 2

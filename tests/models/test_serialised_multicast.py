@@ -1,5 +1,17 @@
 """Tests of multicast serialised by a token. One (sender, number) pair per destination suffices, if the token carries
-the pairs. Small bounds are checked with the reference explorer."""
+the pairs. Small bounds are checked with the reference explorer.
+
+The vector `last` names the latest message to each process, and SR holds the last number delivered from each sender.
+`vector` (KS-26) says whose vector is attached: the sender's own (a); one passed with the token and changed only by
+sends (b); or that one, also changed by deliveries (c). `own_copy` says when a sender delivers its own copy: at the send
+(x), after the attached message (y), or like any other copy (z).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination; an own copy goes to the sender itself. A signal is a control message. The reference explorer is a naive
+search of all reachable states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps
+of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -47,7 +59,7 @@ def test_a_copy_waits_for_the_entry_of_its_destination_alone() -> None:
 @pytest.mark.parametrize(
     ("letter", "at_holder", "elsewhere"), [("a", True, True), ("b", False, False), ("c", True, False)]
 )
-def test_where_a_delivery_replaces_entries(letter: str, at_holder: bool, elsewhere: bool) -> None:
+def test_ks_26_decides_whether_a_delivery_updates_the_vector(letter: str, at_holder: bool, elsewhere: bool) -> None:
     packet = Packet(2, 1, Message(2, 1, frozenset({1, 4})), (NONE,) * 4)
     new = ((2, 1), (3, 2), (1, 1), (2, 1))
     for holds, replaces in ((True, at_holder), (False, elsewhere)):
@@ -56,7 +68,7 @@ def test_where_a_delivery_replaces_entries(letter: str, at_holder: bool, elsewhe
 
 
 @pytest.mark.parametrize(("letter", "token", "kept"), [("a", (NONE,) * 4, LAST), ("b", LAST, (NONE,) * 4)])
-def test_the_token(letter: str, token: object, kept: object) -> None:
+def test_the_token_carries_the_vector_under_ks_26b_but_not_ks_26a(letter: str, token: object, kept: object) -> None:
     model = SerialisedMulticast(vector=letter)
     steps = list(model.internal(HOLDER))
     assert [step.packets for step in steps] == [(Signal(1, d, token),) for d in (2, 3, 4)]
@@ -77,14 +89,16 @@ def test_the_token(letter: str, token: object, kept: object) -> None:
         pytest.param("c", 7515, 19_155, {"NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
     ],
 )
-def test_three_processes_two_multicasts(letter: str, states: int, transitions: int, violated: dict[str, int]) -> None:
+def test_every_reading_orders_two_multicasts(
+    letter: str, states: int, transitions: int, violated: dict[str, int]
+) -> None:
     found = explored(SerialisedMulticast(vector=letter), sends=2)
     assert (len(found.states), found.transitions, found.violated) == (states, transitions, violated)
     assert starving_states(found) == set()
 
 
 LINE = {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))}
-"""Unicasts between 1 and 2 and between 2 and 3."""
+"""Unicasts only between P1 and P2, and between P2 and P3."""
 
 
 @pytest.mark.sweep("a-bounds0-9900-violated0")
@@ -98,7 +112,7 @@ LINE = {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3}))}
         pytest.param("c", LINE, 8235, {"CausalOrder": 9, "NoNeedlessDelay": 4}, marks=pytest.mark.sweep),
     ],
 )
-def test_three_processes_three_unicasts(
+def test_only_ks_26b_orders_three_unicasts(
     letter: str, bounds: dict[str, Any], states: int, violated: dict[str, int]
 ) -> None:
     found = explored(SerialisedMulticast(vector=letter), sends=3, **bounds)
@@ -114,7 +128,7 @@ def test_three_processes_three_unicasts(
         ("z", "at-send", 7340, {"NoNeedlessDelay": 4}),
     ],
 )
-def test_the_sender_among_the_destinations(
+def test_self_addressed_messages_are_ordered_unless_delivered_at_the_send(
     letter: str, self_addressed: str, states: int, violated: dict[str, int]
 ) -> None:
     model = SerialisedMulticast(own_copy=letter)
@@ -125,7 +139,7 @@ def test_the_sender_among_the_destinations(
 
 @pytest.mark.sweep("y-3124")
 @pytest.mark.parametrize(("letter", "states"), [("y", 3124), pytest.param("z", 2164, marks=pytest.mark.sweep)])
-def test_own_copies_through_the_network(letter: str, states: int) -> None:
+def test_own_copies_through_the_network_are_ordered_and_delivered(letter: str, states: int) -> None:
     model = SerialisedMulticast(own_copy=letter)
     found = explored(model, processes=2, sends=3, dests="broadcast", self_addressed="network")
     assert (len(found.states), found.violated) == (states, {"NoNeedlessDelay": 4})
@@ -133,7 +147,7 @@ def test_own_copies_through_the_network(letter: str, states: int) -> None:
 
 
 def test_an_own_copy_waits_at_its_sender_for_the_attached_message() -> None:
-    """It is addressed to its sender, process 1, which has yet to deliver message 1 of process 3."""
+    """P1's message to itself names 3.1, which P1 has not yet delivered."""
     own = Packet(1, 1, Message(1, 2, frozenset({1, 2})), LAST)
     behind = HOLDER._replace(SR=(1, 0, 0, 0))
     assert SerialisedMulticast(own_copy="z").receive(behind, own) is None

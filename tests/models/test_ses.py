@@ -1,5 +1,14 @@
 """Tests of single steps of SES (Schiper, Eggli and Sandoz), whose packets carry a vector clock and (destination,
-vector) pairs, under each reading."""
+vector) pairs, under each reading.
+
+T is a process's vector clock, and tm the timestamp of a message. V is a set of pairs (d, v): a message to d must wait
+until d's clock has reached v. Step s3 updates V at a send, d1 is the delivery condition, and d4 records a multicast's
+other destinations. The clock also ticks at deliveries under SES-2b, and only after the timestamp is taken under SES-2c.
+SES-3b drops pairs known to be satisfied, and SES-3c sends the message's own pair.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +24,7 @@ def single_step(steps: object) -> Step:
 
 
 STATE = SESState(1, (1, 0, 2), frozenset({(2, (1, 0, 0)), (3, (0, 1, 1))}))
-"""Process 1 of 3, with pairs for both others."""
+"""P1 of three processes, with a pair for each of the other two."""
 
 
 def test_a_copy_carries_its_clock_and_the_pairs_before_it() -> None:
@@ -39,7 +48,7 @@ def test_d1_waits_for_the_pair_of_the_receiver_alone(vector: Vector, delivers: b
 
 
 def state_after_receive(model: SES) -> SESState:
-    """Process 1 receives the message of 2 to 1 and 3, which carries pairs for 1 and 3."""
+    """Return P1's state after it receives a message from P2 to P1 and P3, which carries pairs for both."""
     pairs = frozenset({(1, (0, 0, 1)), (3, (1, 0, 0))})
     step = single_step(
         model.receive(STATE, Packet(2, 1, Message(2, 1, frozenset({1, 3})), SESControl((1, 1, 0), pairs)))
@@ -58,7 +67,7 @@ def state_after_receive(model: SES) -> SESState:
     ],
     ids=["default", "SES-2b", "SES-3b"],
 )
-def test_what_the_receiver_records(model: SES, T: Vector, V: dict[int, Vector]) -> None:
+def test_the_receiver_merges_the_clock_and_the_pairs(model: SES, T: Vector, V: dict[int, Vector]) -> None:
     assert state_after_receive(model) == SESState(1, T, frozenset(V.items()))
 
 

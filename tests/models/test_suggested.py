@@ -1,5 +1,12 @@
 """Tests of models that the papers suggest but do not work out: semantic order on KS, compact encodings of KS packets,
-and variants of SA. Simulations of random workloads compare them with the original algorithms."""
+and variants of SA. Simulations of random workloads compare them with the original algorithms.
+
+KS is Kshemkalyani and Singhal's algorithm, whose packets carry a set of log entries, O_M. GK (Gambhire and
+Kshemkalyani) orders only semantically dependent messages. SA (Sanchez and Alvarez) sends extra control messages when
+its matrix has more non-zero entries than a threshold; with phases, one round of them empties all matrices.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 

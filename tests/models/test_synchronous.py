@@ -1,5 +1,14 @@
 """Tests of synchronous communication, with the reference explorer. Unicast needs no control information; multicast
-does, unless all destinations deliver in one step."""
+does, unless all destinations deliver in one step.
+
+Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b the next send waits until the previous
+delivery is acknowledged.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A signal is a control message. The reference explorer is a naive search of all reachable
+states. A result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest
+counterexample. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -36,13 +45,15 @@ def test_a_packet_carries_nothing() -> None:
         ("b", {"sends": 2, "channel": "unordered", "dests": "multicast"}, 1576, {"CausalOrder": 4}),
     ],
 )
-def test_three_processes(letter: str, bounds: dict[str, object], states: int, violated: dict[str, int]) -> None:
+def test_rendezvous_orders_multicasts_but_acknowledgements_order_only_unicasts(
+    letter: str, bounds: dict[str, object], states: int, violated: dict[str, int]
+) -> None:
     found = explored(Synchronous(letter), **bounds)
     assert (len(found.states), found.violated) == (states, violated)
 
 
 def test_a_process_that_delivers_nothing_while_its_send_waits_can_be_stuck() -> None:
-    """Two processes that send to each other: the acknowledgements never come."""
+    """Two processes send to each other and refuse to receive while they wait, so neither is ever acknowledged."""
 
     class Deaf(Synchronous):
         def receive(self, state: SynchronousState, packet: Packet) -> Steps:

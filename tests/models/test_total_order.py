@@ -1,5 +1,11 @@
 """Tests of the two total-order baselines, ABCAST (agreed priorities) and Lamport's logical clocks: their claimed
-properties hold, and fail when an assumption is dropped."""
+properties hold, and fail when an assumption is dropped.
+
+Total order means that all processes deliver their common messages in the same order. Exit code 11 reports a violation
+of liveness, and 12 one of safety.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 import pytest
 

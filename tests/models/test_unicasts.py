@@ -1,5 +1,15 @@
 """Tests of the wrapper that sends a multicast as separate unicasts (X-7). The reference explorer shows that ordering
-the unicasts causally does not order the multicasts."""
+the unicasts causally does not order the multicasts.
+
+`Unicasts` sends all copies in the step of the send (X-7b). `InterleavedUnicasts` queues them, so other events can
+happen in between (X-7c). The inner models are causal-order algorithms, except `Null`, which orders nothing.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination. A fact ((sender,
+number), d) says that d must still get that message. The reference explorer is a naive search of all reachable states. A
+result such as {"CausalOrder": 4} maps each violated property to the number of steps of a shortest counterexample. Cases
+marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -64,13 +74,14 @@ def test_x_7c_sends_the_copies_in_the_order_of_their_messages() -> None:
 @pytest.mark.parametrize("channel", ["unordered", "fifo"])
 @pytest.mark.parametrize("inner", [RST(), KS(), Jang(), SES(), PRS(), Oracle()], ids=lambda m: type(m).__name__)
 def test_no_algorithm_orders_multicasts_that_are_sent_one_by_one(inner: Model, channel: str) -> None:
-    """2 has its copy and tells 3, which does not have its own."""
+    """P2 delivers its copy and sends to P3. That message overtakes P3's copy, of which P2 knows nothing."""
     found = explored(Unicasts(inner), processes=3, sends=2, channel=channel)
     assert (len(found.states), found.violated) == (493, {"CausalOrder": 4})
 
 
 @pytest.mark.parametrize(("sends", "states"), [(2, 493), pytest.param(3, 9235, marks=pytest.mark.sweep)])
 def test_consecutive_unicasts_of_rst_are_its_readings_5b_and_1b(sends: int, states: int) -> None:
+    """Under RST-5b each copy counts the earlier copies, and under RST-1b a receiver records only its own."""
     of_readings = explored(RST(copies="b", recorded="b"), processes=3, sends=sends)
     unicasts = explored(Unicasts(RST()), processes=3, sends=sends)
     assert len(unicasts.states) == len(of_readings.states) == states
@@ -95,6 +106,6 @@ def test_x_7c_delays_copies_by_what_was_delivered_after_the_send(inner: Model) -
         (Unicasts(Null()), 1337, {"CausalOrder": 3}),
     ],
 )
-def test_three_unicasts(model: Model, states: int, violated: dict[str, int]) -> None:
+def test_wrapping_keeps_the_causal_order_of_plain_unicasts(model: Model, states: int, violated: dict[str, int]) -> None:
     found = explored(model, processes=3, sends=3, dests="unicast")
     assert (len(found.states), found.violated) == (states, violated)

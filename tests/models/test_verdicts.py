@@ -1,5 +1,15 @@
 """Exhaustive checks of RST, KS and Jang at small bounds with the reference explorer: state counts and counterexample
-lengths under each reading (interpretation of an ambiguous step), and coverage of the labelled steps."""
+lengths under each reading (interpretation of an ambiguous step), and coverage of the labelled steps.
+
+RST is the matrix algorithm of Raynal, Schiper and Toueg; KS (Kshemkalyani and Singhal) and Jang keep logs of
+undelivered messages. A label such as RCV(1) or R8 names a step of a paper's pseudo-code.
+
+A copy is the packet of a message for one destination; an own copy goes to the sender itself. A fact ((sender, number),
+d) says that d must still get that message; Minimality holds if exactly the facts that causal order requires are stored
+and sent. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps
+each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only
+with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -66,12 +76,15 @@ READINGS = [
     ("jang", "J-7c", 8757, {}),
     ("jang", "J-7d", 8829, {}),
 ]
+"""Rows of (model, reading, number of states, violations). An empty reading means the default."""
 
 
 @pytest.mark.parametrize(
     ("model", "readings", "states", "violated"), sweep_except(READINGS, lambda row: row[:2] == ("rst", ""))
 )
-def test_three_processes_three_multicasts(model: str, readings: str, states: int, violated: Shortest) -> None:
+def test_each_reading_has_the_expected_states_and_violations(
+    model: str, readings: str, states: int, violated: Shortest
+) -> None:
     found = explore_summary(model, readings)
     assert (found.states, found.violated) == (states, violated)
 
@@ -113,6 +126,7 @@ def test_all_three_deliver_exactly_when_causal_order_allows(bounds: Bounds) -> N
     [("RST-3b", False), ("RST-3d", False), ("RST-3c", True), ("RST-3b RST-2c", True), ("RST-3d RST-2c", False)],
 )
 def test_rst_is_stuck_when_it_counts_its_own_copy_twice(self_addressed: str, readings: str, twice: bool) -> None:
+    """The send already counts the own copy. The readings with `twice` count it again on receipt."""
     found = explore_summary("rst", readings, Bounds(processes=2, sends=3, self_addressed=self_addressed))
     steps = 2 if self_addressed == "at-send" else 3
     assert found.violated == ({"Delivery": steps, "NoNeedlessDelay": steps} if twice else {})

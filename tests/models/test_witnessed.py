@@ -1,5 +1,16 @@
 """Tests of the wrapper `@facts` (X-8), which translates the counters of RST and SES into facts about undelivered
-messages. The facts are compared with the required ones and with those of KS."""
+messages. The facts are compared with the required ones and with those of KS.
+
+RST (Raynal, Schiper and Toueg) keeps a matrix of counters, SES (Schiper, Eggli and Sandoz) keeps vector clocks, and KS
+(Kshemkalyani and Singhal) keeps exactly the required facts.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender, number), d) says that
+d must still get that message; Minimality holds if exactly the facts that causal order requires are stored and sent. The
+reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4} maps each violated
+property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run only with `-m
+sweep`.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +29,7 @@ from reference_explorer import explored
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("inner", [RST(), SES()], ids=lambda inner: type(inner).__name__)
-def test_nothing_is_missing_and_known_deliveries_stay(inner: Model) -> None:
+def test_counters_cover_all_required_facts_and_some_redundant_ones(inner: Model) -> None:
     plain, found = explored(inner), explored(witnessed(inner))
     assert found.violated == {"Minimality": 2, "RedundantInPacket": 2, "RedundantInState": 3}
     assert (len(found.states), found.transitions) == (len(plain.states), plain.transitions)
@@ -29,7 +40,7 @@ def test_nothing_is_missing_and_known_deliveries_stay(inner: Model) -> None:
     [("a", {}), ("b", {"MissingInState": 2, "MissingInPacket": 3}), ("c", {"MissingInState": 2, "MissingInPacket": 3})],
 )
 def test_facts_that_a_receiver_does_not_record_are_missing(recorded: str, broken: dict[str, int]) -> None:
-    """RST-1b and c."""
+    """Under RST-1b and RST-1c, a receiver does not record the copies that went to other destinations."""
     violated = explored(witnessed(RST(recorded=recorded)), processes=3, sends=2).violated
     assert {name: steps for name, steps in violated.items() if name.startswith("Missing")} == broken
 

@@ -1,5 +1,12 @@
-"""Tests of selecting a wrapper by name, as in `ks@oldest`, and of the violations that buffering (X-3), blocking (X-6)
-and splitting multicasts (X-7) cause."""
+"""Tests of selecting a wrapper by name, as in `ks@oldest`, and of the violations that wrappers cause.
+
+A wrapper changes how a model meets the network: it buffers arrivals (X-3), blocks while a packet waits (X-6), or splits
+multicasts into unicasts (X-7). Only a direct model, one without buffers, relays or control messages, can be wrapped. A
+model's load is the kind of destination sets that it supports.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -20,6 +27,7 @@ COUNTEREXAMPLE_LENGTHS = {
     "unicasts": {"CausalOrder": 4},
     "interleaved": {"CausalOrder": 6},
 }
+"""For each wrapper, the violated properties and the lengths of their shortest counterexamples."""
 
 
 @pytest.mark.sweep("any", "per-sender", "blocking", "silent", "interleaved")

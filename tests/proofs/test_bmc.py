@@ -1,6 +1,12 @@
 """Tests of bounded model checking (BMC) with Z3.
 
 The encodings must have exactly the runs of the Python models, and find the same violations as explicit-state search.
+
+An encoding is the Z3 formula for an algorithm's runs up to a number of steps. A computation is a run up to the order of
+independent steps. A reading, such as KS-6c, is one interpretation of an ambiguous step of a paper;
+checker/papers/registry/ lists them.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -23,12 +29,14 @@ from precede.proofs.bounded.unrolling import Unrolling
 
 
 def build_case(model, readings=(), settings=(), processes=3, sends=3, dests="multicast", channel="unordered"):
+    """Return the Python model's calls, the bounds, and the model's Z3 encoding."""
     bounds = Bounds(processes, sends, dests=dests, channel=channel)
     calls = ModelCalls(load_model(model, readings, settings), bounds)
     return calls, bounds, load_encoding(calls)
 
 
 def run_bmc(calls, bounds, algorithm, steps, names=None):
+    """Search up to `steps` steps, and return the finding for each property."""
     names = names or [name for name in PROPERTIES if name != "Minimality" or algorithm.has_facts]
     runs = Runs(bounds.processes, bounds.sends, bounds.dests, bounds.channel)
     return {finding.name: finding for finding in search(algorithm, runs, names, steps)}
@@ -135,6 +143,7 @@ CASES = [
     ("sa", (), ("K=1",), {"channel": "fifo"}, 6),
     ("sa", ("SA-6c",), ("K=1",), {"dests": "unicast"}, 6),
 ]
+"""Rows of (model, readings, parameter settings, bounds, number of steps)."""
 
 
 @pytest.mark.sweep(
@@ -165,11 +174,11 @@ CASES = [
 @pytest.mark.parametrize(("model", "readings", "settings", "bounds", "steps"), CASES)
 def test_bmc_and_explicit_search_find_equally_short_counterexamples(model, readings, settings, bounds, steps):
     calls, bounds, algorithm = build_case(model, readings, settings, **bounds)
-    ours = run_bmc(calls, bounds, algorithm, steps)
-    theirs = {p.name: p.trace_length for p in explore(calls, bounds, tuple(ours)).properties}
-    within = {name: length if length and length <= steps else None for name, length in theirs.items()}
-    assert {name: one.steps if one.is_violated else None for name, one in ours.items()} == within
-    for one in ours.values():
+    findings = run_bmc(calls, bounds, algorithm, steps)
+    explicit_lengths = {p.name: p.trace_length for p in explore(calls, bounds, tuple(findings)).properties}
+    within = {name: length if length and length <= steps else None for name, length in explicit_lengths.items()}
+    assert {name: one.steps if one.is_violated else None for name, one in findings.items()} == within
+    for one in findings.values():
         if one.is_violated:
             assert len(build_counterexample(calls, bounds, one).schedule) == one.steps
 
@@ -193,6 +202,7 @@ def test_uncounted_extra_messages_of_sa_violate_causal_order():
     ],
 )
 def test_replay_detects_a_wrong_encoding(model, broken, name, monkeypatch):
+    """Break one method of the encoding. Z3 then finds a violation that the Python model cannot reproduce."""
     calls, bounds, algorithm = build_case(model, channel="fifo" if model == "gk" else "unordered")
     for method, body in broken.items():
         monkeypatch.setattr(type(algorithm), method, body)

@@ -1,6 +1,13 @@
 """Runs the manual Z3 proofs of the papers' claims: each is proved, or refuted as printed. Also tests the proof driver.
 
 One solver seed by default; all three: `pytest -m sweep tests/proofs/test_claims.py`.
+
+A proof is a list of verification conditions, and may rest on inductions (proofs of invariants) that several claims
+share. A refutation is a list of conditions that must all be false. A claim that is neither proved nor refuted is open.
+A reading is one interpretation of an ambiguous step of a paper. The ids of claims and readings are listed in
+proofs/catalog.py and checker/papers/registry/.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -23,6 +30,7 @@ from slow_cases import sweep_except
 
 REFUTED = {claim.id for claim in THEOREMS if claim.refutation}
 REFUTED_BY_RUN = [claim.id for claim in THEOREMS if claim.refutation and claim.refutation.check]
+"""The refuted claims that also name a `precede check` command that finds a counterexample."""
 FALSE_AS_PRINTED = """
 C-KS-S4 KS-23senda KS-23ownb KS-23three KS-2a KS-6c KS-32b C-KS-IMPL-literal C-KS-V2 C-J-B1 C-J-I4 C-GK-L1
 GK-5b C-GK-T1-unordered C-GK-T1-counts
@@ -88,6 +96,7 @@ def assert_proved_or_refuted(id, seeds):
 @pytest.mark.sweep
 @pytest.mark.parametrize("id", REFUTED_BY_RUN)
 def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
+    """The model checker reports a violation (exit code 11 or 12) of the stated length, and its trace replays."""
     refutation, trace = claim_of(id).refutation, tmp_path / "x.json"
     assert run(["check", *refutation.check, "--json", "-", "--trace", str(trace)]) in (11, 12)
     found = json.loads(capsys.readouterr().out)
@@ -96,6 +105,7 @@ def test_a_refutation_is_a_run_of_the_python_model(id, capsys, tmp_path):
 
 
 def test_a_condition_that_does_not_hold_is_refuted_or_open_and_never_proved():
+    """The invariants of causal pasts do not follow from the axioms about messages alone."""
     pasts = some_pasts()
     given = tuple(formula for _, formula in MESSAGE_AXIOMS)
     verdicts = {decide(Condition(name, given, formula), seconds=1).verdict for name, formula in pasts.facts()}
@@ -137,6 +147,7 @@ def test_a_refuted_claim_stays_open_if_its_repair_is_not_proved():
 
 @pytest.mark.sweep
 def test_lookahead_is_refuted_in_each_of_its_four_forms():
+    """KS-3a to KS-3d are four ways to merge a waiting packet's log entries before its delivery."""
     names = [condition.name for condition in claim_of("C-KS-V2").refutation.conditions()]
     assert [name[-5:] for name in names] == ["KS-3a", "KS-3b", "KS-3c", "KS-3d"]
 

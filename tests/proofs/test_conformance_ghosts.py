@@ -1,4 +1,9 @@
-"""Tests that the conformance tests detect a missing update of any ghost variable (proof-only state) or causal past."""
+"""Tests that the conformance tests detect a missing update of any ghost variable (proof-only state) or causal past.
+
+A conformance test compares the Z3 transition system of a proof with the Python model of the same algorithm, step by
+step. Each imported mapping links the two for one algorithm. The test removes one ghost update from one Z3 action, and
+expects that ghost to be the first difference.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,17 @@ are identified by their send events.
 
 Guards, matrices, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
 pseudo-code step from the Z3 system must be detected.
+
+GK (Gambhire and Kshemkalyani) orders only messages that semantically depend on each other. The matrix PREV counts the
+messages that a new one must wait for, and CONC the other known ones; a packet carries them as SP and SC. The vector MCV
+marks the boundary between the two, and DELIV counts deliveries.
+
+`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
+the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
+(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
+pseudo-code.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -55,12 +66,13 @@ MAPPING = StepMapping(
 )  # fmt: skip
 BOUNDS = Bounds(processes=3, sends=5, channel="fifo"), Bounds(processes=4, sends=4, channel="fifo")
 LONG = Bounds(processes=3, sends=9, channel="fifo")
-"""Only in runs this long does step R1 delay a message that no older one on its channel holds back."""
+"""Only in runs this long does the delivery condition (R1) delay a message that FIFO order would not delay."""
 SMALL = {
     Bounds(processes=3, sends=2, channel="fifo"): (171, 360),
     Bounds(processes=2, sends=3, channel="fifo"): (90, 140),
     Bounds(processes=3, sends=3, channel="fifo", dests="unicast"): (948, 1590),
 }
+"""The bounds for exhaustive runs, each with the expected numbers of distinct sends and receives."""
 LARGER = [pytest.param(bounds, marks=pytest.mark.sweep) if bounds.dests == "unicast" else bounds for bounds in SMALL]
 
 

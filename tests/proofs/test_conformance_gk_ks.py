@@ -2,6 +2,17 @@
 
 Guards, logs, packets and causal pasts must agree on every step of random runs. Omitting a pseudo-code step from the Z3
 system must be detected.
+
+The model orders only semantically dependent messages (Gambhire and Kshemkalyani), using the logs of Kshemkalyani and
+Singhal (KS). LOG lists the known messages that may be undelivered, and PREV those that a new message must wait for; a
+packet carries them as SL and SP. MCV marks the latest event that PREV covers.
+
+`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
+the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
+(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
+pseudo-code.
+
+A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -15,14 +26,14 @@ from step_conformance import StepMapping, first_difference, initial_run, random_
 
 
 def log_relations(name, field):
-    """The two relations of a log, read from this field of a state or a copy."""
+    """Return two relations for the log in `field`: whether it tracks message m, and whether it lists d for m."""
     return {
         name: lambda owner, m: any(s == m[0] and t >= m[1] for (s, t), _ in getattr(owner, field)),
         f"{name}_D": lambda owner, m, d: d in dict(getattr(owner, field)).get(m, ()),
     }
 
 
-def moves(sent):
+def advances_mcv(sent):
     """Whether the send advances MCV by Definition 5.2, given the dependencies that the checker recorded."""
     MCV = 0
     for number, event in enumerate(sent.past.events, 1):
@@ -34,7 +45,7 @@ MAPPING = StepMapping(
     "gk-ks", gk_ks.some_state(), gk_ks.send, gk_ks.receive,
     stored=log_relations("PREV", "PREV") | log_relations("LOG", "LOG"),
     carried=log_relations("SP", "PREV") | log_relations("SL", "LOG"),
-    given=lambda history: {"moves": lambda x: moves(history.sends[x])},
+    given=lambda history: {"moves": lambda x: advances_mcv(history.sends[x])},
     unknown=("last_missing",),
 )  # fmt: skip
 BOUNDS = Bounds(processes=3, sends=6, channel="fifo")

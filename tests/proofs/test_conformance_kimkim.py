@@ -2,6 +2,14 @@
 
 Guards, counters, direct predecessors, packets and causal pasts must agree on every step of random runs and of all small
 runs. Omitting a pseudo-code step from the Z3 system must be detected.
+
+V counts the messages of each sender. DP holds the direct predecessors of the next message, the maximal messages
+(leaves) of the causal past; DPM is its value on a packet. `hb` is happens-before.
+
+`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
+the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
+(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
+pseudo-code.
 """
 
 from __future__ import annotations
@@ -41,7 +49,7 @@ MAPPING = StepMapping(
     chosen={"top": is_maximal_above},
 )  # fmt: skip
 REDUNDANT_STEPS = ("d1 sender",)
-"""DP names the message of the sender before this one, or one that follows it and was not delivered before it."""
+"""The test for the sender's previous message is redundant, because DP names that message or one that follows it."""
 BOUNDS = Bounds(processes=3, sends=5, dests="broadcast"), Bounds(processes=4, sends=4, dests="broadcast")
 
 

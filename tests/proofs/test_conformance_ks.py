@@ -2,6 +2,16 @@
 
 Guards, logs, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
 pseudo-code step from the Z3 system must be detected.
+
+KS is Kshemkalyani and Singhal's algorithm. Its LOG has entries for messages, each with the set D of destinations that
+may still lack it. O and OD are the entries and sets on a packet.
+
+`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
+the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
+(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
+pseudo-code.
+
+A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -20,6 +30,7 @@ def has_entry(log, m):
 
 
 def D(log, m, d):
+    """Return whether the log's entry for message m lists the destination d."""
     return d in dict(log)[m]
 
 

@@ -2,6 +2,16 @@
 
 The Z3 system follows random runs in lockstep and must agree on guards and channel state. Omitting a pseudo-code step
 from it must be detected.
+
+KS is Kshemkalyani and Singhal's algorithm, whose packets carry a log, O_M. With delta encoding, a packet carries only
+the differences from the previous log on its channel; the sender keeps that log in `told`, and the receiver in `heard`.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -35,6 +45,7 @@ def enabled_arrivals(run):
 
 
 def channel(f, a, d):
+    """Return the ids of the messages from a to d, in the order of sending."""
     return sorted(m for m in f.dests if m[0] == a and d in f.dests[m])
 
 
@@ -73,6 +84,7 @@ def difference_actions(f, taken):
 
 
 def O_M(f, x, e):
+    """Return the full log that plain KS would send to process e with message x."""
     return f.tables.get("O_M", {}).get((x, e), {})
 
 

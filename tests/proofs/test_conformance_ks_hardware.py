@@ -2,6 +2,16 @@
 
 Guards, logs, packets and causal pasts must agree on every step of random runs and of all small runs. Omitting a
 pseudo-code step from the Z3 system must be detected.
+
+KS is Kshemkalyani and Singhal's algorithm. With hardware multicast all destinations get the same packet, and each
+receiver does the work of the sender's step SND(2).
+
+`MAPPING` says how to read the Z3 system's fields from a process state (`stored`) and from a packet (`carried`). Ghosts,
+the fields that exist only in the proof, are computed from the run (`given`). `first_difference` returns the first guard
+(enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
+pseudo-code.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -18,7 +28,7 @@ from step_conformance import SMALL_BOUNDS, all_moves, first_difference, initial_
 
 MAPPING = replace(KS, model="ks-hardware", send=ks_hardware.snd, receive=ks_hardware.rcv)
 REDUNDANT_STEPS = ("SND(2) keep", "SND(2) purge")
-"""RCV(3) deletes at once the entries that the first keeps, and RCV(5) purges the same ones as the second."""
+"""Omitting these has no effect: RCV(3) deletes what the first keeps, and RCV(5) purges what the second purges."""
 
 
 @pytest.mark.parametrize("bounds", [Bounds(processes=3, sends=5), Bounds(processes=4, sends=4)], ids=str)

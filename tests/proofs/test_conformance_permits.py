@@ -2,6 +2,17 @@
 
 The Z3 system follows random runs in lockstep and must agree on guards and fields; one step of a model is a sequence of
 its actions. Omitting a pseudo-code step from it must be detected.
+
+These algorithms delay messages at the sender. A receiver acknowledges each message, and a later permit from the sender
+allows it to transmit its own. The vectors ls, ld and lp hold, for each peer, the last number sent, delivered and
+permitted.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -18,6 +29,7 @@ from run_conformance import RunMapping, first_difference
 
 
 def step_actions(f, taken):
+    """Yield the Z3 actions that make up one step of the model, as (name, (process, message id))."""
     p = taken.event.process
     if isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
@@ -39,7 +51,8 @@ def step_actions(f, taken):
 
 
 def build_mapping(model, state, actions, vectors, *readings):
-    """The models transmit as soon as they may, so no transmission is possible between two of their steps."""
+    """Return the mapping that compares the named `vectors`. The models transmit as soon as they may, so no transmission
+    may be enabled between two of their steps."""
     return RunMapping(
         model,
         state,

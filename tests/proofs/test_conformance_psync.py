@@ -2,6 +2,16 @@
 
 The Z3 system follows random runs in lockstep and must agree on guards, views and packets. Omitting a pseudo-code step
 from it must be detected.
+
+A process's view, G, is its graph of known messages. A packet names the leaves of that graph, the messages without a
+successor.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -20,7 +30,7 @@ def ids(messages):
 
 
 def leaves_above(f, i, M):
-    """Return the sender's ghost `above` at the send of M."""
+    """Return, for each message m, the leaf that is m or follows it in process i's view when i sends M."""
     return {(M, m): leaf for (p, m), leaf in f.tables.get("above", {}).items() if p == i}
 
 

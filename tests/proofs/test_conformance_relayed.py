@@ -2,6 +2,17 @@
 
 The Z3 system follows random runs in lockstep and must agree on enabled actions and causal pasts. Omitting a pseudo-code
 step from it must be detected.
+
+In the centralised model, the coordinator P1 serves (forwards) every message. In the hierarchical model, a message goes
+up to the representative of its sender's cluster, across to other representatives, and down to its destinations.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+P1 is process 1. A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with
+`-m sweep`.
 """
 
 from __future__ import annotations
@@ -17,6 +28,7 @@ from run_conformance import RunMapping, first_difference, receivable
 
 PROCESS_AND_MESSAGE = (Process, Message)
 REPRESENTATIVE = {1: 1, 2: 1, 3: 3, 4: 3}
+"""The representative of each process's cluster."""
 
 
 def centralised_actions(f, taken):
@@ -30,6 +42,7 @@ def centralised_actions(f, taken):
 
 
 def centralised_enabled(run):
+    """Return the arguments with which the model can now serve or receive a message."""
     copies = receivable(run)
     return {"serve": {(m,) for p, m in copies if p == 1}, "receive": {(p, m) for p, m in copies if p != 1}}
 
@@ -50,6 +63,7 @@ def hierarchical_actions(f, taken):
 
 
 def hierarchical_enabled(run):
+    """Return, for each kind of hop, the (process, message) pairs that the model can now receive."""
     found = {"up": set(), "across": set(), "receive": set()}
     for t in run.in_transit.values():
         if run.receivable(t):

@@ -3,6 +3,14 @@
 Guards, counters, packets and causal pasts must agree on every step of random runs and of all small runs. SA sends extra
 control messages: the model within a send or a delivery, the Z3 system in separate actions. The checker's causal pasts
 omit them, so `ExtendedHistory` adds them, following reading SA-12a.
+
+SA is Sanchez and Alvarez's algorithm. M[a][b] = x means that b must first deliver x messages of a; Mm is the matrix on
+a packet, and DELIV counts deliveries. A process sends an extra message when M has more than K non-zero entries. Under
+SA-12a, delivering one adds nothing to the causal past. A ghost is a field that exists only in the proof.
+
+In the helpers, `told` is the `ExtendedHistory` so far, `taken` is a step of the model, and `of` is the name of a field.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -47,7 +55,7 @@ class ExtendedHistory:
     sent: tuple[Id, ...] = ()
 
     def with_message(self, m: Id, dests: frozenset[int]) -> ExtendedHistory:
-        """With a message that is about to be sent."""
+        """Return the history with message m registered but not yet sent."""
         return replace(self, dests=self.dests | {m: dests}, earlier=self.earlier | {m: self.past[m[0]]})
 
     def after_send(self, m: Id) -> ExtendedHistory:
@@ -64,7 +72,8 @@ class ExtendedHistory:
         return [m for m, dests in self.dests.items() if m[0] == a and d in dests]
 
     def relations(self, M: dict[int, Column], DELIV: dict[int, dict[int, int]]) -> dict[str, Any]:
-        """The relations of the symbolic system, with these matrices."""
+        """Return the values of the Z3 system's relations in this history. A holder of m for d is a message to d that is
+        m or follows it, and that the matrix counts."""
 
         def index(m, d):
             return self.channel(m[0], d).index(m) + 1
@@ -164,10 +173,11 @@ class CompiledSystem:
                         if get_field(a.after, of) is not get_field(STATE, of)]  # fmt: skip
 
     def is_possible(self, name, run, relations, told, p, m):
+        """Return whether the guard of action `name` holds for process p and message m."""
         return self.guards[name](State(elements(run, told.dests), relations, constants(told, p, m)))
 
     def table(self, name, of, run, relations, told, p, m):
-        """{arguments: value} of a field after the step."""
+        """Return the field `of` after action `name`, as a mapping from arguments to values."""
         state, after = State(elements(run, told.dests), relations, {}), self.after[name, of]
         found = {}
         for args in product(*(state.elements[FIELDS[of].domain(k).name()] for k in range(FIELDS[of].arity()))):
@@ -248,7 +258,7 @@ def difference_in(symbolic, run, taken, after, seen):
 
 
 LONG = Bounds(processes=4, sends=6)
-"""The reset in step d2 has an effect only in runs this long, and only if extra messages do not do its work."""
+"""The reset of columns at a delivery (step d2) has an effect only in runs this long, with few extra messages."""
 SYSTEM = CompiledSystem()
 
 

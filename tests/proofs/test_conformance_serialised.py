@@ -2,6 +2,18 @@
 
 The Z3 system follows random runs in lockstep and must agree on guards, fields and the token's position. Omitting a
 pseudo-code step from it must be detected.
+
+Only the holder of the token may send. `last` names the latest broadcast, or the latest message to each process, and SR
+holds the last number delivered from each sender. A sender's own broadcast waits in `own` until its predecessor is
+delivered.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+A copy is the packet of a message for one destination; an own copy goes to the sender itself. Cases marked `sweep` are
+slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -20,6 +32,7 @@ PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 
 
 def step_actions(f, taken):
+    """Yield the Z3 actions of one step of the model, followed by the deliveries of own broadcasts that it unblocks."""
     p, own = taken.event.process, "take_own" in f.tie.actions
     if isinstance(taken.event, InternalEvent):
         yield "pass_token", (p, taken.transmitted[0].packet.to)
@@ -33,12 +46,13 @@ def step_actions(f, taken):
         yield "take_own", min(counting, key=lambda args: time(f, args[1]))
 
 
-def coming(run):
-    """The process to which the token is on its way."""
+def token_destinations(run):
+    """Return the process to which the token is in transit, as a set of at most one element."""
     return {t.packet.to for t in run.in_transit.values() if isinstance(t.packet, Signal)}
 
 
 def holders(run, field, nothing):
+    """Return the processes that hold the token: those whose `field` differs from the value `nothing`."""
     return {p for p, s in run.states.items() if getattr(s, field) != nothing}
 
 
@@ -53,7 +67,7 @@ def waiting(f, p):
 
 
 def latest_to(f, i, M):
-    """`latest_to` at the send of M."""
+    """Return the latest message to each process at the time when M is sent."""
     return {(M, *at): m for at, m in f.tables.get("latest_to", {}).items()}
 
 
@@ -66,7 +80,7 @@ def build_mapping(model, system, holds, **more):
     }
     observed = {
         "holds": lambda f, p: p in holds(f.run),
-        "coming": lambda f, p: p in coming(f.run),
+        "coming": lambda f, p: p in token_destinations(f.run),
         "SR": lambda f, p, a: f.run.states[p].SR[a - 1],
         **more.pop("observed"),
     }
@@ -76,7 +90,7 @@ def build_mapping(model, system, holds, **more):
         observed=observed,
         actions=actions | more.pop("actions", {}),
         meaning=step_actions,
-        enabled=lambda run: {"receive": receivable(run), "take_token": {(p,) for p in coming(run)},
+        enabled=lambda run: {"receive": receivable(run), "take_token": {(p,) for p in token_destinations(run)},
                              **({"take_own": set()} if "broadcast" in model else {})},
         senders=holds,
         given={"time": time, "number": lambda f, m: m[1]},

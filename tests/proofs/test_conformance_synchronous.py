@@ -2,6 +2,17 @@
 
 The Z3 system follows random runs in lockstep and must agree on guards, fields and causal pasts. Omitting a pseudo-code
 step from it must be detected.
+
+Under KS-27a a send and its delivery are one step (a rendezvous). Under KS-27b the next send waits for an
+acknowledgement (stop and wait). In Mattern and Fuenfrocken's protocol, messages queue in OUT at the sender until
+acknowledged, and in IN at the receiver until delivered. A signal is an acknowledgement.
+
+A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
+up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
+state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
+or None, and the number of compared actions. A label names a step of the pseudo-code.
+
+A copy is the packet of a message for one destination.
 """
 
 from __future__ import annotations
@@ -40,7 +51,7 @@ def stop_and_wait_actions(f, taken):
 
 
 def signals(run):
-    """(p, d): a signal from d to p is in transit."""
+    """Return the pairs (p, d) for which an acknowledgement from d to p is in transit."""
     return {(t.packet.to, t.packet.sender) for t in run.in_transit.values() if isinstance(t.packet, Signal)}
 
 
@@ -66,10 +77,12 @@ def buffered_enabled(run):
 
 
 def OUT(f, m):
+    """Return the ids in the output queue of m's sender."""
     return [message[:2] for message, _ in f.run.states[m[0]].OUT]
 
 
 def IN(f, m):
+    """Return the ids in the input queue of m's destination."""
     (to,) = f.dests[m]
     return [message[:2] for message in f.run.states[to].IN]
 

@@ -3,6 +3,14 @@
 In the runs of Theorem 8 each process sends a first message, process x collects them, and x sends y a message called the
 link. The tests execute these runs with the Python model, check that the proofs fail without their hypotheses, and check
 that the transition system of Lemma 8 conforms to its model.
+
+KS is Kshemkalyani and Singhal's algorithm. A chain is a sequence of causally related messages that must not overtake an
+earlier message. Theorem 8 and Corollary 2 say that ordering chains of three or more needs control information of order
+n^2; Lemma 8, that 2n identifiers suffice for chains of two. A fact says that destination d must still get a message; a
+packet carries its facts in O_M. `firsts` maps each process to the destinations of its first message. A ghost is a field
+that exists only in the proof.
+
+A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -167,14 +175,14 @@ def test_one_counter_per_destination_would_suffice_for_these_runs(n):
 # The proofs of Theorem 8 depend on their parts.
 
 
-def proved(conditions):
+def are_all_proved(conditions):
     return all(decide(condition, seconds=3).verdict == "proved" for condition in conditions)
 
 
 @pytest.mark.parametrize("part", [pytest.param("collected", marks=pytest.mark.sweep), "all_sent"])
 def test_the_induction_fails_without_a_part_of_the_scenario(part, monkeypatch):
     monkeypatch.setattr(ks_chains, part, lambda s: z3.BoolVal(True))
-    assert not proved(ks_chains.INDUCTION.conditions())
+    assert not are_all_proved(ks_chains.INDUCTION.conditions())
 
 
 def drop_hypotheses(condition, *left_out):
@@ -210,13 +218,13 @@ def condition_of(name):
     ],
 )
 def test_a_condition_needs_its_hypothesis(name, left_out):
-    assert proved([condition_of(name)])
-    assert not proved([drop_hypotheses(condition_of(name), left_out)])
+    assert are_all_proved([condition_of(name)])
+    assert not are_all_proved([drop_hypotheses(condition_of(name), left_out)])
 
 
 def test_the_proof_needs_the_delivery_guard_of_the_link():
     guard = next(f for name, f in ks_chains.script_facts(ks_chains.S) if name.startswith("y delivers the link when"))
-    assert not proved([drop_hypotheses(condition_of("T8: what y must know"), guard)])
+    assert not are_all_proved([drop_hypotheses(condition_of("T8: what y must know"), guard)])
 
 
 @pytest.mark.parametrize(
@@ -225,7 +233,7 @@ def test_the_proof_needs_the_delivery_guard_of_the_link():
 )
 def test_the_size_bound_needs_its_hypothesis(name, place):
     condition = next(c for c in ks_chains.max_required_facts(Steps()) if c.name == name)
-    assert proved([condition]) and not proved([drop_hypotheses(condition, condition.hypotheses[place])])
+    assert are_all_proved([condition]) and not are_all_proved([drop_hypotheses(condition, condition.hypotheses[place])])
 
 
 # Lemma 8: the transition system conforms to the Python model.
@@ -254,6 +262,8 @@ def known(past, p):
 
 
 def one_hop_relations(history):
+    """Return the values of the ghosts of Lemma 8, which record what a process knows from its own sends and
+    deliveries."""
     here, sends = history.pasts, history.sends
     return {
         "got": lambda p, m: (m, p) in here[p].delivered,

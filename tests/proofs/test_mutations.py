@@ -3,6 +3,13 @@
 For `QUICK_OMISSIONS` and the listed mutations Z3 must find a counterexample to a condition; a timeout does not count.
 The other omissions and the generated mutants must only stay unproved. They run with `pytest -m sweep
 tests/proofs/test_mutations.py`.
+
+A proof is a list of verification conditions for Z3. A label, such as SND(4), names a step of an algorithm's
+pseudo-code, and an omission leaves that step out of the proof's transition system. A mutant is a proof module with one
+edit; it survives if the proof still succeeds. `BROKEN` lists edits that must be caught, `EQUIVALENT` harmless ones, and
+`SURVEYED` the known survivors among generated mutants. Claim ids are listed in proofs/catalog.py.
+
+A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -99,6 +106,7 @@ def test_an_equivalent_mutant_breaks_nothing(system):
 @pytest.mark.sweep
 @pytest.mark.parametrize("system", SURVEYED)
 def test_only_the_known_generated_mutants_survive(system):
+    """A mutant also counts as a survivor if only a non-vacuity check (kind "witness") catches it."""
     known = {change for changes, _ in SURVEYED[system] for change in changes}
     fates = [(str(mutant), check_mutant(mutant).kind) for mutant in mutants(system)]
     assert {mutant for mutant, kind in fates if kind in ("survives", "witness")} == known

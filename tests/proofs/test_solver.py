@@ -1,6 +1,11 @@
 """Tests that Z3's `unknown` (timeout, memory limit, Ctrl-C) is never treated as `unsat`.
 
 Every caller must raise an error or report "incomplete" or "open". A pigeonhole formula keeps the solver busy.
+
+The minimality check asks Z3, for each causal past, for the smallest set of facts (pairs of a message and a destination
+that may lack it) that causal order requires.
+
+P1 is process 1.
 """
 
 import json
@@ -31,7 +36,7 @@ from precede.proofs.minimality.minimal_cut import Cut, SentMessage
 SOLVERS = {"solver": z3.Solver, "finite domains": lambda: z3.SolverFor("QF_FD"), "optimiser": z3.Optimize}
 HARD_CONDITION = Condition("pigeons", tuple(pigeonhole()), z3.BoolVal(False))
 ONE_MULTICAST = Cut(3, 1, frozenset({((1, 1), SentMessage(frozenset({2, 3}), frozenset(), frozenset()))}), frozenset())
-"""Process 1 has sent a message to 2 and 3."""
+"""A causal past in which P1 has sent one message to P2 and P3."""
 
 
 @pytest.fixture(params=SOLVERS)

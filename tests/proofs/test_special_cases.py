@@ -2,6 +2,12 @@
 
 Each proof must depend on every step that it names, and packets of the Python models must have the stated sizes. The
 proofs themselves run in test_claims.py.
+
+KS is Kshemkalyani and Singhal's algorithm. Its special cases need less control information: broadcast, sends serialised
+by a token, synchronous sends, and relaying. C-KS-V4 says that on FIFO channels nothing need be sent twice. A label,
+such as s1, names a step of the pseudo-code.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations

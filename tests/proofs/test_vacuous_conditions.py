@@ -3,6 +3,8 @@
 Z3 looks for a contradiction under a resource limit, so the result does not depend on the machine. Finding none does not
 prove consistency; the theorems' non-vacuity checks do that. By default only each claim's own conditions are tested;
 `pytest -m sweep` adds those of the inductions, with a higher limit.
+
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from precede.proofs.framework.conditions import Condition
 from precede.proofs.framework.steps import ALL_STEPS
 
 SHORT, LONG = 50_000, 300_000
-"""Steps of Z3; the contradictions that were found took 15,000 at most."""
+"""Z3's resource limits, in its internal steps. Every contradiction found so far took at most 15,000."""
 BY_CONTRADICTION: dict[str, str] = {}
 """Intentionally contradictory conditions, with the reason. Those with the goal False need no entry."""
 
@@ -31,7 +33,7 @@ def is_contradictory(hypotheses: Iterable[z3.BoolRef], steps: int) -> bool:
     return solver.check() == z3.unsat
 
 
-def empty(conditions: Iterable[Condition], steps: int) -> list[str]:
+def find_vacuous(conditions: Iterable[Condition], steps: int) -> list[str]:
     """Return the names of the conditions with contradictory hypotheses, checking equal hypotheses once."""
     by_hypotheses: dict[frozenset[int], list[Condition]] = {}
     for condition in conditions:
@@ -46,20 +48,20 @@ def test_a_condition_with_contradictory_hypotheses_is_found():
     a = z3.Bool("a")
     conditions = [Condition("empty", (a, z3.Not(a)), a), Condition("full", (a,), a)]
     by_contradiction = Condition("by contradiction", (a, z3.Not(a)), z3.BoolVal(False))
-    assert empty([*conditions, by_contradiction], SHORT) == ["empty"]
+    assert find_vacuous([*conditions, by_contradiction], SHORT) == ["empty"]
 
 
 @pytest.mark.sweep("C-KS-T8", "C-KS-C2", "H-COVER")
 @pytest.mark.parametrize("id", [claim.id for claim in THEOREMS])
 def test_no_condition_of_a_claim_is_vacuous(id):
-    assert empty(claim_of(id).conditions(ALL_STEPS), SHORT) == []
+    assert find_vacuous(claim_of(id).conditions(ALL_STEPS), SHORT) == []
 
 
 @pytest.mark.sweep
 def test_no_condition_of_any_claim_or_induction_is_vacuous():
     inductions = {one.name: one for claim in THEOREMS for one in claim.rests_on}
     own = (condition for claim in THEOREMS for condition in claim.conditions(ALL_STEPS))
-    assert empty([*own, *(c for one in inductions.values() for c in one.conditions())], LONG) == []
+    assert find_vacuous([*own, *(c for one in inductions.values() for c in one.conditions())], LONG) == []
 
 
 def claim_of(id):

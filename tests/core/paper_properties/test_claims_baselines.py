@@ -2,6 +2,16 @@
 
 Each claim is evaluated on all states that the reference explorer reaches. It holds for the default model; the tests
 list the readings (interpretations of ambiguous steps) that refute it, with the length of a shortest run.
+
+The claims are these. C-B-4: differential vector clocks equal full ones. C-B-5: a Psync view (its graph of known
+messages) has at most one leaf for each process. C-BSS-1 and C-BSS-2: the vector clocks of groups are exact, and packets
+omit only unchanged ones. C-BJ-1: a process buffers its whole causal past. C-PS-1: the leaves are the latest messages.
+C-PS-2: a message that all processes have followed is delivered everywhere. The suffix -msg states a claim for packets,
+and -rebuilt for the vectors that a receiver reconstructs.
+
+The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
+packet of a message for one destination. The reference explorer is a naive search of all reachable states. Cases marked
+`sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -37,7 +47,7 @@ def explore_cached(model: Model, **bounds: Any) -> StateGraph:
     return explored(model, **bounds)
 
 
-def test_which_claims_there_are() -> None:
+def test_the_expected_baseline_claims_are_registered() -> None:
     assert set(BASELINE_CLAIMS) == {
         *("C-B-4", "C-B-4-msg", "C-B-4-rebuilt"),
         *("C-B-5", "C-B-5-msg"),
@@ -128,7 +138,7 @@ def test_a_view_with_more_leaves_than_participants_breaks_c_b_5() -> None:
 
 
 def test_c_ps_2_asks_for_every_delivery_of_a_message_that_all_follow() -> None:
-    """1.1 is followed by 2.1, and that by 3.1."""
+    """In the view, 2.1 follows 1.1 and 3.1 follows 2.1. So 1.1 must have been delivered at both P2 and P3."""
     view = frozenset({(M1, NONE), (M2, frozenset({M1})), (M3, frozenset({M2}))})
     at_2, both = {((1, 1), 2)}, {((1, 1), 2), ((1, 1), 3)}
     sent = frozenset({Sent(M1, Past())})
@@ -138,6 +148,7 @@ def test_c_ps_2_asks_for_every_delivery_of_a_message_that_all_follow() -> None:
 
 
 def test_c_ps_2_is_not_vacuous() -> None:
+    """Some reachable view has a message that all other processes have followed."""
     views = {local.state for g in explore_cached(Psync(), sends=3).states for local in g.locals}
     graphs = [(state.G, m) for state in views for m, _ in state.G]  # type: ignore[attr-defined]
     followed = [{follower.sender for follower in baselines.descendants(G, m)} | {m.sender} for G, m in graphs]
@@ -145,7 +156,8 @@ def test_c_ps_2_is_not_vacuous() -> None:
 
 
 def test_a_vector_left_out_of_a_copy_breaks_c_bss_2() -> None:
-    """1 has sent in {1,2}, then sends in {1,2,3}: under BSS-4b the copies carry both vectors."""
+    """P1 sends in group {1,2}, then in {1,2,3}. A copy may omit the first group's vector only under BSS-4a (changes
+    since the last copy to the same destination), and only on the way to P2, which already has it."""
     first = Message(1, 1, frozenset({2}))
     past = Past().after_send(first)
     second = Message(1, 2, frozenset({2, 3}))

@@ -2,6 +2,20 @@
 
 Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
 ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+
+GK orders only messages that semantically depend on each other. ECV is the vector time of an event. MCV is the vector
+time of MC, a prefix of the run that contains everything on which the event depends. The matrix PREV counts the messages
+sent within MC and travels on packets as SP; CONC counts the later ones. E1 to E7 are the steps of a send; E1 tests
+whether MCV must advance.
+
+Claim ids omit the prefix C-GK-. L1 to L4 are lemmas, C-GK-P1 is Proposition 1, PR1 and PR2 are properties, D45 says
+that Definitions 4 and 5 agree, DS that MC is a consistent prefix, FC that nothing outside MC is awaited, SZ that
+packets have 2n^2 counters, and RST that the algorithm generalises that of Raynal, Schiper and Toueg. The suffix -msg
+states a claim for packets.
+
+The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
+packet of a message for one destination. The reference explorer is a naive search of all reachable states. Cases marked
+`sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -34,6 +48,7 @@ IDS = claims_in(gk)
 FALSE_IN_FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
 """The claims that are false for Figure 3, each with the length of a shortest counterexample."""
 REPAIRED = GK(own_message="d", vectors="c", internal_step="b")
+"""GK that counts a dependent send in PREV, sends both vectors, and updates the matrices at internal events."""
 ALWAYS_FALSE = {"L1": 2, "L4-msg-own": 1}
 """Claims false under every reading: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
 UNICAST: dict[str, Any] = {"sends": 3, "dests": "unicast"}
@@ -51,7 +66,7 @@ def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
 
 @pytest.mark.sweep
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
-def test_figure_3(dests: str) -> None:
+def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: str) -> None:
     results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
     assert {id[5:]: result.false_after for id, result in results.items() if result.false_after} == FALSE_IN_FIGURE_3
     assert all(result.checked > 160 for result in results.values() if result.false_after is None)
@@ -81,7 +96,8 @@ def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vector
     ],
     ids=str,
 )
-def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> None:
+def test_other_readings_refute_the_expected_claims(readings: dict[str, str], others: dict[str, int]) -> None:
+    """`others` lists the differences from the results for the published algorithm."""
     assert refuted_claims(GK(**readings), **UNICAST) == FALSE_IN_FIGURE_3 | others
 
 
@@ -93,7 +109,8 @@ def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> Non
         ({"own_message": "b"}, {"PR1": 2}),
     ],
 )
-def test_both_vectors_without_the_message_in_prev(readings: dict[str, str], others: dict[str, int]) -> None:
+def test_sending_both_vectors_does_not_repair_lemmas_3_and_4(readings: dict[str, str], others: dict[str, int]) -> None:
+    """The lemmas stay false as long as a dependent send is counted in CONC instead of PREV."""
     expected = ALWAYS_FALSE | {"SZ": 1, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3} | others
     assert refuted_claims(GK(vectors="c", **readings), **UNICAST) == expected
 
@@ -113,8 +130,9 @@ def test_lemmas_3_and_4_need_a_step_at_internal_events(letter: str, others: dict
     assert refuted_claims(model, sends=2, dests="unicast") == ALWAYS_FALSE | {"SZ": 1} | others
 
 
-def test_without_vectors_on_copies_more_than_MC_is_enforced() -> None:
-    """GK-5a: 1 does not learn that 1.1 is in MCV. Its last send depends on 1.1 alone, and waits for 2.2 at 3."""
+def test_without_ecv_on_packets_a_message_waits_for_one_outside_mc() -> None:
+    """Unless packets carry both vectors (GK-5c), P1 does not learn that its first send is already in MC. Its last send
+    depends only on that one, yet waits at P3 for the unrelated message 2.2."""
     script = (
         send(1, 2), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1), send(2, 3), send(2, 1),
         receive(1, 2, 3),
@@ -131,7 +149,8 @@ def test_without_vectors_on_copies_more_than_MC_is_enforced() -> None:
 
 
 def test_an_older_message_of_the_same_fifo_channel_is_no_extra_wait() -> None:
-    """The last send of 1 takes 1.2 along, which is outside MC and goes to the same process before it."""
+    """P1's last message waits for 1.2, which is outside MC. That does not refute C-GK-FC, because 1.2 precedes it on
+    the same FIFO channel anyway."""
     script = (send(1, 2), send(1, 3), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1))
     model = GK()
     before = run_script(model, *script).state.locals[0]
@@ -155,7 +174,8 @@ def test_an_older_message_of_the_same_fifo_channel_is_no_extra_wait() -> None:
 def test_claims_about_the_definition_fail_for_another_MCV(
     monkeypatch: pytest.MonkeyPatch, ECV: dict[int, int], MCV: dict[int, int], broken: str
 ) -> None:
-    """1 sends twice; the second send depends on the first."""
+    """P1 sends twice, and the second send depends on the first. The test substitutes other values for the correct MCV,
+    {1: 2}; `broken` lists the claims that must then fail."""
     past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 1)
 
     def other(process: int, past: Past, definition: int = 5) -> tuple[Clocks, ...]:
@@ -167,7 +187,8 @@ def test_claims_about_the_definition_fail_for_another_MCV(
 
 
 def test_definition_4_asks_about_events_of_all_processes(monkeypatch: pytest.MonkeyPatch) -> None:
-    """They would differ if event 2 of 2 depended on one of 1 without depending on its own delivery."""
+    """Definitions 4 and 5 agree on real runs. They differ on a faked one, in which P2's send depends on an event of P1
+    but not on P2's own delivery."""
     past = triangle(1, 0)
     assert event_clocks(2, past, 4) == event_clocks(2, past, 5)
     monkeypatch.setattr(gk_events, "semantic_past", lambda process, past, number: {(1, 2)} if process == 2 else set())
@@ -188,8 +209,8 @@ def test_MCV_must_not_decrease() -> None:
 
 
 def triangle(b: int, c: int) -> Past:
-    """The past of 2 after event 2: 1 sends to 3, then, as event 2, to 2, which delivers that and sends to 3. The sends
-    depend on event `b` of 1 and on event `c` of 2."""
+    """Return the causal past of P2 after this run: P1 sends to P3, then to P2; P2 delivers and sends to P3. P1's second
+    send depends on its local event `b`, and P2's send on its local event `c` (0 means none)."""
     at_1 = Past().after_send(Message(1, 1, frozenset({3})), 0)
     to_2 = Sent(Message(1, 2, frozenset({2})), at_1, b)
     return Past().after_delivery(to_2, 2, 0).after_send(Message(2, 1, frozenset({3})), c)
@@ -204,7 +225,10 @@ def triangle(b: int, c: int) -> Past:
         (1, 1, {(1, 1), (1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(0, 0)),
     ],
 )
-def test_the_triangle(b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality) -> None:
+def test_dependencies_clocks_and_false_causality_match_values_computed_by_hand(
+    b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality
+) -> None:
+    """`pairs` counts the pairs of events that are causally ordered but not dependent: in MC, and in the whole past."""
     past = triangle(b, c)
     assert semantic_past(2, past, 2) == depends_on
     assert event_clocks(2, past)[-1] == Clocks({1: 2, 2: 2}, MCV)
@@ -226,7 +250,7 @@ def test_vectors_and_pairs_match_the_transitive_closures() -> None:
 
 
 def closures(process: int, past: Past) -> tuple[set[tuple[Event, Event]], set[tuple[Event, Event]]]:
-    """Happens-before and the semantic relation on the events of a past, closed step by step."""
+    """Return happens-before and semantic dependency on the events of a past, as naive transitive closures."""
     happened, depends = set(), set()
     for q, of_q in known_pasts(process, past).items():
         for number, event in enumerate(of_q.events, 1):

@@ -3,6 +3,17 @@ needless waits that their algorithm still has (GK-20).
 
 Claims are evaluated on all states that the reference explorer reaches. The constants map each false claim to the length
 of a shortest counterexample.
+
+GK, their algorithm (Figure 3), orders only messages that semantically depend on each other; RST, the matrix algorithm,
+orders all causally related ones. EC is the causal past of an event and MC a prefix of it that contains all its
+dependencies; ECV and MCV are their vector times. The matrix PREV counts the messages sent within MC, and CONC the later
+ones. Step E1 tests whether MCV must advance. Claim ids omit the prefix C-GK-; L stands for lemma, D for definition, PR
+for property and FC for false causality (order without dependency).
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. The reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run
+only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -39,18 +50,18 @@ def refuted_claims(model: GK, **bounds: Any) -> dict[str, int]:
 
 
 FALSE_BEFORE_EVENT = {"L2-before": 2, "L3-before": 2, "L4-before": 2}
-"""GK-14c: a delivery has not yet brought what its ECV and MCV count; a send has not yet moved CONC to PREV."""
+"""Lemmas 2 to 4 fail if "at e" means just before event e (GK-14c), when the matrices are not yet updated."""
 FALSE_AS_WORDED = {"D1-words": 2}
-"""GK-10b."""
+"""Definition 1 fails if the semantic relation points in the direction that its wording suggests (GK-10b)."""
 FALSE_FOR_SMALLEST_MCV = {"D5-smallest": 2, "PR2-smallest": 3, "DS-smallest": 4}
-"""GK-18c: Proposition 1 is true of the smallest MCV, which shrinks from one send to the next and is no prefix."""
+"""The smallest admissible MCV (GK-18c) satisfies Proposition 1, but can shrink and need not describe a prefix."""
 FALSE_CAUSALITY_LEFT = {"FC-pairs-0": 3, "FC-wait-0": 3}
-"""GK-20."""
+"""GK still orders some independent events, and still makes some messages wait needlessly (GK-20)."""
 
 
 @pytest.mark.sweep
 @pytest.mark.parametrize(("dests", "saved"), [("unicast", 5), ("broadcast", 4)])
-def test_figure_3(dests: str, saved: int) -> None:
+def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: str, saved: int) -> None:
     """`saved` is the length of a shortest run in which GK delivers a copy that RST would delay."""
     results = evaluate_claims(GK(), explore_cached(GK(), ("sends", 3), ("dests", dests)), *IDS)
     false = {id[5:]: result.false_after for id, result in results.items() if result.false_after}
@@ -74,8 +85,8 @@ def test_figure_3(dests: str, saved: int) -> None:
     ],
     ids=str,
 )
-def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> None:
-    """GK-14c with each of GK-1 and GK-5, and what breaks the claims that hold; 3 unicasts."""
+def test_other_readings_refute_the_expected_claims(readings: dict[str, str], others: dict[str, int]) -> None:
+    """With three unicasts, each reading refutes the same claims as the default, and also those in `others`."""
     expected = (
         FALSE_BEFORE_EVENT | FALSE_AS_WORDED | FALSE_FOR_SMALLEST_MCV | FALSE_CAUSALITY_LEFT | {"FC-rst": 5} | others
     )
@@ -84,7 +95,7 @@ def test_other_readings(readings: dict[str, str], others: dict[str, int]) -> Non
 
 @pytest.mark.sweep
 def test_where_e1_is_true_at_every_send_no_wait_of_rst_is_saved() -> None:
-    """GK-12b."""
+    """If MCV advances at every send (GK-12b), GK delays every message that RST delays, so FC-rst is not refuted."""
     expected = (
         FALSE_BEFORE_EVENT
         | FALSE_AS_WORDED
@@ -103,8 +114,8 @@ def distinct_sends(of: StateGraph) -> list[tuple[Any, ...]]:
 
 
 @pytest.mark.sweep
-def test_pairs_of_weak_causality() -> None:
-    """GK-20a: the pairs in MC x MC and in EC x EC, summed over the distinct sends of 3 unicasts."""
+def test_mc_has_fewer_falsely_ordered_pairs_than_the_causal_past() -> None:
+    """Count the causally ordered but independent pairs of events in MC and in EC, over all sends of three unicasts."""
     pairs = [
         measure_false_causality(process, past)
         for process, _, _, past in distinct_sends(explore_cached(GK(), ("sends", 3), ("dests", "unicast")))
@@ -113,7 +124,7 @@ def test_pairs_of_weak_causality() -> None:
 
 
 @pytest.mark.sweep
-def test_false_waits_by_length() -> None:
+def test_a_copy_of_three_unicasts_needlessly_waits_for_at_most_one_message() -> None:
     """GK-20b: count the distinct copies of 3 unicasts by the number of messages that they needlessly wait for."""
     model = GK()
     copies: Counter[int] = Counter()
@@ -123,8 +134,8 @@ def test_false_waits_by_length() -> None:
 
 
 def test_waits_of_gk_compared_with_rst_and_semantic_order() -> None:
-    """GK-20c: whether semantic order, GK and RST have a packet wait, of every one in transit in every state of 3
-    unicasts. What semantic order alone has wait is behind the other in a FIFO channel (GK-1a needs it)."""
+    """Classify every packet in transit by whether semantic order, GK and RST make it wait (GK-20c). In the `fifo` class
+    GK relies on the FIFO channel to enforce a wait that semantic order requires."""
     model, tally = GK(), Counter[tuple[bool, bool, bool]]()
     for state in explore_cached(model, ("sends", 3), ("dests", "unicast")).states:
         for _, queue in state.network:
@@ -141,8 +152,8 @@ def test_waits_of_gk_compared_with_rst_and_semantic_order() -> None:
     assert tally == {nothing: 3666, saved: 234, in_vain: 84, fifo: 30, all_three: 216}
 
 
-def test_a_wait_that_gk_saves() -> None:
-    """1 tells 3, then 2, without dependencies; 2 tells 3: RST holds that back until 1.1 is delivered."""
+def test_gk_delivers_an_independent_message_that_rst_delays() -> None:
+    """P1 sends to P3, then to P2, and P2 sends to P3, all without dependencies. Only RST makes 2.1 wait for 1.1."""
     script = (send(1, 3), send(1, 2), receive(2, 1, 2), send(2, 3))
     after = run_script(GK(), *script)
     assert (3, (2, 1)) in after.receivable
@@ -158,7 +169,7 @@ def test_awaited_messages_are_those_that_a_matrix_requires() -> None:
 
 
 def test_the_smallest_MCV_has_what_the_send_depends_on_and_no_more() -> None:
-    """1 sends three times; the third depends on the first, then on none."""
+    """P1 sends three times. The third send depends on the first in one case, and on nothing in the other."""
     past = Past().after_send(Message(1, 1, frozenset({2})), 0).after_send(Message(1, 2, frozenset({3})), 0)
     assert smallest_MCV(1, past.after_send(Message(1, 3, frozenset({2})), 1)) == {1: 1}
     assert smallest_MCV(1, past.after_send(Message(1, 3, frozenset({2})), 0)) == {}

@@ -2,6 +2,21 @@
 
 Claims are evaluated on all states that the reference explorer reaches, under each reading (interpretation of an
 ambiguous step), and on hand-made values that must refute them.
+
+CI is a process's log of tuples (sender, number, destinations that may still lack the message); a component is the part
+about one sender. DC lists the messages that a packet must wait for. DLV holds the number of the last message delivered
+from each sender. S1 to S5 are the steps of a send, and R1 to R9 those of a receipt.
+
+The claims have the prefix C-J-. I1: DLV never overstates deliveries. I2: a message listed in CI is delivered before
+later ones. I3: the latest tuple of each sender is kept. I4: step R6, which intersects the destinations of two tuples of
+one message, matters only for multicasts. I5: only one tuple of a sender names a given destination. B1: a component has
+at most n - 1 tuples. C-J-R2: each step removes its type of redundant fact. C-J-R3: none is left. The suffix -msg states
+a claim for packets.
+
+The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
+packet of a message for one destination. A fact ((sender, number), d) says that d must still get that message. The
+reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only with `-m
+sweep`.
 """
 
 from __future__ import annotations
@@ -67,13 +82,16 @@ def test_all_but_two_claims_hold_with_three_unicasts() -> None:
     ],
 )
 def test_readings_break_the_claims_about_what_they_change(model: Jang, false: set[str]) -> None:
-    """Two multicasts, where B1 can only be broken by J-2c, and R6 by what keeps empty tuples and has R6."""
+    """With two multicasts, each reading refutes exactly the listed claims. B1 and I4 are left out, because they are
+    already false under the default reading."""
     others = [id for id in IDS if id not in FALSE_CLAIMS]
     assert set(false_claims(model, explore_cached(model), *others)) == false
 
 
 @pytest.mark.parametrize(("model", "steps"), [(Jang(struck="b"), 2), (Jang(own_messages="b"), 2)])
 def test_constraints_are_lost_with_messages_to_oneself(model: Jang, steps: int) -> None:
+    """With self-addressed messages, I1 and I2 fail if step S2 removes the sender instead of the destination (J-1b), or
+    skips the destination's own tuples (J-6b). They hold under the default reading."""
     runs = explore_cached(model, processes=2, self_addressed="network")
     assert false_claims(model, runs, "C-J-I1", "C-J-I2") == {"C-J-I1": 3, "C-J-I2": steps}
     assert false_claims(Jang(), explore_cached(Jang(), processes=2, self_addressed="network"), "C-J-I1", "C-J-I2") == {}
@@ -90,7 +108,8 @@ def test_a_component_has_more_tuples_where_messages_go_to_oneself(own: str, in_s
 
 
 def test_b1_fails_because_s5_comes_after_s3() -> None:
-    """1 sends to 3, to 2, and to 2 again: S2 empties 1.2, S3 keeps it as the latest, and S5 then adds 1.3."""
+    """P1 sends to P3, then twice to P2. In the last send, S2 empties the tuple of 1.2 and S3 keeps it because it is the
+    latest. S5 then adds the tuple of 1.3, which makes three tuples for n = 3."""
     model, state = Jang(), Jang().start(1, 3)
     for number, d in enumerate((3, 2, 2), 1):
         state = model.send(state, Message(1, number, frozenset({d}))).state  # type: ignore[union-attr, assignment]
@@ -99,8 +118,8 @@ def test_b1_fails_because_s5_comes_after_s3() -> None:
     assert holds("C-J-B1-nonempty", state=state)
 
 
-def test_a_duplicate_does_not_make_dlv_say_too_much() -> None:
-    """DLV goes back (J-5a), which costs Delivery, but not C-J-I1."""
+def test_dlv_never_overstates_deliveries_after_a_duplicate() -> None:
+    """A duplicate sets DLV back to an older number. That can block a message for ever, but does not refute C-J-I1."""
     runs = explore_cached(Jang(), processes=2, sends=3, duplicates=1)
     assert "Delivery" in runs.violated
     assert false_claims(Jang(), runs, "C-J-I1") == {}
@@ -124,7 +143,11 @@ AT_2 = EMPTY_PAST.after_delivery(Sent(M1, EMPTY_PAST), 2)
         (((1, 1), 2), 1, AFTER_BOTH, None),
     ],
 )
-def test_types_of_redundant_information(fact: jang.Fact, process: int, past: Past, type: int | None) -> None:
+def test_redundant_facts_are_classified_as_in_section_3(
+    fact: jang.Fact, process: int, past: Past, type: int | None
+) -> None:
+    """The types are: 2, delivered here; 3, delivered elsewhere; 4, replaced by a later send of this process; 5,
+    replaced by a send of another. None means that the fact is still required."""
     assert jang.redundancy_type(fact, process, past) == type
 
 
@@ -161,8 +184,8 @@ def test_a_changed_state_or_copy_breaks_a_claim(id: str, values: dict[str, objec
     assert not holds(id, **values)
 
 
-def test_r6_removes_and_the_claim_about_it_looks_at_unicasts_alone() -> None:
-    """2 answers 1.1, so that 1 holds the tuple (1, {2}) and receives (1, {})."""
+def test_an_effect_of_r6_refutes_i4_only_in_runs_of_unicasts() -> None:
+    """P2 answers 1.1. P1's tuple of 1.1 still names P2, but the tuple on the answer is empty, so R6 removes P2."""
     to_2 = Message(1, 1, frozenset({2}))
     before = JangState(1, 1, frozenset({(1, 1, frozenset({2}))}), (0, 0))
     copy = Packet(2, 1, Message(2, 1, frozenset({1})), JangControl(frozenset({(1, 1, frozenset())}), frozenset()))

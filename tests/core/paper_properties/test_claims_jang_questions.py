@@ -1,5 +1,16 @@
 """Tests of Jang et al.'s algorithm in detail: the facts that each step removes (J-15), the steps of their proofs (J-17,
-J-18), and packet sizes (J-20). The states come from the reference explorer."""
+J-18), and packet sizes (J-20). The states come from the reference explorer.
+
+CI is the log of tuples (sender, number, destinations that may still lack the message), DC the (sender, number) pairs
+that a packet waits for, and DLV the last number delivered from each sender. S2 is a step of a send; R4 to R8 are steps
+of a receipt. A redundant fact has a type: 2, delivered here; 3, delivered elsewhere; 4, replaced by a later send of
+this process; 5, replaced by a send of another. Claim ids omit the prefix C-J-.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message. The reference explorer is a naive
+search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
+"""
 
 from __future__ import annotations
 
@@ -45,8 +56,8 @@ def refuted_claims(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str
     ids=str,
 )
 def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[str, int]) -> None:
-    """An empty tuple has 4 bytes where its sender id is free. R6 also removes what this process has replaced itself,
-    and what comes back to it on a copy."""
+    """F3-free fails because an empty tuple takes only 4 bytes if sender ids are not counted. R2-R6 fails with
+    multicasts, because step R6 also removes facts of type 4, which the paper attributes to S2."""
     ids = (*REMOVALS, *PROOFS, *SIZES)
     results = evaluate_claims(Jang(), explore_cached(Jang(), **bounds), *ids)
     assert {id[4:]: r.false_after for id, r in results.items() if r.false_after is not None} == wrong
@@ -54,7 +65,7 @@ def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[
 
 
 def count_removals(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]]:
-    """(step, type) -> the facts removed, over all distinct local steps."""
+    """Count the facts removed in all distinct local transitions, by step of the algorithm and type of redundancy."""
     needs = {"process", "before", "event", "past"}
     steps = {
         tuple(values[name] for name in ("process", "before", "event", "past"))
@@ -76,9 +87,10 @@ def count_removals(model: Jang, **bounds: Any) -> Counter[tuple[str, int | None]
     ],
     ids=str,
 )
-def test_which_step_removes_which_type(bounds: dict[str, Any], expected: dict[str, dict[int, int]]) -> None:
-    """J-15, 3 sends: the facts removed in all distinct local steps, by step and type. No redundant fact is left
-    (C-J-R3), and a fact is redundant only where it is of one of the types."""
+def test_each_step_removes_the_expected_types_of_redundant_facts(
+    bounds: dict[str, Any], expected: dict[str, dict[int, int]]
+) -> None:
+    """`expected` maps each step and type of redundancy to the number of facts removed in all runs of three sends."""
     assert count_removals(Jang(), **bounds) == {
         (step, type): count for step, types in expected.items() for type, count in types.items()
     }
@@ -98,7 +110,8 @@ def test_which_step_removes_which_type(bounds: dict[str, Any], expected: dict[st
     ids=["J-9b", "J-9c", "J-1b", "J-10c", "J-2c", "J-7b"],
 )
 def test_where_a_step_is_missing_another_one_removes_its_type(model: Jang, wrong: dict[str, int]) -> None:
-    """2 multicasts: R8 what R6 leaves, R6 what R4 leaves."""
+    """If a reading weakens a step, a later step removes the leftover facts: R8 those of R6, and R6 those of R4. That
+    refutes the claim about what the later step removes (R2-R8 or R2-R6)."""
     assert refuted_claims(model, (*REMOVALS, *PROOFS), sends=2) == wrong
 
 
@@ -113,14 +126,15 @@ COPY = Packet(
 
 
 def test_counts_and_bytes_of_one_packet() -> None:
-    """Three tuples, one of them empty, and one pair: 3 * 4 + 3 * 2 + 6 bytes."""
+    """The packet has three tuples with three destinations in all, and one DC pair: 3 * 4 + 3 * 2 + 6 = 24 bytes if
+    sender ids are free, and more if they are counted for each tuple or each sender."""
     assert count_dependents(COPY) == DependentCounts(tuples=3, pairs=4, nonempty=2)
     assert core_bytes(COPY) == ByteSizes(free=24, per_tuple=30, per_sender=28)
 
 
 @pytest.mark.sweep
-def test_sizes_of_all_copies() -> None:
-    """J-20: the sums over the distinct copies of 3 multicasts, and the largest."""
+def test_total_and_largest_packet_sizes_are_as_recorded() -> None:
+    """Pin the sums and maxima of each size measure over the distinct copies in all runs of three multicasts."""
     copies = [values["packet"] for values in copies_of(explore_cached(Jang()))]
     counted = [count_dependents(packet) for packet in copies]
     assert (len(copies), [sum(column) for column in zip(*counted, strict=True)]) == (876, [1416, 1932, 258])
@@ -138,8 +152,9 @@ def copies_of(found: StateGraph) -> list[dict[str, Any]]:
     )
 
 
-def test_a_removal_says_its_type() -> None:
-    """1 sends to 2 twice."""
+def test_a_removal_reports_its_type_of_redundancy() -> None:
+    """P1 sends to P2 twice. Step S2 of the second send removes the fact about 1.1, which that send replaces (type
+    4)."""
     first, second = (Message(1, number, frozenset({2})) for number in (1, 2))
     step: Any = Jang().send(Jang().start(1, 3), first)
     past = Past().after_send(first).after_send(second)
@@ -147,8 +162,9 @@ def test_a_removal_says_its_type() -> None:
     assert [removal.type for removal in find_removals(Jang(), 1, step.state, second, Past())] == [None]
 
 
-def test_the_steps_of_the_proofs_by_hand() -> None:
-    """C-J-T1: 1.1 to 3, 1.2 to 2, 2.1 to 3: a chain of two messages. C-J-T2."""
+def test_the_proof_steps_fail_on_hand_made_counterexamples() -> None:
+    """P1 sends 1.1 to P3 and 1.2 to P2, P2 sends 2.1 to P3, and P3 delivers 2.1 first. That violates the induction
+    steps of the safety proof (T1) from step 1 on. The steps of the liveness proof (T2) fail on a wrong DLV or DC."""
     first, second = Message(1, 1, frozenset({3})), Message(1, 2, frozenset({2}))
     at_1 = Past().after_send(first)
     at_2 = Past().after_delivery(Sent(second, at_1), 2)
@@ -164,8 +180,8 @@ def test_the_steps_of_the_proofs_by_hand() -> None:
 
 @pytest.mark.parametrize("between", [0, 1, 2, 3, 4])
 def test_the_claims_distinguish_each_chain_length(between: int) -> None:
-    """1 sends to the last process, then along the others to it: n messages on the way. The algorithm for chains of two
-    messages keeps the claims up to C-J-T1-1, and here breaks those for longer chains than it looks at."""
+    """P1 sends x to the last process, then starts a chain of messages to it through `between` other processes. C-J-T1-n
+    says that chains through up to n processes do not overtake x. `ChainsTwo` ensures that only for n <= 1."""
     last = between + 2
     hops = [f"m{p}: {p} -> {p + 1}" + (f" after m{p - 1}" if p > 1 else "") for p in range(1, last)]
     lines = [f"processes {last}", f"x: 1 -> {last}", *hops] if between else ["processes 2", "x: 1 -> 2", "m1: 1 -> 2"]

@@ -2,6 +2,15 @@
 
 Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
 ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+
+LOG is a process's set of entries ((sender, clock), destinations that may still lack the message), and O_M the entries
+on a packet. nd_i is the number of destinations in the entries of sender i. After the prefix C-KS-, L stands for a
+lemma, T for a theorem, C for a corollary, S for a size bound and V for a variant of the algorithm. IMPL says that an
+entry implicitly tracks its sender's earlier messages. The suffix -msg states a claim for packets.
+
+The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender,
+number), d) says that d must still get that message. The reference explorer is a naive search of all reachable states.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -33,7 +42,7 @@ def explore_cached(model: KS, **bounds: object) -> StateGraph:
 
 
 FALSE_CLAIMS = {"C-KS-IMPL-literal": 2}
-"""Section 4.2 as printed: when 1.2 covers 1.1, the entry of 1.1 is deleted."""
+"""Section 4.2 is false if read literally: when 1.2 goes to the destinations of 1.1, the entry of 1.1 is deleted."""
 
 
 @pytest.mark.sweep
@@ -46,7 +55,8 @@ def test_all_claims_but_the_literal_one_hold_with_three_multicasts() -> None:
 @pytest.mark.sweep("at-send")
 @pytest.mark.parametrize("self_addressed", [pytest.param("network", marks=pytest.mark.sweep), "at-send"])
 def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_addressed: str) -> None:
-    """KS-18b: of two messages of a process to itself, the second is sent before the first is delivered."""
+    """A fixed point is an event at which a fact stops travelling. C-KS-FP says that distinct ones are concurrent. It
+    fails when a process sends itself a second message before it has delivered the first (KS-18b)."""
     of = explore_cached(KS(), processes=2, self_addressed=self_addressed)
     others = {"C-KS-FP": 3} if self_addressed == "network" else {}
     assert false_claims(KS(), of, *claims_of("ks")) == FALSE_CLAIMS | others
@@ -74,7 +84,8 @@ def test_with_self_addressed_messages_fixed_points_need_not_be_concurrent(self_a
     ids=str,
 )
 def test_other_readings_refute_the_expected_claims(readings: dict[str, str], false: dict[str, int]) -> None:
-    """KS-2a, KS-10b, c and d, KS-6c, KS-32b, with 3 multicasts."""
+    """The cases are: the deletion test as printed (KS-2a); deleting all empty entries, deleting none, or starting
+    without any (KS-10b to d); one O_M shared by all copies (KS-6c); and sending a message's own entry (KS-32b)."""
     model = KS(**readings)
     expected = {f"C-KS-{name}": steps for name, steps in false.items()}
     assert false_claims(model, explore_cached(model), *expected, "C-KS-L6", "C-KS-IMPL", "C-KS-T3") == expected
@@ -88,7 +99,7 @@ def test_the_literal_statement_needs_all_empty_entries() -> None:
 
 @pytest.mark.sweep
 def test_removing_the_receiver_from_log_drops_facts_that_a_copy_brings() -> None:
-    """KS-34b with self-addressed messages in the network, 2 processes."""
+    """Under KS-34b a receiver removes itself from all of LOG, and so forgets its undelivered messages to itself."""
     model = KS(removal="b")
     false = false_claims(model, explore_cached(model, processes=2, self_addressed="network"), *claims_of("ks"))
     lost = {"C-KS-T3": 3, "C-KS-L6": 4, "C-KS-IMPL": 4, "C-KS-C1": 4, "C-KS-T4": 5}
@@ -99,8 +110,9 @@ def make_state(LOG: Entries) -> KSState:
     return KSState(1, 0, (0,) * 3, frozenset(LOG.items()))
 
 
-def test_the_sizes_of_section_6_2() -> None:
-    """nd_i < n is broken by no run of any reading, so it is by hand."""
+def test_the_size_bounds_fail_on_hand_made_logs() -> None:
+    """No reachable state refutes S2 (a sender with an empty entry has nd_i < n), so the test builds logs by hand. S1
+    says that a sender has at most n entries."""
     empty = frozenset[int]()
     full = {(1, 1): frozenset({1, 2, 3}), (1, 2): empty, (2, 0): empty, (3, 0): empty}
     fits = {(1, 1): frozenset({1, 2}), (1, 2): empty, (2, 0): frozenset({1, 2, 3}), (3, 0): empty}
@@ -119,7 +131,8 @@ def test_initial_entries_are_no_messages() -> None:
 
 @pytest.mark.sweep
 def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
-    """C-KS-V1; with KS-10b what a copy says of other processes is no longer exact."""
+    """Sending one packet to all destinations changes no log (C-KS-V1), unless all empty entries are deleted
+    (KS-10b)."""
     model = KSHardware()
     assert false_claims(model, explore_cached(model), *claims_of("ks-hardware")) == FALSE_CLAIMS
     model = KSHardware(null_entries="b")
@@ -136,20 +149,21 @@ def test_the_logs_of_hardware_multicast_are_those_of_ks() -> None:
     ],
 )
 def test_half_of_n_bounds_an_entry_and_not_a_sender(letter: str, false: dict[str, int]) -> None:
-    """C-KS-S4: two entries of one sender may name two of three processes."""
+    """Sending the smaller of a set and its complement bounds each entry by n/2 (KS-4c). It does not bound the union or
+    the sum over a sender's entries, which may name two of three processes."""
     model = KSComplement(counted=letter)
     assert false_claims(model, explore_cached(model), "C-KS-S4", "C-KS-T7-msg") == false
 
 
 @pytest.mark.sweep
 def test_the_lookahead_loses_required_facts() -> None:
-    """C-KS-V2."""
+    """Merging a waiting packet's entries into LOG before its delivery (KS-3a) refutes C-KS-V2, that this is safe."""
     for model, false in ((KSLookahead(), {}), (KSLookahead(ahead="a"), {"C-KS-V2": 4})):
         assert false_claims(model, explore_cached(model), "C-KS-V2") == false
 
 
 @pytest.mark.sweep
-def test_leaving_out_duplicates_needs_their_removals() -> None:
-    """C-KS-V4, FIFO channels."""
+def test_omitting_repeated_entries_is_safe_only_if_removals_are_announced() -> None:
+    """On FIFO channels a packet may omit entries sent before (C-KS-V4), but only if the receiver can rebuild O_M."""
     for model, false in ((KSDifferences(), {}), (KSDifferences(duplicates="a"), {"C-KS-V4": 5})):
         assert false_claims(model, explore_cached(model), "C-KS-V4") == false

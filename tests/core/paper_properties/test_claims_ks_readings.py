@@ -3,6 +3,16 @@ entries (KS-17b), and invariants between substeps (KS-21).
 
 Claims are evaluated on all states that the reference explorer reaches. The constants map each false claim to the length
 of a shortest counterexample.
+
+LOG is a process's set of entries ((sender, clock), destinations that may still lack the message). SND(n) and RCV(n) are
+the steps of a send and a receipt. A later message to d covers an earlier one, whose fact is then no longer needed.
+Claim ids omit the prefix C-KS-; L stands for lemma, T for theorem, SUF for the sufficient condition, and -msg for the
+form about packets.
+
+A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
+checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
+one destination. A fact ((sender, number), d) says that d must still get that message. The reference explorer is a naive
+search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -25,13 +35,14 @@ from reference_explorer import StateGraph, explored
 
 IDS = claims_in(ks_conditions, ks_entries, ks_steps)
 FALSE_AS_PRINTED = {"SUF-printed": 2, "SUF-msg-printed": 3, "SUF-order-printed": 2, "SUF-complement-printed": 1}
-"""KS-11a: 1 sends to 2. The fact is neither required nor forbidden; delivered, it is both."""
+"""The sufficient condition as printed (KS-11a) neither requires nor forbids the fact about a message in transit, and
+does both after its delivery."""
 FALSE_IF_NEWER_LOSES = {"SND3-newer": 2, "SND3-newer-T3": 2}
-"""KS-12a: 1 sends to 2 twice."""
+"""These fail if SND(3) removes a destination from the newer of two entries (KS-12a): P1 sends to P2 twice."""
 FALSE_FOR_HEADERS = {"T7-headers": 2, "T7-headers-msg": 2}
-"""KS-17b, without the newest entry of each sender: the delivery of 1.1 at 2 leaves an empty one."""
+"""Optimality fails if empty entries count as information (KS-17b): delivering 1.1 at P2 leaves an empty entry."""
 FALSE_BETWEEN_SUBSTEPS = {"L7-between": 1, "L7-RCV3": 2, "L7-RCV4": 3}
-"""KS-21: between SND(4) and SND(5) and between RCV(3) and RCV(5) there are empty entries that are not the newest."""
+"""Lemma 7 (only a sender's newest entry can be empty) fails between the substeps of a send or receipt (KS-21)."""
 
 
 @cache
@@ -45,7 +56,7 @@ def refuted_claims(model: KS, **bounds: object) -> dict[str, int]:
 
 
 @pytest.mark.sweep
-def test_three_multicasts() -> None:
+def test_exactly_the_known_false_claims_fail_with_three_multicasts() -> None:
     results = evaluate_claims(KS(), explore_cached(KS()), *IDS)
     wrong = {id.removeprefix("C-KS-"): r.false_after for id, r in results.items() if r.false_after is not None}
     assert wrong == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS
@@ -69,7 +80,8 @@ def test_three_multicasts() -> None:
     ids=str,
 )
 def test_other_readings_refute_further_claims(readings: dict[str, str], others: dict[str, int]) -> None:
-    """KS-2a, KS-10b, c and d, KS-6c, with 3 multicasts."""
+    """The cases are: the deletion test as printed (KS-2a); deleting all empty entries, deleting none, or starting
+    without any (KS-10b to d); and one set of entries shared by all copies (KS-6c)."""
     assert (
         refuted_claims(KS(**readings))
         == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS | others
@@ -77,7 +89,7 @@ def test_other_readings_refute_further_claims(readings: dict[str, str], others: 
 
 
 class NewerLoses(KS):
-    """KS-12a as an algorithm: of two entries of the sender that name d the newer loses d."""
+    """KS under KS-12a: if two entries of the sender name a destination d, it is removed from the newer one."""
 
     def sent(self, state, message):  # type: ignore[no-untyped-def]
         after, packets = super().sent(state, message)
@@ -93,8 +105,8 @@ def test_an_algorithm_in_which_the_newer_loses_d_does_not_keep_the_order() -> No
     assert explored(NewerLoses()).violated["CausalOrder"] == 5
 
 
-def test_conditions_by_hand() -> None:
-    """1 sends 1.1 to 2 and 3, then 1.2 to 3: the fact about 1.1 and 3 is covered, and about 2 it is required."""
+def test_required_and_forbidden_facts_match_a_hand_made_example() -> None:
+    """P1 sends 1.1 to P2 and P3, then 1.2 to P3. So 1.1 is covered at P3, while its fact for P2 is still required."""
     first, second = Message(1, 1, frozenset({2, 3})), Message(1, 2, frozenset({3}))
     past = Past().after_send(first).after_send(second)
     assert forbidden_facts(past) == {((1, 1), 3)}
@@ -121,7 +133,9 @@ def make_state(*LOG: tuple[Id, frozenset[int]]) -> KSState:
         ((((1, 1), frozenset({2})), ((2, 1), EMPTY)), False),
     ],
 )
-def test_entries_by_hand(LOG: tuple[tuple[Id, frozenset[int]], ...], expected: bool) -> None:
-    """After 1.1 to 2."""
+def test_optimality_of_entries_rejects_missing_and_superfluous_entries(
+    LOG: tuple[tuple[Id, frozenset[int]], ...], expected: bool
+) -> None:
+    """After P1 sends 1.1 to P2, LOG must have that message's entry, and otherwise only the others' initial entries."""
     past = Past().after_send(Message(1, 1, frozenset({2})))
     assert holds("C-KS-T7-entries", state=make_state(*LOG), past=past) is expected

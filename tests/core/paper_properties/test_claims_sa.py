@@ -2,6 +2,19 @@
 
 The claims hold on all states that the reference explorer reaches. Other readings (interpretations of ambiguous steps)
 and mutated values must refute them.
+
+In SA, M[a][b] = x is the constraint that b must first deliver x messages of a, and DELIV counts the deliveries from
+each sender. When M has more than K non-zero entries, the process sends a column away in an extra (control) message. K=0
+selects the default, n + 1. RST is the matrix algorithm of Raynal, Schiper and Toueg.
+
+The claims have the prefix C-SA-. C-SA-P1: a larger matrix implies the constraints of a smaller one. L2 and L3: events
+and deliveries only strengthen constraints. C-SA-P5: DELIV counts every delivery. ACC: a message waits only for messages
+sent before it. COL: a process's own column is zero. PIG: by the pigeonhole principle, some column of a full matrix has
+two entries. SZ: sizes are O(K).
+
+The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination; an own copy goes
+to the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states.
+Cases marked `sweep` are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -62,7 +75,7 @@ def step_arguments(model: SA, before: Any, event: Any, after: Any) -> list[tuple
 @pytest.mark.sweep
 @pytest.mark.parametrize("K", [0, 2])
 def test_the_claims_hold_with_three_multicasts(K: int) -> None:
-    """K = n + 1, which three processes do not exceed, and K = n - 1."""
+    """The default threshold, n + 1, causes no extra messages among three processes; K = 2 does."""
     results = evaluate_claims(SA(K=K), explore_cached(SA(K=K)), *IDS)
     assert {id for id, result in results.items() if result.false_after is not None} == set()
     assert all(result.checked > 200 for result in results.values())
@@ -89,8 +102,8 @@ def test_the_claims_hold_with_four_unicasts() -> None:
     ],
     ids=str,
 )
-def test_what_readings_break(readings: dict[str, Any], false: dict[str, int]) -> None:
-    """With the steps of a shortest run. K = 1 is n - 2."""
+def test_other_readings_refute_the_expected_claims(readings: dict[str, Any], false: dict[str, int]) -> None:
+    """`false` maps each refuted claim to the length of a shortest counterexample. K = 1 is too small to be met."""
     assert false_claims(SA(**readings), explore_cached(SA(**readings)), *IDS) == false
 
 
@@ -103,21 +116,24 @@ def test_what_readings_break(readings: dict[str, Any], false: dict[str, int]) ->
     ],
     ids=str,
 )
-def test_what_readings_break_at_extra_messages(readings: dict[str, Any], false: set[str]) -> None:
-    """SA-15: an extra message that carries all of M is not merged, so M does not imply it."""
+def test_other_readings_refute_claims_at_the_receipt_of_extra_messages(
+    readings: dict[str, Any], false: set[str]
+) -> None:
+    """C-SA-P5 fails if DELIV does not count extra messages. Lemma 3 fails if an extra message carries the whole matrix,
+    because the receiver does not merge it into M (SA-15)."""
     model = SA(K=2, **readings)
     assert refuted_by_extra_messages(model, explore_cached(model)) == false
 
 
 @pytest.mark.sweep
-def test_a_delivery_of_the_own_messages_out_of_order() -> None:
+def test_self_addressed_messages_in_the_network_refute_three_claims() -> None:
     model = SA(K=9, own_column="b")
     false = false_claims(model, explore_cached(model, processes=2, self_addressed="network"), *IDS)
     assert false == {"C-SA-COL": 1, "C-SA-L2": 3, "C-SA-P5-user": 5}
 
 
 def test_proposition_1_for_all_small_matrices() -> None:
-    """Of two processes, with counts up to 2; the converse holds too."""
+    """Check Proposition 1 and its converse for all pairs of 2 x 2 matrices with entries up to 2."""
     matrices = [((a, b), (c, d)) for a, b, c, d in product(range(3), repeat=4)]
     for M1, M2 in product(matrices, repeat=2):
         larger = all(x >= y for one, other in zip(M1, M2, strict=True) for x, y in zip(one, other, strict=True))
@@ -143,7 +159,7 @@ def test_proposition_1_and_the_pigeonhole_fail_when_columns_are_misread(monkeypa
 
 @pytest.mark.sweep
 def test_n_entries_are_enough_for_a_column_with_two() -> None:
-    """The own column is zero, so n - 1 columns share the entries."""
+    """A process's own column is zero, so n entries share n - 1 columns, and one column has two."""
     matrices = {local.state.M for state in explore_cached(SA(K=9)).states for local in state.locals}
     assert {nonzero(column(M, j)) for M in matrices if entries(M) == 3 for j in (1, 2, 3)} == {0, 1, 2}
     assert all(max(nonzero(column(M, j)) for j in (1, 2, 3)) == 2 for M in matrices if entries(M) >= 3)
@@ -179,6 +195,6 @@ def test_mutated_values_refute_the_claims() -> None:
 
 
 def test_claims_skip_steps_that_combine_a_send_and_a_delivery() -> None:
-    """An own copy that is delivered at its send."""
+    """An own copy is delivered in the step that sends it. The claims about single events must ignore such steps."""
     model = SA(K=9, own_column="c")
     assert false_claims(model, explore_cached(model, processes=2, self_addressed="at-send"), *IDS) == {}

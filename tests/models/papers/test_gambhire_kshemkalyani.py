@@ -1,6 +1,11 @@
 """Counterexamples to lemmas of Gambhire and Kshemkalyani (HiPC 2000) as stated, and a condition for their Section 3.4.
 
 This file implements Definition 5 and Figure 3 independently of precede. Their Theorem 1 is not affected.
+
+Their algorithm orders only messages that semantically depend on each other. ECV is the vector time of an event, and MCV
+that of MC, a prefix of the run that contains all its dependencies. PREV[j][l] counts the messages from j to l within
+MC, and CONC[j][l] the later ones; DELIV counts deliveries. E1 to E7 are the steps of a send, and R1 to R8 those of a
+receipt. Test names start with the id of the claim in checker/papers/registry/.
 """
 
 from __future__ import annotations
@@ -11,7 +16,7 @@ N = 3
 
 
 class Copy(NamedTuple):
-    """What Figure 3 sends, and the vectors of the send, with which the receiver can evaluate Definition 5."""
+    """A packet: the matrices that Figure 3 sends, and the vectors that the receiver needs for Definition 5."""
 
     i: int
     PREV: list[list[int]]
@@ -30,7 +35,7 @@ class Process:
         self.PREV, self.CONC = ([[0] * (N + 1) for _ in range(N + 1)] for _ in range(2))
 
     def send(self, j: int, depends_on: int = 0) -> Copy:
-        """A message to j, whose send depends on this local event at the latest; 0: on none."""
+        """Return a packet for j. `depends_on` is the latest local event on which the send depends, or 0 for none."""
         i = self.i
         self.ECV[i] += 1
         if depends_on > self.MCV[i]:  # Definition 5.2, and E1

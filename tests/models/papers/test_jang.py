@@ -2,6 +2,12 @@
 
 This file implements their Section 4.2 step by step, independently of precede. S2 removes the destination j, as Section
 4.1 says.
+
+CI is the log of messages with the destinations D that may still lack them, tau a message's number, DC the messages that
+a packet waits for, and DLV the last number delivered from each sender. S1 to S5 are the steps of a send, and R1 to R9
+those of a receipt. Test names start with the id of the claim in checker/papers/registry/.
+
+P1 is process 1.
 """
 
 from __future__ import annotations
@@ -68,7 +74,7 @@ def test_C_J_I4_R6_is_needed_with_unicasts_too():
     """Section 4.3: "Step R6 applies only for multicast communication"."""
 
     def known_to_1_after_an_answer(with_R6: bool) -> set[int]:
-        """1 sends a message to 3, and 3 answers: the destinations at which 1 takes its message for undelivered."""
+        """P1 sends to P3, which answers. Return the destinations at which P1 still thinks its message undelivered."""
         p1, p3 = Process(1, 3), Process(3, 3)
         p3.receive(p1.send(3)[3])
         p1.receive(p3.send(1)[1], with_R6)

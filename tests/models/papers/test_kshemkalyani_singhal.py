@@ -1,6 +1,10 @@
 """Counterexamples to two remarks of Kshemkalyani and Singhal (Distributed Computing 11(2), 1998).
 
 This file implements their Section 4.3 step by step, independently of precede.
+
+LOG maps each logged message to Dests, the destinations that may still lack it; O_M is the part of the log that travels
+with message M. SR holds the clock of the last message delivered from each sender, and PROC is the set of all processes.
+Test names start with the id of the claim in checker/papers/registry/.
 """
 
 from __future__ import annotations
@@ -21,8 +25,8 @@ class Copy:
 
 
 class Node:
-    """Process j; LOG and O_M are dictionaries: (sender, clock) -> Dests. `printed_guard`: the first test of RCV(4) is
-    false, as it is printed; else an entry goes when LOG no longer has it, as the comment beside the test says."""
+    """Process j. With `printed_guard`, the first test of RCV(4) is always false, as the paper prints it. Otherwise a
+    received entry is dropped if LOG has already deleted it, as the paper's comment on that test says."""
 
     def __init__(self, j: int, n: int, printed_guard: bool = False):
         self.j, self.clock, self.printed_guard = j, 0, printed_guard
@@ -51,7 +55,7 @@ class Node:
         self.merge({o: D - {self.j} for o, D in O.items()})
 
     def merge(self, O: dict[tuple[int, int], set[int]]) -> None:
-        """RCV(4) and RCV(5)."""
+        """Merge received entries into LOG and delete the obsolete ones: steps RCV(4) and RCV(5)."""
         LOG = self.LOG
         done_here = {
             (m, t) for m, t in O if (m, t) not in LOG and any(s == m and t < t_ for s, t_ in LOG)
@@ -65,7 +69,7 @@ class Node:
 
 
 def purged(entries: dict[tuple[int, int], set[int]]) -> dict[tuple[int, int], set[int]]:
-    """PURGE_NULL_ENTRIES."""
+    """Drop the empty entries, except the newest entry of each sender (the paper's PURGE_NULL_ENTRIES)."""
     return {(s, t): D for (s, t), D in entries.items() if D or not any(i == s and t < u for i, u in entries)}
 
 

@@ -2,6 +2,10 @@
 sent.
 
 This file implements their Section 3 and a small simulation, independently of precede.
+
+Each user message carries its sender's matrix M of delivery constraints. A process whose matrix has more than k non-zero
+entries sheds a column by sending it in an extra (control) message. The paper can be read as sending one such message,
+or as many as needed. C-SA-SZ is its claim that messages have size O(k).
 """
 
 from __future__ import annotations
