@@ -36,7 +36,8 @@ def format_state(sender: str, to: str, other: str, *, received: bool) -> str:
     count = f"({sender} :> 1 @@ {to} :> 0 @@ {other} :> 0)" if received else zero
     packet = f"[to |-> {to}, msg |-> {message}, control |-> {zero_matrix}, past |-> {EMPTY}]"
     return (
-        f"/\\ SENT = ({sender} :> {sent_matrix} @@ {to} :> {sent_matrix if received else zero_matrix} @@ {other} :> {zero_matrix})\n"
+        f"/\\ SENT = ({sender} :> {sent_matrix} @@ {to} :> {sent_matrix if received else zero_matrix}"
+        f" @@ {other} :> {zero_matrix})\n"
         f"/\\ DELIV = ({sender} :> {zero} @@ {to} :> {count} @@ {other} :> {zero})\n"
         f"/\\ past = ({sender} :> {sender_past} @@ {to} :> {receiver_past} @@ {other} :> {EMPTY})\n"
         f"/\\ network = {{{'' if received else packet}}}\n"
