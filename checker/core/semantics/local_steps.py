@@ -62,11 +62,6 @@ class LocalState(NamedTuple):
     down: bool = False
 
     @property
-    def content(self) -> tuple[Packet | Signal, Sent | None]:
-        """The packet and its message, without the number. To compare two packets, use `key`."""
-        return self.packet, self.sent
-
-    @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for identical process states only."""
         return freeze(self.state), *self[1:]

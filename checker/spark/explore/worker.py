@@ -1,10 +1,10 @@
-"""The tasks of Spark's workers (survey a level, expand it, find predecessors), and the merging of their surveys.
+"""The tasks that Spark's workers run on one level of the breadth-first search.
 
-A *survey* reports a level's missing local steps, violations and newly reached local objects. A worker process caches
-its replica of the local objects (`replication`) between tasks; a new process first applies all updates. A task has no
-effect besides its output rows, so Spark may safely repeat it. A *level* holds the states at one depth of the
-breadth-first search. *Local objects* are local states, packets and steps of single processes. A *fingerprint* is a
-state's 128-bit hash (high, low).
+A *level* holds the global states at one depth. Workers look the model's steps up in a replica of the driver's tables of
+*local objects*: process states, packets and steps of single processes (`replication`). A *survey* of a level lists the
+steps that the replica lacks and the driver must compute, the violations, and the newly reached local objects. A worker
+process caches its replica between tasks; a new process first applies all updates. A task has no effect besides its
+output rows, so Spark may safely repeat it. A *fingerprint* is a state's 128-bit hash (high, low).
 """
 
 from __future__ import annotations
@@ -28,10 +28,11 @@ from .state_vectors import batch_to_vectors
 from .tables import list_parquet_files, read_state_batches
 
 PAIR, SENDS, OTHERS, JOINT, LENGTH, TRANSITIONS, REACHED_LOCAL, REACHED_PACKET, BIT = range(9)
-"""The kinds of row in a survey, which has the columns kind, first, second, third and more.
+"""The kinds of row in a survey, whose columns are `kind`, `first`, `second`, `third` and `more`.
 
-PAIR, SENDS, OTHERS and JOINT report missing local steps. LENGTH is the state vector length needed, TRANSITIONS a count.
-REACHED_LOCAL and REACHED_PACKET report new objects, and BIT + b a violation of property bit b.
+PAIR, SENDS, OTHERS and JOINT name a step that is not computed yet: a receipt, a send, any other step of one process, or
+a joint step. LENGTH is the state vector length needed, and TRANSITIONS a count. REACHED_LOCAL and REACHED_PACKET report
+new objects, and BIT + b a violation of property bit b.
 """
 
 STATES_READ = -1

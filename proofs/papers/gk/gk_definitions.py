@@ -1,10 +1,10 @@
 """Proofs about Definitions 3 to 5 of Gambhire-Kshemkalyani (GK): Proposition 1, Lemma 1, Property 1 and the remarks.
 
-They concern events and their vector clocks (see `semantic_pasts`), not the algorithm of Figure 3, and hold for any
-channel and delivery order. MCV follows Definition 5, and the latest local dependency decides the test E1. An event's
-vector ECV covers its causal past, and MCV a prefix MC of it with all events that it semantically depends on (written
-->s). E1 tests whether MCV must advance to ECV. A reading is one interpretation of an ambiguous step; models/papers/
-lists the readings and claims by id.
+An event has two vector clocks (see `semantic_pasts`). ECV covers its causal past. MCV covers a prefix MC of that past
+with all events that it semantically depends on (written ->s), and is computed as in Definition 5. The test E1 decides
+whether MCV must advance to ECV. It looks at the *latest local dependency*: the latest event of the same process on which
+the new event depends. The proofs do not concern the algorithm of Figure 3, and hold for any channel and delivery order.
+A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id.
 """
 
 from __future__ import annotations

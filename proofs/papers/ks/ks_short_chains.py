@@ -1,14 +1,14 @@
-"""Lemma 8 of Kshemkalyani and Singhal (Section 7.1): 2n identifiers per copy order chains of one and two messages.
+"""Lemma 8 of Kshemkalyani and Singhal (Section 7.1): 2n message ids per packet suffice for short causal chains.
 
-Two other readings, and the extension to longer chains, are refuted.
+A copy (a message to one destination) carries two lists: (1) the sender's latest message to each process, and (2) each
+process's latest known message to the receiver. That enforces causal order along chains of at most two messages: from
+Send(m) to the delivery of x if the sender of x had sent m, or had delivered m or a later message of m's sender. The
+proof covers any number of processes, with the default readings (interpretations of ambiguous steps) KS-23a, KS-23sendb
+and KS-23owna of models/papers/. Two other readings, and the extension to longer chains, are refuted.
 
-The transition system covers any number of processes, with the default readings KS-23a, KS-23sendb and KS-23owna. Such a
-chain leads from Send(m) to the delivery of x if the sender of x had sent m, or had delivered m or a later message of
-m's sender. `known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as the
-message that it numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy (a message to one destination) carries two
-lists: (1) the sender's latest message to each process, and (2) each process's latest known message to the receiver. A
-reading is one interpretation of an ambiguous step (see models/papers/).
+`known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as the message that it
+numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code in
+models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations

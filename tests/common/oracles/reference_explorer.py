@@ -27,7 +27,7 @@ class TooManyStates(AssertionError):
 
 
 class Original(Message):
-    """The object that `send` receives when processes can restart. `tag` counts the sends before the restart."""
+    """A message with a `tag`, the number of sends before its sender's restart, which tells reused numbers apart."""
 
 
 def typed_key(value: Any) -> Any:
@@ -181,7 +181,7 @@ class ReferenceExplorer:
         left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
             if left[DUPLICATES]:
-                twice = self.with_all(state.network, [transit])
+                twice = self.add_packets(state.network, [transit])
                 yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
             if left[LOSSES]:
                 copies = dict(state.network)[transit.channel].count(transit) if self.queued else 1
@@ -247,7 +247,7 @@ class ReferenceExplorer:
     def apply(self, state: ReferenceState, effect: Effect) -> ReferenceState:
         p = effect.process
         orders = state.orders and replaced(state.orders, p, state.orders[p - 1] + effect.delivered)
-        network = self.with_all(state.network, effect.transits)
+        network = self.add_packets(state.network, effect.transits)
         return ReferenceState(replaced(state.locals, p, effect.local), network, state.faults, orders)
 
     def joint(self, state: ReferenceState) -> list[Any]:
@@ -318,7 +318,7 @@ class ReferenceExplorer:
         """Return the object that stands for a message in the model."""
         if not self.bounds.restarts:
             return sent.message
-        message = Original(*fields_of(sent))
+        message = Original(*as_numbered_by_sender(sent))
         message.tag = sent.earlier
         return message
 
@@ -349,7 +349,7 @@ class ReferenceExplorer:
             content[transit] -= 1
         return frozenset(item for item in content.items() if item[1])
 
-    def with_all(self, network: Network, new: Iterable[Transit]) -> Network:
+    def add_packets(self, network: Network, new: Iterable[Transit]) -> Network:
         """Return the network with the `new` packets added."""
         if not new:
             return network
@@ -406,7 +406,7 @@ class ReferenceExplorer:
         }
 
     def moves(self, state: ReferenceState) -> set[tuple[Any, ...]]:
-        """Return the enabled progress steps, as weak fairness tells them apart; none in a quiescent state."""
+        """Return the enabled actions that weak fairness applies to; none in a quiescent state."""
         enabled: set[tuple[Any, ...]] = {("receive", transit) for transit in self.receivable(state)}
         enabled |= {("internal", p) for p, local in live_processes(state) if self.internal(p, local)}
         if self.joint(state):
@@ -425,18 +425,22 @@ def distinct(values: Iterable[Any]) -> list[Any]:
     return list({typed_key(value): value for value in values}.values())
 
 
-def fields_of(sent: Sent) -> Message:
+def as_numbered_by_sender(sent: Sent) -> Message:
     """Return a message with the number that its sender gave it, counted from its last restart."""
     sender, number, dests = sent.message
     return Message(sender, number - sent.earlier, dests)
 
 
 def identify(message: Message, local: Local, current: Sent | None, delivered_at: int | None) -> Sent:
-    """Return the send that a model's message means; `delivered_at` is None in packets and in sends."""
+    """Return the send that a model's message refers to; after a restart, several sends can share a number.
+
+    The message of the `current` step and those that the process holds are preferred. `delivered_at` is the delivering
+    process, or None if the message is transmitted. A delivery refers to an undelivered send if there is one.
+    """
     known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
     tag = getattr(message, "tag", None)
     oldest_first = sorted(
-        (s for s in known if fields_of(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
+        (s for s in known if as_numbered_by_sender(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
     )
     newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
     if delivered_at is None:

@@ -457,5 +457,6 @@ def _copies_by_receiver(packets: list[Any]) -> list[Packet]:
 
 def _stub_model(steps: tuple[Step, ...]) -> ModelCalls:
     """Return a stand-in for a model that returns these steps from every call."""
-    methods = dict.fromkeys(("send", "receive", "signal", "internal"), lambda *_: steps)
+    methods: dict[str, Any] = dict.fromkeys(("send", "receive", "signal", "internal"), lambda *_: steps)
+    methods["build_message"] = lambda *fields: Message(*fields[:3])
     return cast(ModelCalls, SimpleNamespace(channel_rule="unordered", **methods))
