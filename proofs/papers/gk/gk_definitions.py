@@ -2,7 +2,7 @@
 
 An event has two vector clocks (see `semantic_pasts`). ECV covers its causal past. MCV covers a prefix MC of that past
 with all events that it semantically depends on (written ->s), and is computed as in Definition 5. The test E1 decides
-whether MCV must advance to ECV. It looks at the *latest local dependency*: the latest event of the same process on which
+whether MCV must advance to ECV. It looks at the *latest local dependency*: the last event of the same process on which
 the new event depends. The proofs do not concern the algorithm of Figure 3, and hold for any channel and delivery order.
 A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id.
 """
