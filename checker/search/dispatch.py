@@ -88,6 +88,7 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress) -> Resul
 
 
 def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Result:
+    """Run the requested engine. For `auto`, choose by the kind of problem and, if needed, by small trial searches."""
     search = problem.search
     if search.engine == "histories" and search.order != "bfs":
         raise UsageError("--engine histories has no --search, since it follows no single runs; use --engine states")
@@ -168,6 +169,7 @@ class _EngineRunner:
         return replace(result, seconds=self.seconds, stopped=result.stopped and (self.interrupted or result.stopped))
 
     def _account_for(self, result: Result) -> Result:
+        """Add the time of a search to the total, remember whether it was interrupted, and return its result."""
         self.seconds += result.seconds
         if is_interrupt(result.stopped):
             self.interrupted = result.stopped

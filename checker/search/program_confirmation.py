@@ -1,4 +1,8 @@
-"""Confirms the result of checking an external program: replays its counterexamples, and notes the assumptions."""
+"""Confirms the result of checking an external program: replays its counterexamples, and notes the assumptions.
+
+The program is a user's implementation that precede runs as a child process. With `--merge-states`, the search treats
+two of its states as equal if they report the same "state", so a counterexample may be spurious until it is replayed.
+"""
 
 from __future__ import annotations
 

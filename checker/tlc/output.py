@@ -26,7 +26,11 @@ APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
 
 
 class ActionCount(NamedTuple):
-    """How often an action was taken, and how many states it was the first to reach; None: not counted."""
+    """The coverage of one action of the specification.
+
+    `taken` counts its steps, and `states` the states that it reached first; either is None if TLC did not count it.
+    `never` is true if TLC never took the action.
+    """
 
     action: str
     taken: int | None

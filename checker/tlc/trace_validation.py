@@ -35,7 +35,7 @@ NO_STEPS = "the run has no steps, so there is nothing that the specification cou
 @dataclass(frozen=True)
 class ValidationResult:
     """TLC's verdict on a run. `refused` is the number of the first step that the specification does not allow (0: the
-    initial state), or None if it allows all. `stopped` is the reason if TLC ended early."""
+    initial state), or None if it allows all. `stopped` is the reason if TLC ended early. `tlc` is TLC's version."""
 
     model: str
     steps: int

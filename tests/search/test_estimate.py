@@ -35,7 +35,7 @@ COUNTS = {
 
 @pytest.fixture
 def at_once(monkeypatch):
-    """Every search counts as long, and the small searches have all the time they need."""
+    """Make every search print an estimate at once, and give the small searches all the time they need."""
     for name, value in {"FIRST_DELAY": 1e-9, "MIN_REPORTED_SECONDS": 0, "MAX_PAUSE": 600}.items():
         monkeypatch.setattr(estimate, name, value)
 

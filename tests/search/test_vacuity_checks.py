@@ -21,6 +21,7 @@ CASES = Path(__file__).parents[1] / "cases"
 STEPS, NO_ACKS = CASES / "check/steps.py", f"{CASES}/prove/v3_no_acks.py:M"
 SEARCHES = [{"engine": "states"}, {"search": "dfs"}, {"fingerprints": True}]
 ENGINES = [{}, {"engine": "histories"}, *SEARCHES]
+"""Options of `precede.check` that select each way of searching; the tests call them `how`."""
 
 
 @dataclass(frozen=True)

@@ -4,6 +4,8 @@ it is about.
 Also tests of the event counts (`result.judged`) and the depth that a result reports. The "states" engine enumerates
 global states; the "histories" engine only process states and packets. A scenario, or script, fixes which messages are
 sent.
+
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from pathlib import Path
@@ -97,6 +99,7 @@ def test_faults_add_integrity_to_the_default_properties():
 
 @pytest.mark.parametrize("name", ["Hold", "Restless"])
 def test_a_state_is_not_stuck_while_the_script_has_a_send_to_come(name):
+    """The models hold a message until one from process 2 arrives. Delivery fails only if that one may arrive first."""
     script = "processes 3\nm1: 1 -> 3\nm2: 2 -> 3\n"
     in_order = check_model(f"{MISTAKEN_MODELS}/hold.py:{name}", script=script + "arrive at 3: m1, m2\n")
     assert verdicts(in_order)["Delivery"] == "holds"

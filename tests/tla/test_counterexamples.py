@@ -2,6 +2,8 @@
 
 A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a paper; each model lists its
 own. One case runs by default, the rest with `pytest -m sweep`.
+
+`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations
@@ -30,6 +32,7 @@ BROKEN = [
     ("jang", "J-2c", THREE_SENDS, "Minimality", 2),
     ("jang", "J-7b", THREE_SENDS, "Minimality", 4),
 ]
+"""The columns are: model, faulty reading, bounds, violated property, and steps of a shortest counterexample."""
 
 
 def is_quick(broken):

@@ -4,6 +4,8 @@ and TLC reproduce it.
 A run is "small", "large", or "fails" (a violation is expected). By default precede does the small and the failing runs,
 except for slow ones. For all other runs, and for TLC's, which also compare the sets of states, use `precede tlc --all`
 or `pytest -m sweep tests/tla/test_manifest.py`.
+
+`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit."""
+"""Mutation tests of the TLA+ specifications: the comparison with the Python model detects a wrong edit.
+
+`sweep_except` marks all cases as slow except those that its second argument selects.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 That step's number is the result's `refused`. 3.1 is the first message of process 3. Ids such as RST-1b select faulty
 readings: interpretations of a paper's ambiguous steps.
+
+`Bounds(n, s)` allows n processes and s sends. `sweep_except` marks all cases as slow except those that its second
+argument selects.
 """
 
 from __future__ import annotations

@@ -2,6 +2,8 @@
 
 "Ours" is the Python side. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of a
 paper; each model lists its own.
+
+`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Tests of comparing precede with TLC: results, the mapping of states to TLA+ values, and TLC's state dumps."""
+"""Tests of comparing precede with TLC: results, the mapping of states to TLA+ values, and TLC's state dumps.
+
+A dump is the file in which TLC lists its reachable states; "our" states are precede's. A schedule is a sequence of
+events. A check is vacuous if its runs exercise no property. `rst`, `ks` and `jang` are built-in algorithms.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +34,7 @@ SEND_AND_RECEIVE: Schedule = (*SEND, ReceiveEvent(2, (1, 1)))
 
 
 def precede_result(steps: int | None = None, **changes) -> Result:
+    """Return a made-up result of precede. With `steps`, it has a violation of CausalOrder of that length."""
     witness = None if steps is None else Counterexample(SEND * steps, "")
     properties = (
         PropertyResult("CausalOrder", "violated" if witness else "holds", witness),
@@ -44,6 +49,7 @@ def precede_result(steps: int | None = None, **changes) -> Result:
 
 
 def tlc_result(steps: int | None = None, **changes) -> TlcResult:
+    """Return the matching made-up result of TLC. `changes` overrides its fields."""
     values = dict(
         model="rst", readings={}, bounds=BOUNDS, invariants=("TypeOK", "CausalOrder"), workers=1, version="2.15",
         verdict="holds" if steps is None else "violated", stopped=None,

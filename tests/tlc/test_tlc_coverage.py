@@ -1,4 +1,8 @@
-"""Tests of parsing TLC's coverage report into one count for each named action of the specification."""
+"""Tests of parsing TLC's coverage report into one count for each named action of the specification.
+
+A line of the report names a definition and its source location, and ends with "new states:steps". Four numbers in
+parentheses locate one disjunct of the definition: its first line and column, then its last line and column.
+"""
 
 from __future__ import annotations
 
@@ -17,10 +21,12 @@ Next ==
     \/ \E packet \in network : Receive(packet)
     \/ Move
 ===="""
+"""The TLA+ module to which the source locations in the tests refer."""
 
 
 @pytest.fixture(autouse=True)
 def relay(monkeypatch):
+    """Make the parser read `SOURCE` as the module Relay."""
     monkeypatch.setattr(output, "read_module", lambda module: SOURCE if module == "Relay" else "")
 
 
@@ -45,6 +51,7 @@ def test_another_message_is_no_action():
 
 
 def test_counts_of_the_same_action_are_summed():
+    """An entry is (action, new states, steps), and a sum is (action, steps, new states, whether it was never taken)."""
     reports = [
         CoverageEntry("Send", 1, 2),
         CoverageEntry("Receive", 0, 4),

@@ -72,6 +72,7 @@ def test_a_finished_run_is_counted_in_steps(java):
 
 
 def test_a_violation_of_not_stuck_is_a_stuck_state(java):
+    """NotStuck is the TLA+ invariant that checks the property Delivery."""
     state = (2217, 4, "1: <Initial predicate>\n/\\ network = {}\n")
     java(format_messages(STARTED, VIOLATED, state, TOTALS, DEPTH), "exit 12")
     result = run_tlc_on_rst()
@@ -363,6 +364,8 @@ def test_a_specification_without_a_step_is_no_evidence(java):
     ],
 )
 def test_an_old_tlc_checks_temporal_properties_with_one_worker(java, tmp_path, monkeypatch, built, temporal, workers):
+    """`built` is the build date of TLC's jar (None: the bundled jar), and `workers` the number of workers that TLC must
+    get."""
     java(format_messages(STARTED, SUCCESS, TOTALS, DEPTH), f'echo "$@" > {tmp_path}/arguments')
     monkeypatch.delenv("TLA2TOOLS_JAR", raising=False)
     if built:

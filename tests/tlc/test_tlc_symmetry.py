@@ -1,5 +1,9 @@
 """Tests of comparing states with TLC under symmetry reduction, where TLC keeps one state of each orbit (a set of states
-that differ only in the names of processes)."""
+that differ only in the names of processes).
+
+The states are those of the algorithm RST: SENT is a process's matrix of message counts, and DELIV counts its deliveries
+from each sender. In TLC's notation, `(a :> x @@ b :> y)` is a function, and p1, p2, p3 are the processes.
+"""
 
 from __future__ import annotations
 
@@ -22,6 +26,8 @@ from precede.checker.tlc.values import parse_state, parse_value
 BOUNDS = Bounds(processes=3, sends=1, dests="unicast")
 EMPTY = "[sent |-> {}, delivered |-> {}]"
 MATRIX = "({0} :> ({0} :> 0 @@ {1} :> {4} @@ {2} :> 0) @@ {1} :> {3} @@ {2} :> {3})"
+"""A template for SENT. Its arguments are the sender, the receiver, the third process, a row of zeros, and the number of
+messages from the sender to the receiver."""
 
 
 def format_state(sender: str, to: str, other: str, *, received: bool) -> str:

@@ -19,7 +19,7 @@ STEPS_PER_SEND = 8
 
 
 def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str | None:
-    """Return the explanation of a violation of SendProgress in a long run, or None, which proves nothing.
+    """Return the explanation of how a long run blocks a sender for ever (SendProgress), or None, which proves nothing.
 
     Process 1 sends to one destination set whenever it can. While the model refuses, other steps are taken at random.
     `tick` receives a progress message, and may raise to stop the search.

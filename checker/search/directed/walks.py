@@ -3,6 +3,8 @@
 The idea comes from probabilistic concurrency testing (Burckhardt et al., ASPLOS 2010). Packets get random priorities,
 and a few packets are delayed. This finds violations that need few delays much more often than choosing each event
 uniformly. Each run draws its own `Biases`, so that different runs favour different violations.
+
+A *script* is a sequence of events to follow first (see `intents`). A *joint step* changes all processes at once.
 """
 
 from __future__ import annotations

@@ -1,9 +1,12 @@
-"""How much detail a causal past keeps about each send event. The code calls this level the *weight*.
+"""Kernels that abstract causal pasts: they merge send events that differ only in details that a check does not need.
+
+The abstraction level, which the code calls the *weight*, says how much a past keeps about each send event:
 
 - FULL: the event with its whole past.
 - LIGHT: only the sender, and the destinations of this message and of the sender's earlier messages.
 
-Among events that agree in the kept details, the first one represents all (`Sends.known_as`).
+Among events that agree in the kept details, the first one represents all (`Sends.known_as`). An event is an index
+into the table `sends`, and `pasts` is the table of causal pasts (see `tables`).
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -9,6 +9,8 @@ states, then inserts successors into its own half of the next level. So thread t
 
 `CallPrefetcher` lets a worker process call the model for later states of the level meanwhile. Local steps are still
 added block by block, so the states, their order and the counterexamples stay the same.
+
+A *local step* is one process's reaction to a send or a packet. An *action* is the number of a transition.
 """
 
 from __future__ import annotations

@@ -1,9 +1,11 @@
 """Kernels that batch model calls: they list the calls still needed, cache the results, and prepare the local steps.
 
-A *local step* is one process's reaction to a send or a packet. `answered` is the cache: it maps a call's arguments to
-its first alternative in `CallResults`. `wanted` lists the calls to make. A *local state* is a model state with its
-causal past; a *copy* is a packet as the model sees it, without that past. All are given as interned numbers.
-`work.hand` is the send event of the message being received.
+A *local step* is one process's reaction to a send or a packet. A *local state* is a model state with its causal past; a
+*copy* is a packet as the model sees it, without that past. All are given as indices into tables (see `tables`).
+
+`answered` is the cache: it maps a call's arguments to the first of the alternative steps that it returned. `wanted`
+lists the calls or local states to process. `work` is the batch of steps to build, and `work.hand` the send event of
+each received message. `choices` lists the destination sets that each process may choose.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """Depth-first search that stores every visited state.
 
 It reaches complete runs early, which helps when a bound is too large. Its counterexamples need not be shortest.
+
+A *state vector* is a global state as integers, and an *action* is the number of a transition.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Counts the distinct sends, deliveries and steps that a search reached, to detect vacuous results."""
+"""Counts the distinct sends, deliveries and steps that a search reached, to detect vacuous results.
+
+A result is *vacuous* if a property holds only because nothing was sent or delivered. A *local state* is a model state
+with its causal past, whose *owner* is that process. *Light* pasts merge similar sends into one *representative*.
+"""
 
 from __future__ import annotations
 

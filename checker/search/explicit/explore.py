@@ -1,4 +1,9 @@
-"""Entry points of the explicit-state engine: check properties, or enumerate all states, transitions or packets."""
+"""Entry points of the explicit-state engine: check properties, or enumerate all states, transitions or packets.
+
+The engine enumerates global states, each stored as an integer vector (*row*). It marks violations with one or more
+*bits* for each property. A *lasso* is a run that ends in a cycle. Minimality says that states and packets hold exactly
+the *facts* ("message M must still reach process d") that causal order requires.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,9 @@ for each *obligation* (`duty`): the receipt of a packet, the internal steps of a
 scenario. A strongly connected component has a fair cycle exactly when each obligation is disabled in one of its states
 or taken inside it. A *livelock* is a terminal component of the graph of progress steps (all steps but faults and
 unscripted sends) that refuses one send throughout.
+
+A *lasso* is a path followed by a cycle. States are integer vectors (`row`), stored in two `halves`, `even` and `odd`. A
+*joint step* changes all processes at once. A *scenario* (`script`) prescribes the sends; other sends are optional.
 """
 
 from __future__ import annotations
@@ -226,6 +229,7 @@ def _shortest_path(graph: MultiDiGraph, source: int, target: int) -> list[tuple[
 
 
 def _is_fair(graph: MultiDiGraph, path: list[tuple[int, int, int]], enabled: dict[int, set[int]]) -> bool:
+    """Return whether the cycle `path` fulfils every obligation that is enabled in all of its states."""
     always = set.intersection(*(enabled[a] for a, _, _ in path)) - {0}
     return always <= {graph.edges[edge]["duty"] for edge in path}
 

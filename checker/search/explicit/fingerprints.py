@@ -1,6 +1,9 @@
 """A compiled hash set that recognises visited states by their 64-bit fingerprints (the field `names`).
 
 If two states share a fingerprint, the search misses one of them. `omission_probability` bounds that risk.
+
+The breadth-first search splits each level into two *halves* by the top bit of the fingerprint. A *state vector* is a
+global state as integers. Its *orbit* is the set of states that differ from it only by a permutation of processes.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -2,6 +2,10 @@
 
 `PropertyMonitor` checks properties of one local state, packet or step, and `GlobalMonitor` those that span processes.
 Each evaluates a property once for each distinct combination of the values that it reads.
+
+A *local state* is a model state with its causal past, and `rows` are global states as integer vectors. TotalOrder says
+that processes deliver common messages in the same order, and Agreement that a message delivered at one destination
+reaches all live ones. A state is *quiescent* if only faults and optional sends can happen in it.
 """
 
 from __future__ import annotations

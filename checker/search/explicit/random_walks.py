@@ -1,4 +1,7 @@
-"""Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing."""
+"""Random walks from the initial state, with each transition equally likely. Finding no violation proves nothing.
+
+The walk keeps only its current *state vector*, a global state as integers, and the transitions that led to it.
+"""
 
 from __future__ import annotations
 

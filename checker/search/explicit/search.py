@@ -96,7 +96,11 @@ class ViolationSite(NamedTuple):
 
 
 class Search:
-    """One search of a state space. `wanted` has a bit mask for each property; the search stops if all are violated."""
+    """One search of a state space. `wanted` has a bit mask for each property; the search stops if all are violated.
+
+    `decoder` turns numbers into Python values, `monitor` evaluates properties in Python, and `watch` enforces the
+    limits. `violations` maps each violated bit to its first occurrence. Subclasses choose the order of the search.
+    """
 
     def __init__(
         self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int]

@@ -3,6 +3,9 @@
 A state vector holds the n local states, the fault counts in one number (only if faults are allowed), the packets in
 transit, and then zeros. On unordered channels the packets are sorted by number. Otherwise they are sorted by channel,
 and within a channel by the order of transmission.
+
+`head` is the index of the first packet. A *local state* is one process's model state with its causal past, and a *local
+step* is that process's reaction to an event. An *action* is the number of a transition.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -3,6 +3,9 @@
 A local state and a packet are *compatible* if their causal pasts can occur in one run. A *frontier* is a process with
 the newest send that it knows of each process; the index (`tables`) groups local states by frontier. An *orbit* is a set
 of frontiers that differ only by a permutation of the processes.
+
+A *local state* is a model state with its causal past. `space` stores these states and packets, `monitor` evaluates
+properties in Python, and `watch` enforces the limits. *Full* pasts keep the past of each send; *light* ones do not.
 """
 
 from __future__ import annotations

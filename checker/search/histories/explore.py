@@ -112,7 +112,12 @@ def _has_single_copies(space: StateSpace) -> bool:
 
 @dataclass
 class HistoriesCheck:
-    """The state of one check: its latest closure, and the violations confirmed from it."""
+    """The state of one check: its latest closure, and the violations confirmed from it.
+
+    `bits` maps each property's name to the bits that mark its violations. A violation in the closure is *confirmed*
+    once a real run shows it. `watch` enforces the limits, and `failure` is the error of the model or of a property, if
+    any.
+    """
 
     calls: ModelCalls
     bounds: Bounds

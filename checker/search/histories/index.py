@@ -3,6 +3,9 @@
 A *frontier* is a process with the newest send that it knows of each process. Lists are linked through `cells`; `told`
 lists the frontiers that know an event. Sends that abstracted pasts cannot tell apart share one *representative*
 (`known_as`). `tables` describes the arrays.
+
+A *local state* is a model state with its causal past. Frontiers that can coexist are *partners*. `numbers` gives each
+send event's position among those of its process, and `max_sends` is the bound on the sends of a run.
 """
 
 # mypy: disable-error-code="no-untyped-def"

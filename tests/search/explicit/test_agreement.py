@@ -2,6 +2,9 @@
 
 The reference explorer is a naive search in plain Python. A reading such as KS-2a is one interpretation (variant a) of
 an ambiguous step (KS-2) of a paper; each model lists its own. `BROKEN` lists faulty ones.
+
+The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
+`sweep_except` marks all cases as slow except those that its second argument selects.
 """
 
 from __future__ import annotations
@@ -22,6 +25,7 @@ ALL_PROPERTIES = ("CausalOrder", "Delivery", "NoNeedlessDelay", "Minimality")
 
 
 def assert_agreement(calls: ModelCalls, result: Result, found: StateGraph) -> None:
+    """Assert that the engine's `result` matches the state graph `found` of the reference explorer."""
     bounds = calls.bounds
     states = set(map(to_direct_state, found.states))
     assert set(iter_states(calls, bounds)) == states
@@ -46,6 +50,7 @@ def assert_agreement(calls: ModelCalls, result: Result, found: StateGraph) -> No
 
 
 BROKEN = [("rst", "RST-2b"), ("ks", "KS-10b"), ("jang", "J-2c"), ("jang", "J-3a")]
+"""Pairs of a model and a reading under which it violates a property."""
 BROKEN_BY_CHANNEL = [(*broken, channel) for broken in BROKEN for channel in ASYNCHRONOUS_CHANNELS]
 QUICK = [("rst", "RST-2b", "fifo-arrival")]
 

@@ -83,6 +83,7 @@ def test_every_claim_holds_at_the_largest_bounds(
 def test_a_broken_reading_is_found_with_a_shortest_run(
     model: str, reading: str, sends: int, violated: dict[str, int]
 ) -> None:
+    """`violated` maps each violated property to the number of steps of its shortest counterexample."""
     result = check_claims(model, Bounds(processes=3, sends=sends), reading)
     assert {p.name: p.trace_length for p in result.properties if p.witness} == violated
 

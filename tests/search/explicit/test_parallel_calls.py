@@ -1,6 +1,9 @@
 """Tests of the worker process that evaluates a share of the model calls: results must equal those without it.
 
 The main process takes blocks of calls from the front of a batch, and the worker takes them from the back.
+
+`Bounds(n, s)` allows n processes and s sends. The mark `sweep` excludes slow cases from the default run; its arguments,
+if any, are the ids of these cases.
 """
 
 from __future__ import annotations
@@ -27,11 +30,11 @@ PROPERTIES = ("CausalOrder", "NoNeedlessDelay", "Integrity")
 
 
 def run_check(
-    model: str, many: int, monkeypatch: pytest.MonkeyPatch
+    model: str, min_batch: int, monkeypatch: pytest.MonkeyPatch
 ) -> tuple[dict[str, object], list[object], list[int]]:
     """Return the result, the model states in order of discovery, and the size of each batch for the worker.
 
-    `many` is the smallest batch of calls for which the worker is used.
+    `min_batch` is the smallest batch of calls for which the worker is used.
     """
     bounds = Bounds(3, 3)
     calls = ModelCalls(load_model(model), bounds)
@@ -50,7 +53,7 @@ def run_check(
         return number_of_state(self, state)
 
     with monkeypatch.context() as patch:
-        patch.setattr(parallel_calls, "MIN_FORK_BATCH", many)
+        patch.setattr(parallel_calls, "MIN_FORK_BATCH", min_batch)
         patch.setattr(parallel_calls, "BLOCK_SIZE", 3)
         patch.setattr(parallel_calls.WorkerProcess, "begin", record_batch_size)
         patch.setattr(ResultStore, "intern_state", record_state)
@@ -137,8 +140,8 @@ def test_the_overlapped_task_runs_once_before_the_main_process_calls(monkeypatch
         done.append("asked")
         return (Step(number, ()),)
 
-    for many in (1, 1 << 60):
-        monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", many)
+    for min_batch in (1, 1 << 60):
+        monkeypatch.setattr(parallel_calls, "MIN_FORK_BATCH", min_batch)
         monkeypatch.setattr(parallel_calls.WorkerProcess, "begin", lambda self, batch: self.block_queue.begin(1))
         monkeypatch.setattr(parallel_calls.WorkerProcess, "end", lambda self: None)
         asked = parallel_calls.ParallelCaller(model, (ask,)).call_all(

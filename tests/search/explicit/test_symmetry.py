@@ -4,6 +4,8 @@ An orbit is a set of states that differ only by a renaming of processes. The sea
 report the same counts and verdicts, and must refuse asymmetric models. To detect those, it first explores about `tried`
 states without reduction, and also makes random walks. A reading such as KS-2a is one interpretation (variant a) of an
 ambiguous step (KS-2) of a paper; each model lists its own.
+
+The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
 """
 
 from __future__ import annotations
@@ -166,7 +168,7 @@ def test_a_reading_that_depends_on_process_numbers_is_refused(
 
 @dataclass(frozen=True)
 class Late(Null):
-    """Process 2 never takes a third message."""
+    """An asymmetric model: process 2 never accepts a third message, so the asymmetry shows only in long runs."""
 
     def start(self, me: int, processes: int) -> Any:
         return me, 0
@@ -190,7 +192,7 @@ def test_an_asymmetry_beyond_the_levels_explored_in_full_is_noticed(
 
 @dataclass(frozen=True)
 class Deaf(Late):
-    """Process 1 takes nothing before it has sent."""
+    """An asymmetric model: process 1 accepts no message until it has sent one."""
 
     def send(self, state: Any, message: Message) -> Any:
         return super().send(state, message)._replace(state=(state[0], 1))
@@ -240,7 +242,7 @@ def test_orbits_match_the_full_search_with_fifo_delivery() -> None:
 
 @dataclass(frozen=True)
 class Ordered(Null):
-    """A process remembers in which order it delivered, which its past does not."""
+    """A model whose state records the order of its deliveries, which a causal past does not determine."""
 
     def start(self, me: int, processes: int) -> Any:
         return me, ()

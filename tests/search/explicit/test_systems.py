@@ -2,6 +2,8 @@
 
 The reference explorer is a naive search in plain Python. A signal is a control message, and a joint step changes all
 processes at once. Under semantic order each event declares the earlier event on which it depends.
+
+The mark `sweep` excludes slow cases from the default run; its arguments, if any, are the ids of these cases.
 """
 
 from __future__ import annotations
@@ -53,6 +55,7 @@ CASES: list[tuple[Model, dict[str, Any]]] = [
     (Dependent(1), {"processes": 2}),
     (Dependent(0), UNICAST | {"sends": 3, "channel": "fifo"}),
 ]
+"""Each case is a model and the arguments of `Bounds` that replace the default of two multicasts."""
 
 
 def calls_of(model: Model, settings: dict[str, Any]) -> ModelCalls:

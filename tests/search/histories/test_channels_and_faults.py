@@ -3,6 +3,8 @@
 The histories engine computes the reachable process states and packets without building global states, and pairs them by
 their causal pasts. It may over-approximate, and then says so in a note. A reading such as GK-1a is one interpretation
 of an ambiguous step of a paper.
+
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations

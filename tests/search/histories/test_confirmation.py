@@ -5,6 +5,8 @@ their causal pasts. Its fixed point (the closure) can contain states that no run
 coarser abstraction than full ones. So it must confirm each violation, model error and labelled step with a real run,
 and may call a counterexample shortest only if that is known. A labelled step is a line of a model with a comment such
 as `# W1`, whose executions are counted.
+
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations
@@ -102,6 +104,7 @@ class Sure(KS):
         assert step is None or packet.message.number > state.SR[packet.sender - 1], "out of order"
         return step
 """
+"""The source of a version of the model `ks` that asserts that each sender's messages are delivered in order."""
 
 RULES = """
 def fine(state):
@@ -115,6 +118,8 @@ def never_sent(before, after):
 def few(state):
     return sum(state.SENT[state.j - 1]) < 3 and sum(state.DELIV) < 2
 """
+"""The source of three user properties for the model `rst`: `fine` always holds, `never_sent` forbids any change of
+state, and `few` limits the sum of a process's own row of SENT to 2 and its deliveries to 1."""
 
 
 @pytest.fixture
@@ -170,6 +175,7 @@ def test_a_labelled_step_that_no_run_takes_counts_as_never_taken(two_ways: Path)
 
 @pytest.mark.parametrize("drawn", [0, 40])
 def test_labelled_steps_are_confirmed_with_and_without_random_runs(drawn: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    """`drawn` is the most random runs that the confirmation may take."""
     monkeypatch.setattr(confirmation, "MAX_RANDOM_RUNS", drawn)
     bounds = Bounds(3, 3)
     result = explore_histories(ModelCalls(load_model("rst"), bounds), bounds, ("CausalOrder",))

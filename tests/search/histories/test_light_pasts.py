@@ -2,6 +2,8 @@
 
 That engine computes a fixed point (the closure) of process states and packets, without global states. `weight` selects
 light or full pasts. The oracle is the set of local states under full pasts, projected to the light abstraction.
+
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations
@@ -53,7 +55,10 @@ def projected_local_states(bounds: Bounds, weight: int) -> tuple[int, set[Any]]:
     ids=str,
 )
 def test_light_pasts_cover_full_pasts_and_add_few_states(bounds: Bounds, light: int, full: int, excess: int) -> None:
-    """Light pasts yield every reachable state, and `excess` spurious ones: at most 24 of 26,660 in these cases."""
+    """Light pasts yield every reachable state, and `excess` spurious ones: at most 24 of 26,660 in these cases.
+
+    `light` and `full` are the numbers of local states in the closure with each kind of past.
+    """
     (light_count, light_states), (full_count, full_states) = (
         projected_local_states(bounds, LIGHT),
         projected_local_states(bounds, FULL),

@@ -3,6 +3,8 @@
 That engine computes the reachable process states and packets without building global states. The reduction exploits
 that processes can be renamed. A reading such as KS-2a is one interpretation (variant a) of an ambiguous step (KS-2) of
 a paper; each model lists its own.
+
+`Bounds(n, s)` allows n processes and s sends.
 """
 
 from __future__ import annotations
