@@ -2,7 +2,7 @@
 
 The engine explores their product (`product_model`); the two algorithms are the *sides* "a" and "b". A *fact* is a
 model's assertion that a message must still reach a destination. A *copy* is a packet to one destination. Sizes are
-measured in bytes, and in the abstract *units* of the algorithm's paper.
+measured in bytes, and in the abstract *units* of the algorithm's paper. A run is *joint* if both algorithms allow it.
 """
 
 from __future__ import annotations

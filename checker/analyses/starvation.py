@@ -5,8 +5,9 @@ the model refuses the send, the process tries again after every step.
 
 Asynchronous runs have no clock, so a silence is measured in rounds. A round ends when none of the packets that were in
 transit at its start can be received any more, and each process with a continuously enabled internal step has taken one.
-A run with infinitely many rounds is fair. The search goes round by round, through all schedules.
-It uses a small `TransitionSystem` of the processes and channels alone, without causal pasts or faults.
+A run with infinitely many rounds is fair. The search goes round by round, through all schedules. It uses a small
+`TransitionSystem` of the processes and channels alone, without causal pasts or faults. An *internal* step is one that a
+process takes on its own, and a *joint* step is taken by all processes together.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ from precede.models import Message, Packet, Signal, State, Step
 
 
 class InTransit(NamedTuple):
-    """A packet, by its index in `TransitionSystem.packets`. The caller may set `is_old`; new packets lack it."""
+    """A packet, by its index in `TransitionSystem.packets`. `is_old`: it was in transit when the round began."""
 
     sender: int
     to: int
@@ -55,7 +56,7 @@ class SystemState(NamedTuple):
 
 
 class Receipt(NamedTuple):
-    """The event in which a packet is received."""
+    """The event in which a packet is received. `alternative` is the index of the model's step that receives it."""
 
     transit: InTransit
     alternative: int
@@ -302,6 +303,7 @@ class _StarvationSearch:
             starts = self.explore_round({state: path for state, path in starts.items() if state.later <= self.later})
 
     def record_silence(self, state: WaitingState, paths: dict[WaitingState, EventList], rounds: float) -> None:
+        """Record a silence of length `rounds`, for all limits on later sends that allow reaching `state`."""
         if rounds >= self.result.rounds[-1]:
             self.longest, self.result.is_stuck = (state.message, paths[state]), self.is_round_over(state)
         self.result.rounds[state.later :] = [max(rounds, known) for known in self.result.rounds[state.later :]]
@@ -347,6 +349,7 @@ class _StarvationSearch:
         return following
 
     def apply_transition(self, state: WaitingState, move: Transition) -> WaitingState:
+        """Return the state after `move`. A process no longer owes a step once it has taken one or is disabled."""
         owing = state.owing and state.owing & self.system.active_processes(move.after)
         if isinstance(move.event, InternalEvent):
             owing -= {move.event.process}
@@ -379,6 +382,7 @@ class _StarvationSearch:
         self.result.states += 1
 
     def record_longest(self) -> None:
+        """Store the run of the longest silence in the result, as a trace."""
         if self.longest is None:
             return
         path: EventList | None

@@ -2,7 +2,8 @@
 
 A *chain* is a sequence of messages, each sent after its sender delivered the previous one. The compiled searches scan
 only the part of the event order between the two ends, because every event of a chain lies there. A *copy* is a message
-on its way to one destination; an event's *rank* is its index in `EventOrder.events`.
+on its way to one destination; an event's *rank* is its index in `EventOrder.events`. The kernels' array arguments are
+the fields of `Execution` and `Pairing` with the same names.
 """
 
 from __future__ import annotations
@@ -49,7 +50,11 @@ def find_chain(execution: Execution, order: EventOrder, role: Array, first: int,
 def _shortest_chain(  # type: ignore[no-untyped-def]
     order, process, message, role, begin, end, hops, via, sent_hops, sent_via, found
 ):
-    """Write a shortest chain (it visits no process twice) into `found`; return its length, or -1 if none exists."""
+    """Write a shortest chain (it visits no process twice) into `found`; return its length, or -1 if none exists.
+
+    `hops[p]` is the length of the shortest chain to process p so far, and `via[p]` its last message. `sent_hops[m]` and
+    `sent_via[m]` are the sender's values at the send of m.
+    """
     hops[process[order[begin]]] = 0
     for i in range(begin, end + 1):
         e = order[i]
@@ -106,6 +111,7 @@ def _oldest_overtaken_send(execution: Execution, paired: Pairing, order: EventOr
 
 @kernel
 def _fill_suffix_minima(copies, to, sent, oldest):  # type: ignore[no-untyped-def]
+    """Set `oldest[c]` to the least send rank among c and the copies after it in `copies` with the same destination."""
     least = sent[copies[-1]]
     for i in range(len(copies) - 1, -1, -1):
         c = copies[i]
@@ -136,7 +142,11 @@ def _search_causal_pair(  # type: ignore[no-untyped-def]
     message_hops,
     seen_in,
 ):
-    """Search backwards from each early copy's send; return (copy, overtaken message, whether the pair is minimal)."""
+    """Search backwards from each early copy's send; return (copy, overtaken message, whether the pair is minimal).
+
+    `hops[p]` and `message_hops[m]` are the lengths of the shortest chains from process p and message m to that send.
+    `message_hops[m]` is valid only during the search for the copy `early[seen_in[m]]`.
+    """
     best, best_copy, best_late = UNREACHED, early[0], -1
     steps = 0
     for k in range(len(early)):

@@ -301,6 +301,7 @@ def _pack_execution(
     table: pa.Table, events: list[tuple[int, int, int, int]], numbers: dict[str, int], names: list[str],
     receivers: dict[int, list[str]],
 ) -> Execution:  # fmt: skip
+    """Convert (row, process, kind, message) events to arrays. `receivers` has the destinations of each sending row."""
     rows, process, kind, message = (np.array(column) for column in zip(*events, strict=True))
     dests = [[numbers[name] for name in receivers[row]] if k == SEND else [] for row, _, k, _ in events]
     starts = np.zeros(len(events) + 1, np.int64)

@@ -119,6 +119,7 @@ class _Replay:
         return self.calls.receive(self.states[p], packet)
 
     def _send(self, event: int, p: int, m: int) -> None:
+        """Let the model send `m`. Raise `_Deviation` if it would wait, or does not support these destinations."""
         me, load = self.number[p], self.model.model.load
         others = frozenset(self.number.values()) - {me}
         dests = others & {self.number[d] for d in self.paired.destinations(m)}

@@ -8,7 +8,8 @@ ignored.
 
 The test removes each message once all its events are next at their processes; those that remain lie on or behind
 cycles. Crowns of two, the minimum, are sought in windows of the event order, each of which contains all causality among
-its events. Otherwise a bounded search looks for a shortest cycle, and the result says whether it is minimal.
+its events. Otherwise a bounded search looks for a shortest cycle, and the result says whether it is minimal. The
+kernels' array arguments are mostly the fields of `Execution`, `Pairing` and `EventOrder` with the same names.
 """
 
 from __future__ import annotations
@@ -42,7 +43,11 @@ def _remove_ready_messages(  # type: ignore[no-untyped-def]
     process, message, role, rank, send, delivered, copy_start, copy_end, start, lines, head, needed, present, ready,
     removed, stuck_at,
 ):  # fmt: skip
-    """Remove each message m once `present[m]`, its events that are next at their processes, reaches `needed[m]`."""
+    """Remove each message m once `present[m]`, its events that are next at their processes, reaches `needed[m]`.
+
+    `lines[start[p]:start[p + 1]]` are the events of process p, and `head[p]` is the index of its next one.
+    `ready[:top]` is the stack of removable messages.
+    """
     n = len(stuck_at)
     for m in range(len(send)):
         if send[m] >= 0 and rank[send[m]] >= 0:

@@ -33,7 +33,8 @@ MAX_SCANNED_EVENTS = 2000
 
 
 class Scene(NamedTuple):
-    """The subject of a diagram: `process` (-1 for a crown) delivered `message` ahead of `before`, among `messages`."""
+    """The subject of a diagram: `process` (-1 for a crown) delivered `message` too early, ahead of the message
+    `before`. `messages` lists all messages of the violation, including those of its causal chains."""
 
     property: str
     explanation: str
@@ -60,6 +61,7 @@ def draw_diagrams(builder: DocumentBuilder, limit: int) -> list[Diagram]:
 
 
 def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
+    """Return scenes for the smallest violating pairs, the first `limit` early deliveries, and the crown."""
     analysis = builder.analysis
     execution, paired, order = analysis.execution, analysis.paired, analysis.order
     if execution is None or paired is None or order is None:

@@ -67,7 +67,12 @@ MAX_LISTED = 100
 
 @dataclass
 class Analysis:
-    """All findings about one execution. `early` lists the copies that were delivered too early, in delivery order."""
+    """All findings about one execution. `early` lists the copies that were delivered too early, in delivery order.
+
+    `early_fifo` lists those that also violate FIFO order, and `held` gives the delivery that each should have waited
+    for. `overtook_undelivered` counts the copies that overtook only messages that were never delivered. `paired` links
+    deliveries to sends. `by_clocks` says that the messages were inferred from vector clocks.
+    """
 
     name: str
     verdict: str

@@ -1,4 +1,7 @@
-"""Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means."""
+"""Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means.
+
+`EVENTS` is the table of parsed log lines (see `tables`), and `e` is an `Execution`: one recorded run of a system.
+"""
 
 from __future__ import annotations
 

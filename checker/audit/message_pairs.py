@@ -1,4 +1,8 @@
-"""Pair each delivery of an execution with its send, and sort the events topologically (compiled with Numba)."""
+"""Pair each delivery of an execution with its send, and sort the events topologically (compiled with Numba).
+
+A *copy* is a message on its way to one destination. A log may record both the arrival of a copy (a receive event) and
+its delivery to the application. The kernels' array arguments are mostly fields of `Execution` and `Pairing`.
+"""
 
 from __future__ import annotations
 
@@ -241,8 +245,11 @@ def _list_events(process, next, events):  # type: ignore[no-untyped-def]
 def _sort_topologically(  # type: ignore[no-untyped-def]
     process, message, role, start, lines, head, order, rank, blocked, sent, first_waiting, next_waiting, ready
 ):
-    """Run each process until it must wait for a send, and resume it when that send happens. Return the number of events
-    placed in `order`."""
+    """Run each process until it must wait for a send, and resume it then. Return the number of events put in `order`.
+
+    `lines[head[p]]` is the next event of process p, and `ready` the stack of runnable processes. The processes that
+    wait for message m form a linked list: it starts at `first_waiting[m]`, and continues through `next_waiting`.
+    """
     processes = len(head)
     top, done = processes, 0
     while top > 0:

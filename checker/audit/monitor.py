@@ -60,6 +60,8 @@ class _SentMessage:
 
 @dataclass
 class _Process:
+    """A monitored process. `past` is its vector clock, and `addressed_as` has the names that sends use for it."""
+
     index: int
     past: array[int]
     addressed_as: set[str]
@@ -108,6 +110,7 @@ class Monitor:
             yield from self._check_waiting_events([process])
 
     def _check_waiting_events(self, processes: list[_Process]) -> Iterator[Finding]:
+        """Check each process's queued events up to a delivery without a send. A send may unblock other processes."""
         while processes:
             process = processes.pop()
             while process.waiting and (process.waiting[0].kind == SEND or self._matching_sends(process.waiting[0])):
@@ -160,6 +163,7 @@ class Monitor:
             yield from self._forget(self.recent.popleft())
 
     def _forget(self, sent: _SentMessage) -> Iterator[Finding]:
+        """Drop a message that has left the window, and report it if a destination has not delivered it."""
         self.by_id[sent.event.message].remove(sent)
         if not self.by_id[sent.event.message]:
             del self.by_id[sent.event.message]

@@ -45,8 +45,12 @@ class LineTally:
 
 @dataclass
 class ReadStats:
-    """Counts for one log. `unknown` holds the unrecognised verbs of events with a message id; `other` holds the
-    remaining verbs that mean neither send, receipt nor delivery."""
+    """Counts for one log.
+
+    `broken` lines look like events but cannot be parsed, and `skipped` lines do not look like events. `unknown` holds
+    the unrecognised verbs of events with a message id; `other` holds the remaining verbs that mean neither send,
+    receipt nor delivery. `unusable` has, for each optional field, the lines in which its value could not be used.
+    """
 
     log: Log
     events: int = 0

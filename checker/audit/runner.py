@@ -179,6 +179,7 @@ def _describe_log(log: Log) -> dict[str, Any]:
 def _audit_locally(
     survey: LogSurvey, options: AuditOptions, done: set[str], progress: Callable[[str], None]
 ) -> RowBatches:
+    """Read all logs in this process, audit the executions not in `done`, and yield their results in batches."""
     table = read_all(survey.logs, survey.options, progress)
     options = options._replace(partly_read=survey.count(table.select(STATS_COLUMNS).to_batches()))
     if any(stats.skipped.count for stats in survey.stats):

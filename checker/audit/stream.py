@@ -168,6 +168,7 @@ class _Follower:
             yield number, groups_to_record(found.groupdict()) if found else skip_line(line, self.options.words)
 
     def _check_pending(self) -> None:
+        """Parse and check the buffered lines. At the log's first delivery, discard the violations among receipts."""
         entries = self._match_pending(self.form.parser[0]) if self.form.parser else self.form.read_entries(self.pending)
         table = build_events_table(entries, self.form.layout, 0, self.name)
         self.pending = []

@@ -103,6 +103,8 @@ def _single_seed_note(estimates: Iterable[Estimate]) -> str:
 
 
 def _jang_is_lowest(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
+    """Return a check that Jang's `metric` is below those of RST and PRS at every load and size."""
+
     def check(rows: ResultRows) -> tuple[str, str]:
         points = product(("rst", "prs"), _available_loads(rows), rows.values("processes"))
         ratios = []
@@ -115,6 +117,7 @@ def _jang_is_lowest(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
 
 
 def _check_multicast_advantage(rows: ResultRows) -> tuple[str, str]:
+    """Check that Jang's dependents, relative to those of RST and PRS, are fewer in multicast than in unicast."""
     gains = []
     for other in ("rst", "prs"):
         for n in rows.values("processes"):
@@ -131,6 +134,7 @@ def _jang_means(rows: ResultRows, metric: Callable[[Row], float | None]) -> list
 
 
 def _check_every_sender(rows: ResultRows) -> tuple[str, str]:
+    """Check that a copy of Jang's algorithm carries a dependent of every process."""
     return _check_limit(_jang_means(rows, lambda row: row["senders"] / row["processes"]), 0.999, below=False)
 
 
@@ -150,6 +154,7 @@ def _check_dependent_size(rows: ResultRows) -> tuple[str, str]:
 
 
 def _check_break_even(rows: ResultRows) -> tuple[str, str]:
+    """Check that PRS's dependents, as a share of n^2, grow with n and end near `PRS_BREAK_EVEN`."""
     texts, verdicts, alone = [], [], ""
     for load in _available_loads(rows):
         sizes = rows.values("processes")
@@ -165,6 +170,7 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
 
 
 def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:
+    """Check the number of processes at which PRS's bytes pass those of RST, in unicast."""
     sizes = rows.values("processes")
     seeds = rows.values("seed")
     ratios = {n: _prs_ratio_by_seed(rows, n) for n in sizes}
@@ -186,6 +192,8 @@ def _prs_ratio_by_seed(rows: ResultRows, n: int) -> dict[int, float]:
 
 
 def _jang_grows_linearly(metric: str) -> Callable[[ResultRows], tuple[str, str]]:
+    """Return a check that the fitted exponent of Jang's `metric` in n is below `MAX_LINEAR_EXPONENT`."""
+
     def check(rows: ResultRows) -> tuple[str, str]:
         exponents = []
         for load in _available_loads(rows):

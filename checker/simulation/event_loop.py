@@ -3,7 +3,9 @@
 A process delivers the oldest deliverable packet in its buffer, and re-examines the buffer after every delivery. `a` is
 the algorithm's state (see `kernel_interface`), `q` the `Queues`, and `truth` the tracker of `ground_truth`. A *packet*
 is a *copy* (a message on its way to one destination) or a *signal* (a control message). A *slot* stores the control
-information of a message in transit. A packet's *blocker* is the sender whose next delivery may unblock it.
+information of a message in transit. A packet's *blocker* is the sender whose next delivery may unblock it. A wait
+becomes *false* once all messages that must precede the copy are delivered. `m` is a message, `i` a sender, and `j` a
+receiver.
 """
 
 from __future__ import annotations

@@ -117,6 +117,7 @@ _GK_METRICS: tuple[tuple[Metric, int], ...] = (("buffered", 3), (wait_ms, 2), ("
 
 
 def _ks_tables(rows: ResultRows) -> list[Table]:
+    """Return tables of the size of control information relative to RST's, and one for many processes."""
     tables = []
     for load in LOADS:
         for title, fraction in (("units", units_fraction), ("bytes", statistics.bytes_fraction)):

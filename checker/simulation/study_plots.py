@@ -60,6 +60,7 @@ def _suffix(group: str) -> str:
 
 
 def _jang_plots(rows: ResultRows) -> list[Plot]:
+    """Reproduce Figures 2 (dependents, the paper's unit) and 3 (bytes) of Jang et al. for each group of points."""
     plots = []
     for group in rows.values("group"):
         here = rows.where(group=group)
@@ -118,6 +119,7 @@ def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
 
 
 def _gk_plots(rows: ResultRows) -> list[Plot]:
+    """Plot the waits under semantic order (GK) and causal order (RST) against the share of dependent sends."""
     plots = []
     share = "share of sends that depend on an event"
     kinds: Sequence[tuple[str, str, Metric]] = (

@@ -240,6 +240,7 @@ def _silence_loggers() -> None:
 
 
 def _default_settings(job: str, master: str, memory: int, scratch: Path) -> dict[str, str]:
+    """Return precede's Spark settings, and write the Log4j configuration that they name into `scratch`."""
     log4j_file = scratch / "log4j2.properties"
     log4j_file.write_text(LOG4J_PROPERTIES, encoding="utf-8")
     megabytes = f"{memory // 2**20}m"

@@ -64,6 +64,7 @@ def load_without_step(source: str, label: str = "s1") -> tuple[Any, tuple[str, .
     ],
 )
 def test_a_removed_statement_has_no_effect(body: str, answer: Any) -> None:
+    """`body` is the body of a function f(x), and `answer` is the value of f(5) without the statements labelled s1."""
     f, obstacles = load_without_step(f"def f(x):\n    {body}\n")
     assert (f(5), obstacles) == (answer, ())
 

@@ -2,7 +2,8 @@
 
 The tests check the table's contents, and that recomputing a row gives the stored cells. A row is a model, and a column
 is a switch: one assumption, such as "fifo" or "loss". The cell "CO 3" means that CausalOrder has a counterexample of 3
-steps; "int" stands for Integrity, and "stuck" for Delivery. The model "null" delivers every message on arrival.
+steps; "int" stands for Integrity, and "stuck" for Delivery. The model "null" delivers every message on arrival. The
+mark `sweep` keeps a slow test out of the default run; with arguments, it marks only the cases with those ids.
 """
 
 import json

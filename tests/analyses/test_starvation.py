@@ -2,7 +2,7 @@
 
 `rounds[k]` is the longest such silence if the other processes make up to k further sends; None means that it can last
 for ever. A reading, such as CY-3a, is one interpretation of an ambiguous step of a paper; `precede list MODEL`
-describes each.
+describes each. A round ends when the packets that were in transit at its start are received or have to wait.
 """
 
 from __future__ import annotations
@@ -101,6 +101,7 @@ STARVATION_ROUNDS = {
     "mattern-fuenfrocken": 4, "hybrid-buffering": 3, "cykas": 3, "isolated-buffers": 3,
     "ks-dynamic": None, "serialised-broadcast": None, "serialised-multicast": None,
 }  # fmt: skip
+"""The longest silence in rounds if the others send nothing more (None: endless). It is 0 for all other models."""
 
 
 @pytest.mark.sweep

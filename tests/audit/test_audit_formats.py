@@ -52,6 +52,7 @@ def audit_text(folder, text):
     ],
 )
 def test_small_logs_give_their_right_answers(capsys, name, parser, code, events, messages):
+    """Each case has a log in tests/data/logs, its --parser or None, and the expected exit code and counts."""
     exit_code, found = run_audit(capsys, LOGS / name, *(["--parser", parser] if parser else []))
     (one,) = found["executions"]
     assert (exit_code, one["events"], one["messages"]) == (code, events, messages)
@@ -94,6 +95,7 @@ def test_one_execution_has_one_verdict_in_every_format(tmp_path, examples):
     ],
 )
 def test_common_log_line_layouts_are_read_without_options(tmp_path, header, line):
+    """`line` is the template of an event at the process `p` with the message `m`; `header` precedes all lines."""
     events = random_run(3, 3, 8, lost=0)
     verbs = {"send": "sent", "deliver": "delivered"}
     lines = (line.format(p=f"p{p}", verb=verbs[kind], m=m) for p, kind, m, _ in events if kind in verbs)
@@ -168,6 +170,8 @@ def test_violations_are_found_with_every_clock_notation_and_line_layout(tmp_path
     ids=lambda value: str(value)[-20:],
 )
 def test_the_first_line_names_the_problem_and_its_suggested_option_works(capsys, tmp_path, text, said, options, then):
+    """The audit of the log `text` is incomplete, and its first line contains `said`. With the suggested `options`, if
+    there are any, the audit exits with the code `then`."""
     log = write_log(tmp_path, text, "log")
     assert run(["audit", str(log)]) == 3
     printed = capsys.readouterr().out

@@ -1,5 +1,8 @@
 """Tests of `precede audit` on bad input: broken lines, control characters, markup, regular expressions that backtrack
-for ever, and files that are not logs."""
+for ever, and files that are not logs.
+
+Exit code 2 means a wrong use of the command, and 153 unreadable input. `words` is a part of the expected error message.
+"""
 
 import json
 

@@ -40,6 +40,10 @@ def test_an_exact_algorithm_refuses_the_first_early_delivery_and_nothing_else(ca
     ids=range(8),
 )
 def test_waits_are_compared_with_those_of_the_model(capsys, tmp_path, text, model, code, verdict, line):
+    """Each case has a log, a model, and the expected exit code, conformance verdict and line of the deviation.
+
+    A message is "held without need" if it has arrived and the model would deliver it, but the log delays it.
+    """
     exit_code, found = run_audit(capsys, write_log(tmp_path, text), "--model", model)
     replay = found["executions"][0]["model"]
     assert (exit_code, replay["verdict"], replay["line"]) == (code, verdict, line)

@@ -3,7 +3,9 @@
 A row is a claim of a paper (its id starts with "C-") or a reading, one interpretation of an ambiguous step. Its
 evidence is a list of commands with expected results. A family is the set of rows with one id prefix, usually the
 authors' initials. The families are in separate classes, so that they can run in parallel. `precede claims --check` and
-`precede readings --check` run all evidence.
+`precede readings --check` run all evidence. The prefixes are KS (Kshemkalyani and Singhal), J (Jang et al.), GK
+(Gambhire and Kshemkalyani), SA (Sanchez and Alvarez), B (the baseline algorithms) and X (readings that concern several
+papers).
 """
 
 from __future__ import annotations

@@ -41,6 +41,8 @@ def make_claim(id: str, about: str, more: str = ""):
     ],
 )
 def test_a_claim_known_only_second_hand_is_never_refuted(row, verdict):
+    """Each case has a claim, and its verdict after a violation is found. The verdict stays "open" if the claim is about
+    a second-hand model, or `compares` with one."""
     for engine, found in (("check", "violated"), ("prove", "refuted"), ("study", "violated")):
         assert derive_verdict(row, [Observation("CausalOrder", engine, found)]) == verdict
 

@@ -32,7 +32,8 @@ def test_a_run_of_tlc_that_differs_decides_nothing(monkeypatch):
 
 @pytest.mark.parametrize(("kind", "options"), [(BmcTask, (4, None, None)), (MinimalityTask, (1, None, 0))])
 def test_runs_are_shared_only_between_models_with_the_same_settings(kind, options):
-    """Tasks with equal keys share a run, so the key must depend on the model's parameter K."""
+    """Tasks with equal keys share a run, so the key must depend on the model's parameters: here K, the threshold of the
+    model "sa". `kind` is the class of the task, and `options` are its arguments after the model and the bounds."""
 
     def key(setting):
         bounds = Bounds(3, 2, dests="unicast")

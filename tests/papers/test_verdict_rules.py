@@ -86,6 +86,8 @@ def comparison_result(name, verdict):
     ],
 )
 def test_the_verdict_follows_from_the_observed_results(row, answers, verdict):
+    """Each case has a registry row, the results that its evidence gave (`answers`), and the verdict that must follow.
+    `search_result` stands for a guided random search, which can find a violation but never exclude one."""
     assert derive_verdict(row, answers) == verdict
 
 

@@ -82,6 +82,8 @@ def test_measurements_that_follow_the_paper_satisfy_every_claim() -> None:
     ],
 )
 def test_a_deviating_measurement_refutes_its_claim(changes: dict[str, Any], fail: set[str]) -> None:
+    """`changes` maps a measurement of Jang's algorithm to a factor, or to a function that computes the factor from the
+    row. `fail` has the ids of claims that must then fail."""
     found = verdicts(paper_rows(**changes))
     assert {name for name, verdict in found.items() if verdict == VIOLATED} >= fail
     assert found["C-J-F4"] == found["C-J-F6"] == HOLDS, "these are about PRS alone"

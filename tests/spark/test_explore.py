@@ -56,6 +56,7 @@ CASES: list[tuple[Model, dict[str, Any]]] = [
     (Token(held_to="receive", ring=True), UNICAST | {"sends": 1}),
     (Dependent(1), {"processes": 2}),
 ]
+"""Each case has a model, and the fields of `Bounds` that differ from the default of 2 multicasts."""
 
 
 def bounds_of(settings: dict[str, Any]) -> Bounds:

@@ -1,4 +1,8 @@
-"""Detect the format of a log: choose the one that parses most of its first lines as events."""
+"""Detect the format of a log: choose the one that parses most of its first lines as events.
+
+A *record* is the dict of one line's fields. An *entry* is a line number with its record, or with a mark that the line
+was skipped. A *layout* maps field names to their meanings. A *doubt* is a reason why the audit is incomplete.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Parsers for formats with one event per line: JSON, key=value pairs, sentences and CSV. All run in linear time."""
+"""Parsers for formats with one event per line: JSON, key=value pairs, sentences and CSV. All run in linear time.
+
+A *record* is the dict of one line's fields. An *entry* is a line number with its record, or with `Skipped` if the line
+is no event. `words` holds the verbs that mean send, receive and deliver.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Read newline-delimited JSON: one object per line.
 
 Arrow parses whole blocks of lines. A block that it rejects is parsed line by line, so only the broken lines are lost.
+`EVENTS` is the audit's table of parsed events. `file` is the log's index, and `default` the execution name for events
+that have none.
 """
 
 from __future__ import annotations

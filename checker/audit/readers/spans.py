@@ -94,6 +94,7 @@ def _message_name(span: Span) -> str:
 
 
 def _parse_spans(value: Any) -> Iterator[Span]:
+    """Yield the spans of a JSON value: one span of the console exporter, or all spans of an OTLP document."""
     if "context" in value:
         yield Span(
             round(datetime.fromisoformat(value["start_time"]).timestamp() * 1e6) * 1000,

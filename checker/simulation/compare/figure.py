@@ -57,6 +57,7 @@ def render_figure(points: Sequence[Point], caption: Sequence[str]) -> dict[str, 
 
 
 def _draw_panel(axes: Axes, points: Sequence[Point], name: str, x_field: str, models: list[str]) -> None:
+    """Plot the metric `name` against `x_field`, with a line per model. Hollow marks are points still growing."""
     axes.set_title(PANELS[name], fontsize=10)
     if not points:
         axes.text(0.5, 0.5, "not measured", ha="center")

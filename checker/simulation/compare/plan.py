@@ -112,7 +112,7 @@ class ProgressEstimator:
         self.last_report = -REFRESH_SECONDS
 
     def begin(self, count: str, what: str) -> None:
-        """Record the start of the next run."""
+        """Record the start of the next run. `count` is a text such as "run 2 of 8", and `what` describes the run."""
         self.count, self.what, self.size, self.begun = count, what, next(self.sizes), self.clock()
         self.later[self.size] -= 1
         self.update(0.0)

@@ -117,6 +117,7 @@ class Scope:
         return found
 
     def _translate_value(self, node: Any) -> Term | None:
+        """Translate a column, literal, parenthesis, subquery, array index or CASE; return None for other nodes."""
         match node.key:
             case "column":
                 require(node_args(node, "this", "table")[0].key == "identifier")
@@ -146,6 +147,7 @@ class Scope:
         return None
 
     def _translate_arithmetic(self, node: Any) -> Term | None:
+        """Translate an arithmetic operator; return None for other nodes. Division by zero raises an SQL error."""
         if node.key == "neg":
             if (value := parse_natural(node.this)) is not None:
                 return _integer_literal(-value)
@@ -164,6 +166,7 @@ class Scope:
         return Term(sql, left.type, _format_name(f"({{}} {sign} {{}})", left, right))
 
     def _translate_function(self, node: Any) -> Term | None:
+        """Translate a call of a scalar, window or aggregate function; return None for other nodes."""
         match node.key:
             case "window":
                 this, partition, order, _ = node_args(node, "this", "partition_by", "order", "over")
@@ -191,6 +194,7 @@ class Scope:
         return self._translate_aggregate(node, "") if node.key in AGGREGATES else None
 
     def _translate_aggregate(self, node: Any, over: str) -> Term:
+        """Translate one of the `AGGREGATES`. `over` is the translated OVER clause, or "" without a window."""
         require(node.key in AGGREGATES and node.this is not None)
         function, this, distinct = node.key, node_args(node, "this", "big_int")[0], ""
         if this.key == "star" and function == "count":
@@ -209,6 +213,7 @@ class Scope:
         return _cast(f"{function}({distinct}{value.sql}){over}", type, name)
 
     def _translate_condition(self, node: Any) -> Term:
+        """Translate a Boolean operator, predicate or comparison. Raises NeedsSpark for any other node."""
         match node.key:
             case "and" | "or":
                 parts = node_args(node, "this", "expression")

@@ -3,7 +3,8 @@
 A fingerprint has two 64-bit *lanes* with different seeds. Model states and transmitted data use BLAKE2b of their JSON.
 Causal pasts, sends and local states mix the fingerprints of their parts. A global state sums one hash per process and
 per packet, so the order in which packets are stored does not matter. *Local objects* are the numbered (interned) local
-states, packets and their parts; `copies` holds the model's own packets and signals (control messages).
+states, packets and their parts; `copies` holds the model's own packets and signals (control messages). A *timeline*
+lists the events of one process, for semantic order. `search.explicit.tables` defines the tables that the kernels read.
 """
 
 # mypy: disable-error-code="no-untyped-def"

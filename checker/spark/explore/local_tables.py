@@ -2,7 +2,8 @@
 
 To *intern* an object is to give it a number. A *local step* is a step of one process, and the *journal* records which
 were computed. A *level* is one depth of the breadth-first search. *Facts* are the (message, destination) pairs that a
-state or packet holds.
+state or packet holds. A model may offer several *alternative* steps for one event; they form a linked list, from the
+*first* step through the array `following`.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -94,6 +95,7 @@ class LocalTableWriter:
         return [np.arange(begin, begin + len(states), dtype=np.int32), self.fingerprints.state_texts[begin:], facts]
 
     def _packet_columns(self) -> list[Any]:
+        """Return the columns of the table `packets`, for the packets that are not written yet."""
         space, begin, end = self.space, self.sizes["packets"], int(self.space.packets.size[0])
         lanes = self.fingerprints.packets.lanes[begin:end].view(np.int64)
         event, copy = space.packets.event[begin:end], space.packets.copy[begin:end]
@@ -118,6 +120,7 @@ class LocalTableWriter:
         ]  # fmt: skip
 
     def _step_columns(self, journal: Journal) -> list[Any]:
+        """Return the columns of the table `steps`, for the receipts, sends, internal steps and faults in `journal`."""
         space = self.space
         parts: list[pa.Table] = []
         pairs = journal.concatenate("pairs", 2)

@@ -3,7 +3,8 @@
 Only the driver interns local objects; workers look them up. An update holds the new entries of every array and the
 entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet. To
 *intern* an object is to give it a number. A *local step* is a step of one process. The *expansion kernels* are the
-compiled functions that compute successor states.
+compiled functions that compute successor states. A model may offer several steps for one receipt; they form a linked
+list, which is stored by its *first step*.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -67,8 +68,8 @@ class Update(NamedTuple):
 
 
 class Setting(NamedTuple):
-    """A worker's fixed configuration: the number of processes, the words per bit mask, the system's rules and script,
-    and the driver's version of precede."""
+    """A worker's fixed configuration: the number of processes, the words per bit mask, the system's rules, the scenario
+    that restricts the runs (`script`), and the driver's version of precede (`tool`)."""
 
     processes: int
     words: int

@@ -55,7 +55,11 @@ Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBa
 
 
 class SparkSearch(Search):
-    """Explores one level at a time, and commits each to the folder before it starts the next."""
+    """Explores one level at a time, and commits each to the folder before it starts the next.
+
+    `watch` enforces the limits. `bits` maps each property to its bit mask, and the search stops once all the masks in
+    `wanted` are violated. The driver alone processes levels of at most `few` states.
+    """
 
     def __init__(
         self, space: StateSpace, decoder: Decoder, monitor: PropertyMonitor, watch: LimitMonitor, wanted: list[int],

@@ -4,7 +4,8 @@ A *level* holds the global states at one depth. Workers look the model's steps u
 *local objects*: process states, packets and steps of single processes (`replication`). A *survey* of a level lists the
 steps that the replica lacks and the driver must compute, the violations, and the newly reached local objects. A worker
 process caches its replica between tasks; a new process first applies all updates. A task has no effect besides its
-output rows, so Spark may safely repeat it. A *fingerprint* is a state's 128-bit hash (high, low).
+output rows, so Spark may safely repeat it. A *fingerprint* is a state's 128-bit hash (high, low). A *joint step* is
+taken by all processes together, and each property has one *bit* in a mask of violations.
 """
 
 from __future__ import annotations

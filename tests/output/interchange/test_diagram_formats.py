@@ -1,6 +1,8 @@
 """Tests of export to ShiViz, Mermaid and DOT: the whole run is present, and strings from the trace are escaped.
 
-`refutation_trace(id)` loads a stored counterexample from proofs/refutations.
+`refutation_trace(id)` loads a stored counterexample from proofs/refutations. `SAMPLE_RUNS` has a model and bounds for
+each kind of run, such as one with multicasts or with control messages. `EVIL` is a string that would break each format
+unless it is escaped.
 """
 
 from __future__ import annotations

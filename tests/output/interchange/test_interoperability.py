@@ -2,7 +2,8 @@
 terminal escaping.
 
 `tlc/` has real outputs for KS under the reading KS-2a: one printed by TLC 2.15, one written by a newer TLC with
--dumpTrace json.
+-dumpTrace json. `SAMPLE_RUNS` has a model and bounds for each kind of run, such as one with multicasts or with control
+messages.
 """
 
 import json

@@ -1,7 +1,8 @@
 """Tests of export to and import from ITF, the Informal Trace Format of Apalache and Quint.
 
 The package `itf_py` must read every export, a round trip must give the same trace, and imports are validated.
-`refutation_trace(id)` loads a stored counterexample from proofs/refutations.
+`refutation_trace(id)` loads a stored counterexample from proofs/refutations. `SAMPLE_RUNS` has a model and bounds for
+each kind of run, such as one with multicasts or with control messages.
 """
 
 from __future__ import annotations

@@ -1,5 +1,9 @@
 """Tests of exporting a trace as a Python program. Executed, the program must repeat the run and assert its
-violation."""
+violation.
+
+`SAMPLE_RUNS` has a model and bounds for each kind of run, such as one with multicasts or with control messages.
+`REFUTATIONS` lists the files of the stored (committed) counterexamples.
+"""
 
 from __future__ import annotations
 

@@ -160,6 +160,8 @@ def test_tlc_sees_the_violation_in_the_module(name, invariant, tmp_path):
 @needs_java
 @pytest.mark.sweep
 def test_the_operators_on_flat_pasts_fit_into_every_specification(tmp_path):
+    """TLA+'s parser SANY must accept `FLAT_OPERATORS`, the exported definitions of causal pasts, in a module that
+    extends any of the specifications."""
     write_specification(tmp_path, "ks", "")
     modules = [f"Kept{module}" for module in SPEC_MODULES.values()]
     for module in modules:

@@ -2,7 +2,8 @@
 is the set of facts that the causal past requires.
 
 A fact is a record that a message must still reach a destination. Message 2.1 is the first message of process P2. In the
-schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and sends to P3.
+schedule `TRIANGLE`, P1 sends to P3 and then to P2, which delivers that message and sends to P3. A model that declares
+no facts has the status "needed" on its items instead.
 """
 
 from __future__ import annotations

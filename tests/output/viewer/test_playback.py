@@ -68,6 +68,8 @@ def test_the_page_opens_at_the_start_and_plays_to_the_violation(opened, rst_1b):
     ids=["rst", "ks"],
 )
 def test_a_wait_is_explained_by_a_sentence_two_values_and_a_statement(opened, model, carried, lit, test):
+    """`carried` is the value in the packet that blocks its delivery, `lit` has the highlighted texts, and `test` is the
+    delivery condition in the paper's pseudo-code."""
     browser = opened(triangle_run(model), fragment="#step=end")
     assert text(browser, ".narration .reason") == (
         "m3 waits at process 3: m1, which came before a message that its sender had seen, has not arrived yet."
