@@ -58,7 +58,8 @@ class LocalEvent(NamedTuple):
 class Past(NamedTuple):
     """The causal past of a process state or of a send: all sends and deliveries that happened before it.
 
-    `events` lists the process's own events in order, under semantic order only.
+    `sent` holds the sends, and `delivered` the deliveries as (message id, process) pairs. `events` lists the process's
+    own events in order, under semantic order only.
     """
 
     sent: frozenset[Sent] = frozenset()
@@ -66,7 +67,7 @@ class Past(NamedTuple):
     events: tuple[LocalEvent, ...] = ()
 
     def after_send(self, message: Message, depends_on: int | None = None, earlier: int = 0) -> Past:
-        """Return the past just after this process has sent `message`."""
+        """Return the past just after this process has sent `message`. The other arguments are as in `Sent`."""
         sent = Sent(message, self, depends_on, earlier)
         return Past(self.sent | {sent}, self.delivered, self._events_after("send", sent, depends_on))
 

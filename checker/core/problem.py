@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .scenario import Scenario
 
 DEFAULT_STARVATION_SENDS = 2
-"""The default of --sends with --silence: the fewest sends after which a process can be waiting for a permit."""
+"""The default of --sends when --silence measures sender starvation: the fewest sends that can block a sender."""
 DEFAULT_PROCESSES = 3
 DEFAULT_SENDS = 4
 TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
@@ -27,7 +27,7 @@ TOTAL_ORDER_PROCESSES, TOTAL_ORDER_SENDS = 4, 2
 DEFAULT_RUNS = 10_000
 """The default number of runs of a directed (guided random) search."""
 DEFAULT_STEPS, MAX_STEPS, MAX_Z3_PROCESSES = 8, 40, 6
-"""The length of the runs that Z3 searches, and its limits."""
+"""For bounded model checking with Z3: the default and maximum length of a run, and the most processes."""
 ENGINES = ("auto", "histories", "states")
 ORDERS = ("bfs", "dfs", "random")
 

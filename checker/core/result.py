@@ -3,6 +3,7 @@
 A *copy* is a message on its way to one destination. A *direct* model has no buffers, relays or control messages. A
 *lasso* is a run whose last steps repeat for ever. The engine *histories* explores the states of single processes, with
 their causal pasts, instead of global states. *Readings* are the selected interpretations of a paper's ambiguous steps.
+A step's `alternative` is its index among the results of a nondeterministic model.
 """
 
 from __future__ import annotations
@@ -198,6 +199,7 @@ class Result:
     pairs: int | None = None
     """For histories: the number of pairs of a process state and a packet that can meet."""
     pasts: str | None = None
+    """For histories: "full" if causal pasts were stored exactly, "light" if with fewer details."""
     orbits: int | None = None
     omission_probability: float | None = None
     shortest: bool = False

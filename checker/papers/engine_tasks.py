@@ -447,7 +447,10 @@ class BmcTask:
 
 @dataclass(frozen=True)
 class MinimalityTask:
-    """`precede minimal`: finds the smallest sets of facts that ensure causal order. Its one outcome is "minimal"."""
+    """`precede minimal`: finds the smallest sets of facts that ensure causal order. Its one outcome is "minimal".
+
+    Z3 continues each run by at most `more` sends. `sample`, if given, is the number of causal pasts drawn at random.
+    """
 
     calls: ModelCalls
     bounds: Bounds

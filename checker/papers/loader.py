@@ -69,6 +69,7 @@ def parse_rows(text: str, file: str) -> list[RegistryRow]:
 
 
 def _parse_row(entry: Mapping[str, Any], questions: Mapping[str, str], file: str) -> RegistryRow:
+    """Validate one `[[row]]` table and build its row. A reading's ambiguity must be described in `questions`."""
     where = f"{file}, row {entry.get('id')}"
     _require_known_keys(entry, ROW_KEYS, where)
     for key in ("id", "about", "statement", "verdict"):

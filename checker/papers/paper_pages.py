@@ -2,7 +2,9 @@
 
 No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
 models/README.md, and prose from `paper_texts`. A *reading* such as KS-2a is one interpretation of an ambiguous step;
-the ambiguity KS-2 is called its *question*.
+the ambiguity KS-2 is called its *question*. The *registry* has a *row*, with a verdict, for each claim and reading. An
+*inquiry* is our question to a paper's authors. `parse_task` turns a row's commands into tasks, which describe their
+bounds.
 """
 
 from __future__ import annotations
@@ -124,6 +126,7 @@ def _is_generated_page(file: Path) -> bool:
 
 
 def _overview_page(overview: Overview, rows: Sequence[RegistryRow]) -> Iterator[str]:
+    """Yield the Markdown of the first page: results by paper, our method, the refutations and the inquiries."""
     yield "# The papers, checked\n"
     yield overview.introduction
     yield "## Results\n"
@@ -193,6 +196,7 @@ def _cite_paper(paper: PaperText) -> str:
 
 
 def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterator[str]:
+    """Yield the Markdown of one paper's page: its algorithm, the results, and the tables of claims and readings."""
     module = f"{paper.model.replace('-', '_')}.py"
     assumer = "Our reconstruction" if paper.reconstructed_from else "The paper"
     yield f"# {paper.authors}, {paper.year}\n"

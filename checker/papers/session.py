@@ -44,7 +44,8 @@ class EvidenceResult:
 
 @dataclass(frozen=True)
 class DecidedRow:
-    """A row with the results of its evidence (`carried`). A quick session executes only part of the evidence."""
+    """A row with the results of its executed evidence, `carried`. A quick session executes only part of the
+    evidence."""
 
     row: RegistryRow
     carried: tuple[EvidenceResult, ...]
@@ -119,7 +120,8 @@ class DecidedRow:
 
 
 class SharedTask(NamedTuple):
-    """A task that rows share: the first evidence that needs it, its model, and all property names to decide."""
+    """A task that several rows share. `evidence` is the first command that needs it, `about` the model of that row, and
+    `names` the ordered set of all properties to decide."""
 
     evidence: Evidence
     about: str
@@ -134,10 +136,11 @@ class SharedTask(NamedTuple):
 
 @dataclass
 class Session:
-    """Decides the rows; with `quick`, from quick evidence only.
+    """Runs the evidence of `rows` and derives their verdicts; with `quick`, only the evidence that is marked as quick.
 
-    `kept` is a cache that supplies earlier results and stores new ones. A task also checks the properties that the rows
-    in `also` need, so that a later session can reuse it. `side_by_side` runs the tasks in parallel processes.
+    `tools` is the context that all tasks share. `kept` is a cache that supplies earlier results and stores new ones. A
+    task also checks the properties that the rows in `also` need, so that a later session can reuse it. `side_by_side`
+    runs the tasks in parallel processes.
     """
 
     rows: Sequence[RegistryRow]

@@ -50,9 +50,10 @@ Point = tuple[float, float]
 
 @dataclass(frozen=True)
 class Arrow:
-    """The arrow of one packet. Steps count from 0, and None means never: the packet first had to wait after step
-    `waits_after`, and was received in step `received` or lost in step `lost`. `slot` is its position among the packets
-    that are still in transit to its receiver at the end."""
+    """The arrow of one packet. Steps count from 0, and None means never: the packet was sent in step `sent`, first had
+    to wait after step `waits_after`, and was received in step `received` or lost in step `lost`. For a duplicate,
+    `copied_from` is the original's number. `slot` is its position among the packets still in transit to its receiver at
+    the end."""
 
     number: int
     message: MessageId | None
@@ -78,8 +79,8 @@ class Arrow:
 
 @dataclass(frozen=True)
 class Bar:
-    """An interval in which a packet waits, or a message is held, at one process. Its ends may lie halfway between
-    steps."""
+    """An interval in which a process refuses a packet (it *waits*) or, if `is_held`, has received a message without
+    delivering it. It lasts from step `since`, which may lie halfway between steps, to step `until` (None: for ever)."""
 
     message: MessageId | None
     process: int

@@ -62,6 +62,7 @@ def run_file(path: Path) -> UserFile:
 
 
 def _execute_file(path: Path, source: bytes) -> UserFile:
+    """Compile `source` with label coverage, and run it as a new module that can import the files beside it."""
     try:
         code, labels = instrument(source.decode("utf-8-sig"), str(path))
     except UnicodeDecodeError as error:

@@ -112,9 +112,10 @@ class ModelCalls(ContractChecker):
             raise ModelError(f"{self.loaded.name}: start does not return") from None
 
     def build_message(self, sender: int, number: int, dests: frozenset[int], incarnation: int) -> Message:
-        """Build the argument of `send`, tagged with the sender's incarnation where restarts can reuse its number.
+        """Build the argument of `send`, tagged with the sender's `incarnation` (its life between two restarts).
 
-        A program sees only names, and a direct built-in model delivers only the message that it receives.
+        The tag tells apart messages whose numbers a restart has reused. It is omitted where it is not needed: an
+        external program sees only message ids, and a direct built-in model delivers only the message that it receives.
         """
         message = Message(sender, number, dests)
         if not self.bounds.restarts or self.program or (self._is_built_in and self.model.direct):
@@ -235,6 +236,7 @@ class ModelCalls(ContractChecker):
             return self._call_once(method, validate, arguments)
 
     def _call_once(self, method: str, validate: Callable[..., Validated], arguments: tuple[Any, ...]) -> Validated:
+        """Call the model, validate the result, and count the combination of marks that the call set."""
         marks, counts = self._marks, self._mark_counts
         marks[:] = self._no_marks
         result = validate(self._evaluate(method, arguments), *arguments)
@@ -267,7 +269,8 @@ class ModelCalls(ContractChecker):
         return result
 
     def _find_traits(self, value: Any) -> tuple[int, Any]:
-        """Walk an argument once, and cache its traits by address. The entry holds the value, so the address stays."""
+        """Compute the flags HAS_SETS and MAY_CHANGE of an argument, and cache them by its address. Return (flags,
+        value); the cache holds the value so that Python does not reuse the address."""
         if len(self._traits) >= MAX_CACHED:
             self._traits.clear()
         has_sets = not self._is_built_in and REVERSED.apply(value) is not value

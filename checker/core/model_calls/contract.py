@@ -37,6 +37,7 @@ class ContractChecker:
         return result
 
     def _as_steps(self, method: str, result: Any) -> tuple[Step, ...]:
+        """Normalise the result of a model's `method` (None, a `Step`, or several alternatives) to a tuple."""
         if result is None:
             return ()
         if isinstance(result, Step):
@@ -69,6 +70,7 @@ class ContractChecker:
         return self._deduplicate_steps("send", steps)
 
     def _check_dependency(self, method: str, step: Step) -> None:
+        """Check that `step.depends_on` is an event number in a semantic model, and None in any other."""
         number = step.depends_on
         if self.model.semantic:
             if not isinstance(number, int) or not 0 <= number < 2**30:
@@ -92,10 +94,12 @@ class ContractChecker:
                 raise self._error(f"{method} delivers {_describe(message)}, which is not a message addressed to {me}")
 
     def _may_deliver(self, message: Message, me: int) -> bool:
-        """Allow destinations, and a restarted sender that mistakes its old message; Integrity reports the latter."""
+        """Return whether process `me` may deliver `message`: as a destination or, with restarts, as its sender, which
+        may mistake an old message of its own. The property Integrity reports the second case."""
         return me in message.dests or (message.sender == me and self.bounds.restarts > 0)
 
     def _check_direct_packets(self, packets: Any, message: Message) -> None:
+        """Check that a direct model sends `message` unchanged, in exactly one packet to each destination."""
         if not isinstance(packets, tuple) or not all(isinstance(packet, Packet) for packet in packets):
             raise self._error(
                 f"send transmits {_describe(packets)}: give a tuple of Packet(sender, to, message, control), or say "

@@ -1,8 +1,10 @@
 """The individual steps of the proofs of Jang et al., as properties.
 
-Theorem 1 (causal order) is split by the length of the causal chain of messages from m_x to m_y; Theorem 2 is liveness.
-DC, the delivery constraints of a *copy* (a packet), names the messages that it waits for. DLV_i[k] is the number of the
-last message from k that i has delivered. A *reading* such as J-18a is one interpretation of an ambiguous passage.
+Theorem 1 (causal order) says that a message m_x is delivered before a causally later message m_y. Its proof is an
+induction on the length of the *chain* from m_x to m_y, in which each message is delivered to the sender of the next
+before that one is sent. Theorem 2 (liveness) says that a message m_x to process i does not wait for ever. DC, the
+delivery constraints of a *copy* (a packet), names the messages that it waits for. DLV_i[k] is the number of the last
+message from k that i has delivered. A *reading* such as J-18a is one interpretation of an ambiguous passage.
 """
 
 from __future__ import annotations
@@ -18,13 +20,13 @@ from .registry import jang_claim
 
 @jang_claim("C-J-T1-0", "a message is delivered after those that its sender has sent before it")
 def respects_sender_order(process: int, past: Past) -> bool:
-    """Theorem 1, case (i)."""
+    """Check case (i) of Theorem 1, in which m_x and m_y have the same sender."""
     return respects_chains(process, past, 1)
 
 
 @jang_claim("C-J-T1-1", "deliveries respect chains of two messages: m_1 and m_y, where m_x is m_1 or before it")
 def respects_chains_of_two(process: int, past: Past) -> bool:
-    """Theorem 1, case (ii), base step."""
+    """Check the base of the induction in case (ii) of Theorem 1: one message, m_1, links the two senders."""
     return respects_chains(process, past, 2)
 
 
@@ -48,8 +50,8 @@ def respects_chains_of_five(process: int, past: Past) -> bool:
 
 @jang_claim("C-J-T2-DC", "the DC of a copy to i names only causally earlier messages to i")
 def constraints_are_predecessors(model: Any, packet: Packet, past: Past) -> bool:
-    """Theorem 2: every message that m_x waits for precedes it. It is addressed to i, so the proof's set contains it,
-    whether that set holds the messages undelivered at i (reading J-18a) or those undelivered anywhere (J-18b)."""
+    """Check a step of Theorem 2: m_x waits only for causally earlier messages to i. So these are in the proof's set of
+    undelivered messages, whether that means undelivered at i (reading J-18a) or anywhere (J-18b)."""
     awaited: frozenset[Any] = model.tested(packet)
     return awaited <= past.to(packet.to)
 

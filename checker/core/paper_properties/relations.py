@@ -23,13 +23,14 @@ extras_claim = claims_about(SA_INSTRUMENTED_MODEL)
     statement="deliveries are in causal order even if a message joins the past when it arrives",
 )
 def no_message_overtakes_by_arrivals(state: Any) -> bool:
-    """Jang et al., Definition 1; Gambhire and Kshemkalyani, Section 1 (models/arrivals.py)."""
+    """Check causal order if arrivals count as deliveries do: Jang et al., Definition 1; Gambhire and Kshemkalyani,
+    Section 1. The wrapper models/arrivals.py tracks this relation for any model."""
     return not state.overtaken
 
 
 @extras_claim("C-SA-12b", "deliveries are in causal order even if extra messages count for happens-before")
 def no_message_overtakes_by_extras(state: Any) -> bool:
-    """Sanchez and Alvarez, Section 3, for the relation that they exclude (models/sa_witness.py)."""
+    """Check causal order under the wider relation, which Sanchez and Alvarez exclude in their Section 3."""
     return not state.overtaken
 
 

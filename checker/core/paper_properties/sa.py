@@ -1,9 +1,11 @@
 """Claims of Sanchez and Alvarez (SA, DISC 2000), who keep the matrix M small by sending *extra* control messages.
 
-A matrix is a set of constraints: "b must have delivered the first M[a][b] messages of a". It demands of b its column b,
-and the columns carried by the counted messages to b, since b delivers these only when their columns are satisfied.
-DELIV counts the deliveries by sender, and K is the maximum number of non-zero entries that a process allows. An id such
-as SA-16a is a *reading*, one interpretation of an ambiguous passage; the model's fields hold the selected letters.
+Each cell is a constraint: "process b must have delivered the first M[a][b] messages of process a". So column b lists
+the deliveries that M demands of b. M also demands the columns that those messages carry, since b delivers a message
+only when its column is satisfied. One matrix *implies* another if it demands at least as much of every process. A *user
+message* is one of the application. DELIV counts the deliveries by sender, and K is the maximum number of non-zero
+entries that a process allows. An id such as SA-16a is a *reading*, one interpretation of an ambiguous passage; the
+model's fields hold the selected letters.
 """
 
 from __future__ import annotations
@@ -53,7 +55,7 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
 
 @sa_claim("C-SA-L3-sent", "the constraints carried by m imply those before Send(m)")
 def carried_implies_sent(model: SA, before: SAState, event: Event, after: SAState) -> bool:
-    """Lemma 3, for sends."""
+    """Lemma 3, for sends: each packet demands at least as much as the sender's matrix did before the send."""
     if not isinstance(event, Message):
         return True
     transmitted = transmitted_by(model, before, event, after) or ()
@@ -122,20 +124,20 @@ def own_column_is_delivered(process: int, state: RSTState) -> bool:
 
 @sa_claim("C-SA-PIG", "n + 1 non-zero entries force a column with at least two")
 def some_column_has_two_entries(state: SAState) -> bool:
-    """Section 3, the particular case k = n + 1."""
+    """Section 3: by the pigeonhole principle, a matrix with more than n non-zero entries has two in one column."""
     M = state.M
     return entries(M) <= len(M) or any(nonzero(column(M, j)) >= 2 for j in process_range(M))
 
 
 @sa_claim("C-SA-SZ", "a user message carries at most K non-zero entries")
 def copies_are_small(model: SA, packet: Packet) -> bool:
-    """Abstract: messages of size O(k)."""
+    """Check the claim of the paper's abstract that a packet has size O(K)."""
     return model.control_units(packet) <= model.threshold(packet.sender, len(packet.control))
 
 
 @sa_claim("C-SA-SZ-state", "after each step M has at most K non-zero entries")
 def matrices_are_small(model: SA, process: int, state: SAState) -> bool:
-    """Section 3: the maximum number of entries that a process allows."""
+    """Section 3: a process's matrix never has more non-zero entries than its threshold K."""
     return entries(state.M) <= model.threshold(process, len(state.M))
 
 

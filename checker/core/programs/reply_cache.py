@@ -149,6 +149,7 @@ class ReplyCache:
         return reply
 
     def _handle_reply(self, request: Request, line: bytes) -> None:
+        """Parse the reply `line` into a new node, and cache the step that leads to it."""
         me, before, event, input_line = request
         assert before is not None
         reply = self._replies.get(line) or self._parse_and_cache(line)
@@ -168,6 +169,7 @@ class ReplyCache:
         note_multicasts(node)
 
     def _require_same_reply(self, node: Node, twin: Node, event: Input) -> None:
+        """Raise ProgramError if `node` and `twin`, which report the same state, reply differently to `event`."""
         one, other = node_of(self.step(node, event)), node_of(self.step(twin, event))
         if not is_same_json(one.reply.line, other.reply.line):
             first, then = Request.leading_to(one), Request.leading_to(other)

@@ -1,6 +1,8 @@
 """Builds counterexamples from violating runs: finds the offending process and message, and explains the violation.
 
 For Minimality, a *fact* (m, d) is a piece of control information that says "process d must still get message m".
+Minimality demands exactly the required facts. A *lasso* is a run whose last steps repeat for ever; its *stem* is the
+part before them.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
 """A runtime monitor: evaluates properties after each step of a run, on only the parts that the step changed.
 
-Minimality: states and packets hold only necessary control information. NoNeedlessDelay: no deliverable message waits.
+Minimality demands that states and packets hold exactly the necessary control information, and NoNeedlessDelay that no
+message waits although it could be delivered in causal order. A run is *quiescent* if nothing can happen without a new
+send. A user property is evaluated on states, packets, steps or global states, according to its `kind`.
 """
 
 from __future__ import annotations
@@ -56,6 +58,7 @@ class Monitor:
         return "Delivery" in self.names and bool(run.undelivered()) and not run.moves()
 
     def _state_violations(self, run: Run, processes: list[int]) -> Iterator[str]:
+        """Yield the properties that the global state, or the local state of one of `processes`, violates."""
         live = [p for p in processes if not run.locals[p].down]
         yield from (name for name in GLOBAL_PROPERTIES if name in self.names and is_violated_in_state(run, name))
         if "Minimality" in self.names and any(state_violates_minimality(run, p) for p in live):
@@ -74,6 +77,7 @@ class Monitor:
         return is_delayed or any(has_needlessly_held(run, p) for p in processes)
 
     def _packet_violations(self, run: Run, transmitted: list[Transit]) -> Iterator[str]:
+        """Yield the properties that one of the newly `transmitted` packets violates."""
         if "Minimality" in self.names and any(packet_violates_minimality(run, t) for t in transmitted):
             yield "Minimality"
         if "NoNeedlessDelay" in self.names:

@@ -2,7 +2,8 @@
 
 It follows checker/README.md in plain Python, independently of the search engines. A model method may return several
 steps, its *alternatives*. On a *rendezvous* channel a send and the receipts of its packets form one step. A `Transit`
-is a packet in transit, and a *copy* a pair (message, destination). A *scenario* scripts the sends and some arrivals.
+is a packet in transit, and a *copy* a pair (message, destination). A *scenario* scripts the sends and some arrivals. In
+a *joint* step all processes change their states together.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Evaluates the built-in properties on a single run: in its current state, and on the loop of a lasso.
 
 A *lasso* is a run whose last steps repeat for ever. A *fact* (m, d) says "process d must still get message m". A state
-is *quiescent* (`not run.moves()`) if nothing can happen without a new send by the application.
+is *quiescent* (`not run.moves()`) if nothing can happen without a new send by the application. A process *holds* a
+message from its receipt to its delivery; the message is *deliverable* once all that must precede it is delivered there.
 """
 
 from __future__ import annotations

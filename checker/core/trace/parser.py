@@ -181,6 +181,7 @@ def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
 
 
 def _parse_event(fields: JsonFields, bounds: Bounds) -> tuple[Event, Message | None]:
+    """Parse the event of a step, and the message that it sends, receives, duplicates or loses, if any."""
     kind = fields.string("kind")
     if kind not in STEP_KINDS:
         raise TraceFormatError(f"{fields.where}.kind: must be one of {', '.join(STEP_KINDS)}")
@@ -233,6 +234,8 @@ def _parse_version_1_steps(steps: list[JsonFields], bounds: Bounds) -> tuple[Tra
 
 
 def _parse_version_1_step(fields: JsonFields, bounds: Bounds, numbers: dict[tuple[MessageId, int], int]) -> TraceStep:
+    """Parse one step of version 1. Its packets get the next free numbers, stored in `numbers` by (message,
+    receiver)."""
     n = bounds.processes
     process, (sender, number) = fields.integer("process", 1, n), fields.message("message", n)
     message = Message(sender, number, frozenset(fields.integers("dests", 1, n)))

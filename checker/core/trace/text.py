@@ -105,6 +105,7 @@ def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -
 
 
 def _step_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) -> list[str]:
+    """Format step `number`: its label, packets, deliveries and undelivered messages, then the new states."""
     names = trace.names
     lines = [f"{number:>3}  {printable(trace.label(step))}{_format_alternative(step)}"]
     if trace.is_of_log:

@@ -1,8 +1,7 @@
-"""The lessons of the course (lessons.toml) and their runs.
+"""Loads the lessons of the course from lessons.toml, and builds the runs that they show.
 
-Each lesson has the trace of its own schedule. Its "break it yourself" part has the shortest counterexample without each
-step that can be switched off. A schedule is a sequence of sends and receipts, and a switch is a labelled step that the
-reader can disable.
+Each lesson shows one schedule, a sequence of sends and receipts. In its "break it yourself" part the reader disables a
+*switch*, a labelled step of the algorithm such as d1, and sees the shortest counterexample that results.
 """
 
 from __future__ import annotations
@@ -36,7 +35,12 @@ SOURCE = "precede teach"
 
 @dataclass(frozen=True)
 class Lesson:
-    """One lesson. The comment at the top of lessons.toml explains the fields."""
+    """One lesson: a schedule of `algorithm`, with a quiz question.
+
+    `run` has one line per step, such as "Ann sends invite to Bob". The `question` appears after `ask_after` steps. Each
+    of the `answers` is [text, feedback], and `right` is the index of the correct one. `intro` opens the lesson and
+    `moral` concludes it. `violates` names the property that the run violates, if any.
+    """
 
     title: str
     algorithm: str
@@ -52,7 +56,8 @@ class Lesson:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """Plain-language descriptions of an algorithm's steps by label, and the bounds for disabling one."""
+    """Plain-language descriptions of an algorithm's steps, by label: the `switches`, which the reader can disable, and
+    the other `steps`. `bounds` limit the search for a counterexample without a switch."""
 
     bounds: dict[str, Any] = field(default_factory=dict)
     switches: dict[str, str] = field(default_factory=dict)

@@ -1,8 +1,9 @@
 """Export a trace in the Informal Trace Format (ITF) of Apalache and Quint, with an inferred type for each variable.
 
-The variables are `action` (the last step), `event` (the same as a record), `transmits`, `delivers`, `states` (per
-process), `waiting` and `held`. Runs of at most `MAX_STEPS_CUMULATIVE` steps also have `transit` and `delivered`, which
-would make longer files grow quadratically. `#meta` holds the parameters that `from_itf` needs to replay the run.
+The variables are `action` (the last step), `event` (the same as a record), `transmits` and `delivers` (that step's
+packets and deliveries), `states` (per process), `waiting` (packets that their receivers refuse for now) and `held`
+(messages received but not delivered). Runs of at most `MAX_STEPS_CUMULATIVE` steps also have `transit` and `delivered`,
+which would make longer files grow quadratically. `#meta` holds the parameters that `from_itf` needs to replay the run.
 
 Apalache needs one type per variable, in `#meta.varTypes`. So tuples of varying length become sequences, an optional
 value becomes a sequence of at most one value, and any other mix of shapes becomes a record of such sequences.
@@ -50,6 +51,7 @@ def infer_type(values: Sequence[Any]) -> TypedValues:
 
 
 def _shape(value: Any) -> Hashable:
+    """Return the outermost type of an ITF value: a scalar type, a collection's tag, or a record's field names."""
     if isinstance(value, int):
         return "Bool" if isinstance(value, bool) else "Int"
     if isinstance(value, str) or not value or "#unserializable" in value:
@@ -86,6 +88,7 @@ def _type_records(fields: dict[str, TypedValues]) -> TypedValues:
 
 
 def _type_mixed(values: Sequence[Any], shapes: Sequence[Hashable]) -> TypedValues:
+    """Give values of different shapes one type: an optional value, or a record with one optional field per shape."""
     if "none" in values:
         return _type_sequences([[] if value == "none" else [value] for value in values])
     cases = ([[value] if _shape(value) == shape else [] for value in values] for shape in shapes)

@@ -28,7 +28,10 @@ MAX_BLOCKERS = 12
 
 
 class Blocker(NamedTuple):
-    """A cause of a wait: a part of the packet, and the stored number that it was compared with, if any."""
+    """A cause of a wait: the paths of a part of the packet, and of the number in the state that it was compared with.
+
+    `stored` is None if the cause is an entry of a set in the packet.
+    """
 
     carried: Path
     stored: Path | None
@@ -104,6 +107,8 @@ def _find_blocking_entries(model: Model, state: State, packet: Packet | Signal) 
 
 
 def _logging_comparison(compare: Callable[[Any, Any], Any]) -> Callable[[Any, Any], Any]:
+    """Return a comparison method for `_TracedInt` that logs (blocker, required change of the stored number)."""
+
     def method(self: _TracedInt, other: Any) -> Any:
         if not isinstance(other, int):
             return NotImplemented
@@ -135,6 +140,7 @@ class _TracedInt(int):
         return number
 
     def plus(self, other: Any, factor: int = 1) -> Any:
+        """Return `self + factor * other`, with the origins of both operands; those of `self` take priority."""
         if not isinstance(other, int):
             return NotImplemented
         carried, stored, sign = self.carried, self.stored, self.sign

@@ -1,7 +1,8 @@
 """Show two runs side by side in the viewer: one schedule under two algorithms, and where they first differ.
 
-A document is the JSON object that the viewer shows for a run. `called` is its display name, and `ahead` the number of
-nearby states to precompute. A reading is one interpretation of an ambiguous step of a paper.
+A *document* is the JSON object that the viewer shows for a run. The parameter `called` is its display name, `ahead` the
+number of nearby states to precompute, and `size` its limit in bytes. A *joint* trace, written by `precede compare`,
+runs two algorithms in lockstep. A *reading* is one interpretation of an ambiguous step of a paper.
 """
 
 from __future__ import annotations
@@ -136,6 +137,7 @@ def _paired_steps(a: Side, b: Side) -> Iterator[tuple[int, tuple[TraceStep, Trac
 
 
 def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
+    """Yield the steps at which the runs differ in a process state or in a packet's control information."""
     names = a.trace.names
     if not is_same_value(list(a.trace.initial), list(b.trace.initial)):
         yield 0, "The initial states differ."
@@ -150,6 +152,8 @@ def _value_differences(a: Side, b: Side) -> Iterator[Difference]:
 
 
 def _behaviour_differences(a: Side, b: Side) -> Iterator[Difference]:
+    """Yield the steps at which a message waits, is buffered or is delivered in only one of the runs."""
+
     def facts(step: TraceStep) -> set[tuple[Any, str, int]]:
         return {
             *((waiting.message, "has to wait before it is received", waiting.at) for waiting in step.waiting),

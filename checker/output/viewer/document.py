@@ -1,9 +1,11 @@
 """Build the JSON document that holds everything the viewer shows about one run. app/run.js reads it.
 
-States, packets and step records (see `records`) are stored once in `values` and referenced by index. Steps and packets
-are numbered from 1, as in a trace. A move is the record of a step. "pending" lists the packets that their receivers
-refuse for now and the buffered messages, "truths" the values of the properties, "others" the enabled steps, and "items"
-the facts ("message m must still reach d") in a state or packet.
+A `Pool` stores each state, packet and step record (see `records`) once, in the field "values"; other fields refer to
+them by index. Steps and packets are numbered from 1, as in a trace. Each entry of "steps" has these fields: "move" is
+the step's record; "taken" is the number of the packet that it receives, duplicates or loses; "pending" lists the
+refused packets and buffered messages after it; "truths" has the values of the properties; "others" lists the enabled
+steps; and "items" has the *facts* ("message m must still reach d") in process states. The property Minimality demands
+exactly the required facts.
 """
 
 from __future__ import annotations

@@ -1,7 +1,9 @@
 """Precompute the graph of global states near a recorded run, so that the viewer can branch without a server.
 
 States nearest to the run are explored first. A send that is not in the run counts as six steps, so that other orders of
-the same messages can be followed to their end before the size limit is reached.
+the same messages can be followed to their end before the size limit is reached. A state's *outlook* says whether the
+run's violation is reachable from it. Steps, violations and undelivered messages are given as indices into the viewer's
+table of records (`records.Pool`).
 """
 
 from __future__ import annotations
@@ -34,12 +36,13 @@ NEW_SEND_COST = 6
 SHORT_RUN = 20
 """Longer runs get proportionally fewer states, since a state with a longer past takes more time."""
 NEVER, LATER, UNKNOWN = 0, 1, 2
-"""A state's outlook: whether the recorded run's violated property can be violated in or after it."""
+"""The outlooks: the run's violated property cannot be violated in or after the state, can be, or we do not know."""
 
 
 @dataclass
 class _Node:
-    """A global state. An edge is (move, target node, *violations of that step). `edges` is None until explored."""
+    """A global state, reached by `run`. `pending` is the record of its refused packets and buffered messages. An edge
+    is (step record, target node, *violations of that step). `edges` is None until the node is explored."""
 
     run: Run
     pending: int
