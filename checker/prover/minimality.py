@@ -182,12 +182,15 @@ class MinimalityResult:
     sizes: Counter[int] = field(default_factory=Counter)
     """A histogram of the sizes of the smallest sets, over all states and copies."""
     not_unique: int = 0
+    """The number of states and copies that have more than one smallest set."""
     not_required: int = 0
     """The number of smallest sets that differ from the set that the Propagation Constraints require."""
     wrong: dict[str, WrongFact] = field(default_factory=dict)
     """For "missing" and for "redundant", the example with the smallest past."""
     wrong_holders: Counter[str] = field(default_factory=Counter)
+    """The number of states and copies with a "missing" fact, and with a "redundant" one."""
     questions: int = 0
+    """The number of queries to Z3."""
     stopped: str | None = None
     seconds: float = 0.0
     trace = None

@@ -57,10 +57,12 @@ def seen(known, owner, k, d):
 
 
 def for_all_sent(bound, formula):
+    """Quantify the formula over all sent messages q.u and over the variables `bound`."""
     return forall([q, u, *bound], implies(within(u, KNOWN(q, q)), formula))
 
 
 ADDRESSES = forall([k, t, d], implies(DEST(k, t, d), and_(le(ONE, t), not_(eq(k, d)))))
+"""Message numbers start at 1, and no message goes to its own sender."""
 LOADS = {
     "multicast": smt.TRUE,
     "unicast": forall([k, t, d, q], implies(and_(DEST(k, t, d), DEST(k, t, q)), eq(d, q))),
@@ -72,6 +74,7 @@ VECTORS = [
     forall([d, q, u, k], implies(within(u, KNOWN(d, q)), le(CLOCK(q, u, k), KNOWN(d, k)))),
     for_all_sent([k, t, d], implies(within(t, CLOCK(q, u, k)), le(CLOCK(k, t, d), CLOCK(q, u, d)))),
 ]
+"""The invariants of vector clocks: counts are bounded by the sends so far, and causal pasts are transitively closed."""
 SETS = {
     HAS_SEND: lambda q, k, t: within(t, KNOWN(q, k)),
     HAS_DELIVERY: lambda q, k, t, d: and_(DEST(k, t, d), le(t, seen(lambda x: KNOWN(q, x), q, k, d))),
@@ -86,6 +89,7 @@ def as_definitions(functions):
 
 
 def expand_sets(term):
+    """Replace each set in the term by its description in `SETS`."""
     return smt.expand(term, as_definitions(SETS))
 
 
@@ -109,6 +113,7 @@ GUARDS = {
         )
     ],
 }
+"""The precondition of each kind of step."""
 UPDATES = {
     "start": {KNOWN: lambda *_: ZERO, HAS_SEND: lambda *_: smt.FALSE, HAS_DELIVERY: lambda *_: smt.FALSE},
     "send": {
@@ -132,6 +137,7 @@ UPDATES = {
         ),
     },
 }
+"""For each kind of step, the new value of each function that it changes."""
 
 
 def preservation_goals(step):
@@ -244,6 +250,9 @@ def test_the_counters_after_a_step_fit_their_definitions(step):
 
 @pytest.mark.sweep
 def test_due_and_required_agree_with_their_set_definitions():
+    """A copy is due if causal order allows its delivery. A message is required for d until its delivery at d, or a
+    later message to d, is in the past.
+    """
     covers = exists([q, u], and_(HAS_SEND(ME, q, u), DEST(q, u, d), SEND_BEFORE(q, u, k, t)))
     required = and_(HAS_SEND(ME, k, t), DEST(k, t, d), not_(HAS_DELIVERY(ME, k, t, d)), not_(covers))
     is_last = and_(is_missing(k, t), not_(exists([q, u], and_(is_missing(q, u), le(t, CLOCK(q, u, k))))))

@@ -1,4 +1,8 @@
-"""Tests that `prove` proves each algorithm in every coding style of the `provable_*` modules, without hints."""
+"""Tests that `prove` proves each algorithm in every coding style of the `provable_*` modules, without hints.
+
+Those modules write the same algorithms with different Python constructs. A hint is a candidate invariant that the user
+supplies; here the prover must find every invariant itself.
+"""
 
 import pytest
 

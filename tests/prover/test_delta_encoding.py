@@ -2,7 +2,8 @@
 
 A proof may treat the matrix that the receiver rebuilds as if the packet carried it, but only if the receiver is certain
 to rebuild that value. The subclasses here have bugs that appear only at message 1000 or with 50 processes. The verdict
-"open" means neither proved nor refuted.
+"open" means neither proved nor refuted. The base classes are correct models: `ChangedOnly` sends changed entries,
+`Rebuilt` also rebuilds each sender's matrix at the receiver, and `GroupsAll` counts messages per group of processes.
 """
 
 import pytest
@@ -15,17 +16,23 @@ from provable_habits import ChangedOnly, Rebuilt
 
 
 class ForgetsAtSend(Rebuilt):
+    """Overwrites the rebuilt matrices when it sends message 1000."""
+
     def send(self, state, m):
         return super().send((*state[:2], state[1] if m.number == 1000 else state[2]), m)
 
 
 class ForgetsAtReceipt(Rebuilt):
+    """Does not store the matrix that it rebuilds from message 1000."""
+
     def receive(self, state, packet):
         if step := super().receive(state, packet):
             return step._replace(state=(*step.state[:2], state[2])) if packet.message.number == 1000 else step
 
 
 class ReadsAnotherChannel(Rebuilt):
+    """Rebuilds the matrix of process 50 from that of process 1."""
+
     def receive(self, state, packet):
         heard = tuple(state[2][0] if k == packet.sender == 50 else T for k, T in enumerate(state[2], 1))
         return super().receive((*state[:2], heard), packet)
@@ -37,20 +44,25 @@ class ReadsAnotherChannel(Rebuilt):
     (ReadsAnotherChannel, "fifo-delivery", False),
 ])  # fmt: skip
 def test_the_decoded_value_must_depend_only_on_earlier_packets_of_its_channel(model, channel, is_extended):
+    """`is_extended` says whether the prover may add the rebuilt matrix to each packet."""
     found = add_decoded_values(model(), translate_protocol(model(), "multicast"), "multicast", channel)
     assert (found is not None) == is_extended
 
 
 class SkipsLate(ChangedOnly):
+    """Never transmits a changed entry whose value is 1000."""
+
     def changed(self, M, old):
         return frozenset(cell for cell in super().changed(M, old) if cell[1] != 1000)
 
 
 class RebuiltSkipsLate(Rebuilt, SkipsLate):
-    pass
+    """Has the bug of `SkipsLate`, with a receiver that rebuilds the matrix."""
 
 
 class SmallGroupsOnly(GroupsAll):
+    """Does not count a message with 50 or more destinations."""
+
     def stamp(self, old, m):
         return old + (len(m.dests) < 50)
 

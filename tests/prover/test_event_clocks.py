@@ -1,4 +1,8 @@
-"""Tests of `prove` for models whose clocks tick at deliveries as well as at sends."""
+"""Tests of `prove` for models whose clocks tick at deliveries as well as at sends.
+
+`SES` is the algorithm of Schiper, Eggli and Sandoz; with `ticks="b"` its clock also ticks at deliveries. The verdict
+"open" means neither proved nor refuted.
+"""
 
 import pytest
 
@@ -11,7 +15,7 @@ from provable_counters import copies
 
 
 class Stamps(Model):
-    """M[k][d] is the clock of k at its latest known send to d."""
+    """A correct model with the state (clock, M). M[k][d] is the clock of k at its latest known send to d."""
 
     def start(self, me, n):
         return 0, ((0,) * n,) * n
@@ -35,11 +39,15 @@ class Stamps(Model):
 
 
 class Wrapping(Stamps):
+    """A wrong model: its timestamps wrap around at 256."""
+
     def stamp(self, clock, m):
         return (clock + 1) % 256
 
 
 class Numbering(Stamps):
+    """A correct model that uses the message's number as its timestamp, and so would notice a renumbering."""
+
     def stamp(self, clock, m):
         return m.number
 

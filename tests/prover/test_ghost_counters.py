@@ -28,6 +28,7 @@ CASES = [
     *(pytest.param(model, 8, marks=pytest.mark.sweep)
       for model in (signals.AtLeisure, signals.AllAtOnce, signals.Floor, signals.Ledger, "serialised-multicast")),
 ]  # fmt: skip
+"""Pairs of a model and its number of random runs."""
 
 
 def sample_steps(model, runs):

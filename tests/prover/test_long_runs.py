@@ -1,6 +1,9 @@
 """Tests of the long concrete runs that `prove` makes before it reports "proved", as a guard against a false proof.
 
-Models with bugs that need many processes or messages must be caught, and correct models must pass.
+Models with bugs that need many processes or messages must be caught, and correct models must pass. A `case` names a
+wrong model in tests/cases/prove. `BSS` is the vector-clock broadcast of Birman, Schiper and Stephenson; its
+`is_next(T, V, i)` tests whether a process with clock V may deliver a message of process i with timestamp T. `KS` is the
+algorithm of Kshemkalyani and Singhal, and `Walrus` is a correct model with a buffer.
 """
 
 import inspect
@@ -69,16 +72,22 @@ def test_a_proved_model_raises_no_alarm(name):
 
 
 class Crowded(BSS):
+    """Delivers at once if there are more than 20 processes."""
+
     def is_next(self, T, V, i):
         return len(V) > 20 or super().is_next(T, V, i)
 
 
 class Overflowing(BSS):
+    """Delivers at once after a sender's first 2048 messages."""
+
     def is_next(self, T, V, i):
         return T[i - 1] > 1 << BITS or super().is_next(T, V, i)
 
 
 class Lagging(BSS):
+    """Delivers at once a message that is more than 500 ahead of the receiver."""
+
     window = 500
 
     def is_next(self, T, V, i):
@@ -86,22 +95,30 @@ class Lagging(BSS):
 
 
 class Stalling(BSS):
+    """Never delivers a sender's message 12."""
+
     def is_next(self, T, V, i):
         return T[i - 1] != 12 and super().is_next(T, V, i)
 
 
 class Repeating(Walrus):
+    """Repeats the deliveries of the step that receives message 12."""
+
     def receive(self, state, packet):
         step = super().receive(state, packet)
         return step._replace(delivered=step.delivered * (1 + (packet.message.number == 12)))
 
 
 class Forgetful(KS):
+    """Declares no control information about the messages of processes 4 and above."""
+
     def state_facts(self, state):
         return frozenset(fact for fact in super().state_facts(state) if fact[0][0] < 4)
 
 
 class Unreached(BSS):
+    """Has a bug behind a constant that is too large for any run."""
+
     def is_next(self, T, V, i):
         if T[i - 1] > 2**32:
             return True

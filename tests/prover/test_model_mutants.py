@@ -1,7 +1,7 @@
 """Mutation tests of the prover: it proves no mutant that `check` refutes, and every equivalent rewriting of a model.
 
-The command explores a model before it tries a proof, which would hide a false proof. So here Z3 gets each mutant
-directly, with the invariant of the original model.
+A mutant is a built-in model with one small change to its source. `prove` model-checks a model before it tries a proof,
+which would hide a false proof. So here Z3 gets each mutant directly, with the invariant of the original model.
 """
 
 import ast

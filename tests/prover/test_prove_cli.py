@@ -76,6 +76,7 @@ def test_a_violation_beyond_the_bound_is_found_in_the_random_runs(prove):
     pytest.param("Forgetful", "CausalOrder", "one copy of the message to each destination", marks=sweep),
 ])  # fmt: skip
 def test_a_bug_that_no_run_shows_leaves_the_theorem_open(prove, monkeypatch, model, name, reason):
+    """Each model fails only in very large runs. The report must give `reason` for not proving the property `name`."""
     monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, "--dests=broadcast")
     assert (found["verdict"], found["exit_code"]) == ("open", 3) and reason in found["properties"][name]["reason"]

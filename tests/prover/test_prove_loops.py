@@ -24,11 +24,15 @@ from precede.models import Step
 
 sweep = pytest.mark.sweep
 LOOP_STYLES = [loops.Walrus, loops.Progress, loops.ForElse, loops.Helpers, loops.Batches, loops.Matrix]
+"""Correct models that write the delivery loop in different ways."""
 REWRITTEN = [loops.Leftovers, loops.Positions, loops.Difference, loops.Popping]
+"""Correct models whose loops the prover first rewrites to a normal form."""
 SAFE = ["CausalOrder", "Integrity"]
 
 
 class Draining(provable_protocols.Inbox):
+    """Takes all internal steps of `Inbox` in a loop inside `receive`."""
+
     def receive(self, state, packet):
         state, delivered = super().receive(state, packet).state, ()
         while step := next(self.internal(state), None):
@@ -101,6 +105,7 @@ def test_every_loop_style_is_proved(model):
     ("Helpers", "(packet.message, *more)", "(*more, packet.message)", "another order"),
 ])  # fmt: skip
 def test_a_loop_that_cannot_be_split_into_iterations_is_refused(tmp_path, name, old, new, message):
+    """In the source of the model `name`, `old` becomes `new`. The refusal must contain `message`."""
     with pytest.raises(Unsupported, match=rf"changed.py, line \d+: .*{message}"):
         translate_with_loops(build_problem(write_mutant(tmp_path, name, old, new)).calls.model, "broadcast")
 

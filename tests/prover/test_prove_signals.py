@@ -71,17 +71,23 @@ def test_the_wrong_readings_are_violated(words):
 
 
 class Forgetting(SA):
+    """Reduces the other processes' counts in an extra message modulo 1000."""
+
     def replaced(self, i, M, j):
         after, extra = super().replaced(i, M, j)
         return after, extra._replace(control=tuple(x if a == i else x % 1000 for a, x in enumerate(extra.control, 1)))
 
 
 class Tiring(SA):
+    """Refuses a sender's signals once its delivery count for that sender is 1000."""
+
     def signal(self, state, signal):
         return None if state.DELIV[signal.sender - 1] == 1000 else super().signal(state, signal)
 
 
 class Barren(SA):
+    """Its recursive function yields no result with 50 or more processes."""
+
     def cleared(self, i, M, moment):
         victims = self.victims(i, M) if moment == "delivery" else []
         if not victims and len(M) < 50:
@@ -92,12 +98,16 @@ class Barren(SA):
 
 
 class Clinging(SerialisedMulticast):
+    """Keeps its state, and so the token, in internal steps if there are 50 processes."""
+
     def internal(self, state):
         for step in super().internal(state):
             yield step._replace(state=state) if len(state.SR) == 50 else step
 
 
 class Skipping(SerialisedBroadcast):
+    """Erases the predecessor on the sender's own copy of message 1000."""
+
     def with_own(self, state, packet):
         if packet.control.t == 1000:
             packet = packet._replace(control=packet.control._replace(last=(0, 0)))
@@ -105,6 +115,8 @@ class Skipping(SerialisedBroadcast):
 
 
 class Hoarding(SerialisedBroadcast):
+    """Drops the sender's own copy of message 1000."""
+
     def with_own(self, state, packet):
         if packet.control.t == 1000:
             return Step(state)
@@ -112,6 +124,8 @@ class Hoarding(SerialisedBroadcast):
 
 
 class Forging(signals.Floor):
+    """Sends additional tokens when its count reaches 1000."""
+
     def send(self, state, message):
         return [
             step._replace(
@@ -122,6 +136,8 @@ class Forging(signals.Floor):
 
 
 class Wrapping(signals.Ledger):
+    """Reduces the counts on the token modulo 256."""
+
     def signal(self, state, signal):
         return Step((state[0], tuple(x % 256 for x in signal.control), state[2]))
 
@@ -155,6 +171,7 @@ class Mine(Flushing):
         first = Signal(me, 1, ("flush", got))
         return {}
 """
+"""The source of a model with two gaps: the results of the caller `flushed` (outer) and of `down` (inner)."""
 STORED, PASSED = "state._replace(got=got), signals", "last, (first, *more)"
 CALLS = [
     (STORED, PASSED), (STORED, "last, (first,)"), (STORED, "got, (first, *more)"), (STORED, "last, (*more, *more)"),
@@ -199,6 +216,8 @@ def test_a_false_invariant_is_caught_by_evaluating_it_on_runs(monkeypatch):
 
 
 class Beforehand(signals.Recursive):
+    """Calls the recursive function before its send, which the prover supports."""
+
     def send(self, state, message):
         state, extras = self.flushed(state)
         step = super().send(state, message)
@@ -206,6 +225,8 @@ class Beforehand(signals.Recursive):
 
 
 class Stale(Beforehand):
+    """Chooses a receiver from the state before the recursion, and signals to it afterwards."""
+
     def send(self, state, message):
         quietest = min(message.dests, key=lambda d: (state.got[d - 1], d))
         late = Signal(state.me, quietest, ("flush", (0,) * len(state.got)))

@@ -103,6 +103,8 @@ def parse_problem(words):
 
 
 class Twice(own.Transposed):
+    """Offers two different receive steps for the same dependency."""
+
     def receive(self, state, packet):
         step = super().receive(state, packet)
         if step is not None:
@@ -110,6 +112,8 @@ class Twice(own.Transposed):
 
 
 class Hasty(own.Transposed):
+    """Lets each send depend on an event that has not happened yet."""
+
     def send(self, state, message):
         return [x._replace(depends_on=x.depends_on + 9) for x in super().send(state, message)]
 
@@ -152,6 +156,7 @@ def test_minimality_is_refused_under_semantic_order():
     (own.Clairvoyant, "an earlier event"), (own.Wrapping, "that its sender had delivered"),
 ])  # fmt: skip
 def test_a_bug_that_only_long_runs_show_leaves_the_theorem_open(model, reason, monkeypatch):
+    """`reason` is a part of the description of the verification condition that must fail."""
     monkeypatch.setattr(theorem, "SEARCH_RUNS", 2)
     found = prove(model, sends=2, property="CausalOrder" if model.semantic else "C-KS-L8").result
     assert (found.verdict, found.stopped) == ("open", None) and reason in next(iter(found.reasons.values()))

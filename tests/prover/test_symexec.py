@@ -118,6 +118,7 @@ SUPPORTED = [
     "return frozenset(map(operator.itemgetter(1, 0), S))",
     "return sum(V[k] for k in range(n - 1, -1, -1)), frozenset(range(n, 1, -1)), min(D | {i})",
 ]
+"""Snippets whose formulas must give Python's result."""
 MAY_FAIL = [
     "return V[i]",
     "(d,) = D\nreturn V[d - 1]",
@@ -133,6 +134,7 @@ MAY_FAIL = [
     "return {k: 1 for k in D}.get(i) + 1",
     "return frozenset({(i, V), (j, W)})",
 ]
+"""Snippets that raise for some inputs, and so must yield an obligation."""
 REFUSED = {
     "k = 0\nwhile k < n: k += 1\nreturn k": "depends on the order",
     "k = 0\nwhile k < n:\n n -= 1\n k += 1\nreturn n": "is not understood",

@@ -134,6 +134,7 @@ EXACT = [
     "A = V[int((V := W) is None):]\nreturn tuple(A)",
     "def g():\n if False: [x for x in (yield)]\n return (t,)\nreturn tuple(g())",
 ]
+"""Snippets whose formulas must give Python's result."""
 CACHING = "@dataclass(frozen=True{})\nclass C(Model):\n x: int\n @cache\n def g(self): return self.x\n"
 
 
@@ -178,6 +179,7 @@ def test_an_operation_within_its_precondition_is_exact(body):
     (CACHING.format("") + "C.__eq__, a = lambda *_: True, C(1)", "a.g()", "may ignore an attribute"),
 ])  # fmt: skip
 def test_a_class_or_function_outside_the_whitelist_is_refused(definition, expression, message):
+    """After the code `definition` has run, translating `expression` must fail with an error that matches `message`."""
     code = load(f"{PRELUDE}{definition}\ndef code(): return {expression}\n").code
     with pytest.raises(Unsupported, match=message):
         Interpreter().call(code, [], {})
@@ -251,6 +253,7 @@ while more:
     ("len({before for _, before, _, _ in past.sent}) > 1", "the past of a message is hashed"),
 ])  # fmt: skip
 def test_a_property_whose_formula_would_differ_from_its_check_is_refused(answer, message):
+    """`answer` is the expression that a user's property returns, and `message` is a part of the expected error."""
     problem = build_problem("bss", properties=[load(f"def wanted(state, past): return {answer}").wanted])
     with pytest.raises(Unsupported, match=rf"line 1: .*{message}"):
         translate_property(problem.properties[-1], problem.calls.model, translate_direct(problem.calls.model))

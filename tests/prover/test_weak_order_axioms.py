@@ -1,10 +1,12 @@
-"""Tests that the axioms and step updates of the prover's theory for orders weaker than causal order are true in random
-runs.
+"""Tests the prover's theory for orders weaker than causal order: its axioms and step updates must hold in random runs.
 
-In that theory a copy (a message on its way to one destination) waits only for part of its causal past, the awaited
-messages. A parameter says which events are barriers, which make later messages await earlier ones; the tests vary it at
-random. `order` says how a run delivers: in "any" order, "in turn" (FIFO), or in FIFO order and after all "awaited"
-messages. `worlds` builds interpretations: finite tables on which formulas are evaluated.
+In that theory a copy (a message on its way to one destination) waits only for a part of its causal past, the "awaited"
+messages. A barrier is an event whose whole past later messages await; the tests vary which events are barriers. An
+interpretation gives each function of the theory a finite table, on which formulas are evaluated. A view is the set of
+functions that describe one causal past.
+
+The parameter `order` says how a run delivers: in "any" order, "in turn" (FIFO), or in FIFO order and after all
+"awaited" messages.
 """
 
 from itertools import product
@@ -26,6 +28,7 @@ from precede.models import Model, Packet, Step
 
 k, t = clock_axioms.k, clock_axioms.t
 ODD = smt.eq(smt.arithmetic("mod", DEPENDS_ON, smt.constant(2)), smt.ONE)
+"""The test "the event depends on an odd-numbered event", an arbitrary way to make some events barriers."""
 IMMUTABLE_SYMBOLS = (
     DEST,
     clock_axioms.CLOCK,
@@ -35,10 +38,11 @@ IMMUTABLE_SYMBOLS = (
     weak.SEEN_BEFORE,
     weak.DELIVERED_BEFORE,
 )
-OF_STATE, OF_COPY = (
+STATE_SYMBOLS, COPY_SYMBOLS = (
     weak.view_symbols("state"),
     [*weak.view_symbols("control"), weak.COPY_DEPENDS_ON.data, weak.IS_BARRIER.data],
 )
+"""The functions that describe a process's past, and those that describe a copy."""
 
 
 class Anything(Model):
@@ -60,7 +64,7 @@ class Anything(Model):
         return [Step(state + 1, (), (), p, f"after {p}") for p in range(state + 1)]
 
 
-def random_run(run, worlds, order, chance):
+def random_run(run, builder, order, chance):
     """Yield each step of a random run, and each copy in transit, as (step, process, state before, copy, state after).
 
     The state after is None for a copy that stays in transit.
@@ -68,7 +72,7 @@ def random_run(run, worlds, order, chance):
 
     def allowed(transit):
         p, sent = transit.packet.to, transit.sent
-        awaited = worlds.tables_before(worlds.graph.node_of_send(sent)).awaited[0]
+        awaited = builder.tables_before(builder.graph.node_of_send(sent)).awaited[0]
         missing = sent.past.to(p) - run.pasts[p].delivered_at(p)
         return order == "any" or not any(
             q == sent.id[0] or (order == "awaited" and n <= awaited[q,]) for q, n in missing
@@ -87,11 +91,11 @@ def random_run(run, worlds, order, chance):
                 yield "receive", x.packet.to, run.locals[x.packet.to], x, None
 
 
-def immutable_tables(run, worlds, top):
+def immutable_tables(run, builder, top):
     """Return the functions of messages and events at the end of the run, as if each process went on sending."""
     tables = {symbol: {} for symbol in (*IMMUTABLE_SYMBOLS, clock_axioms.LATEST, clock_axioms.COUNT_TO)}
     for p, local in run.locals.items():
-        last = worlds.interpret_state(p, local.state, local.past)
+        last = builder.interpret_state(p, local.state, local.past)
         for symbol in IMMUTABLE_SYMBOLS:
             tables[symbol] |= last.tables[symbol]
         for n in range(local.sent + 1, top + 1):
@@ -120,13 +124,13 @@ def check_run(seed, order):
     rng, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
     problem = build_problem(Anything, count, 6 + seed % 7, dests=load)
     barriers = weak.Barriers(rng.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
-    run, worlds = (
+    run, builder = (
         Run(problem.calls, problem.bounds),
         InterpretationBuilder(EventGraph(problem.calls, translate_direct(Anything()), count), barriers),
     )
-    situations = list(random_run(run, worlds, order, rng))
+    situations = list(random_run(run, builder, order, rng))
     top = max(run.states.values())
-    fixed_tables, previous_waits, answers = immutable_tables(run, worlds, top), {}, set()
+    fixed_tables, previous_waits, answers = immutable_tables(run, builder, top), {}, set()
     axioms = {step: weak.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
     sample = Interpretation(count, range(-1, top + 1), fixed_tables, {})
     assert all(map(sample.evaluate, axioms["start"]))
@@ -135,16 +139,16 @@ def check_run(seed, order):
     )
 
     def view(p, local):
-        tables = worlds.interpret_state(p, local.state, local.past).tables
-        return {symbol: tables[symbol] for symbol in OF_STATE}
+        tables = builder.interpret_state(p, local.state, local.past).tables
+        return {symbol: tables[symbol] for symbol in STATE_SYMBOLS}
 
     for step, p, before, transit, after in situations:
         copy, variables = {}, {ME: p, DEPENDS_ON: after.past.events[-1].depends_on if after else 0}
         if transit:
             copy = {
                 s: table
-                for s, table in worlds.interpret_copy(transit.packet, transit.sent).tables.items()
-                if s in OF_COPY
+                for s, table in builder.interpret_copy(transit.packet, transit.sent).tables.items()
+                if s in COPY_SYMBOLS
             }
             variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
         sample = Interpretation(count, range(-1, top + 1), fixed_tables | view(p, before) | copy, variables)

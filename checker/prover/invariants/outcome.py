@@ -1,4 +1,9 @@
-"""The result of `precede prove MODEL`, and its rendering as text and as JSON."""
+"""The result of `precede prove MODEL`, and its rendering as text and as JSON.
+
+A proof is an inductive invariant, a list of conjuncts, whose verification conditions Z3 has proved. A copy is a message
+to one destination. A hint is a candidate conjunct from the user. The verdict "open" means neither proved nor refuted,
+and "outside the subset" means that the prover cannot translate the model's Python code.
+"""
 
 from __future__ import annotations
 
@@ -42,9 +47,14 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 class Outcome:
     """The result of a proof attempt for the problem `question`; `formats.THEOREM` describes its JSON form.
 
-    `guessed` are the candidate conjuncts that held in the samples, and `lost` those that a step was not shown to
-    preserve. `outside` is the error for unsupported code. `calls` and `values` count comparisons with Python, `hard`
-    the conditions at which a seed hit Z3's limit, and `explored` the states and copies rechecked without Z3.
+    - `proved` and `violated` name properties, and `reasons` says by property why its proof failed.
+    - `guessed` has the candidate conjuncts that held in the sampled runs. `lost` maps each dropped candidate to the
+      verification condition that failed.
+    - `outside` is the error for unsupported code, and `stopped` says why the attempt ended early.
+    - `calls` and `values` count the comparisons of the formulas with Python.
+    - `conditions` counts the proved conditions, and `hard` those at which one of Z3's random `seeds` hit its limit.
+    - `explored` counts the states and copies in which the invariant was rechecked without Z3.
+    - `sending` reports senders that the model blocks.
     """
 
     question: Problem

@@ -1,4 +1,8 @@
-"""A runtime monitor for long runs. Sets of messages are bit masks, so a step stays cheap after thousands of sends."""
+"""A runtime monitor for long runs. Sets of messages are bit masks, so a step stays cheap after thousands of sends.
+
+Bit i of a mask stands for the i-th message of the run. A `Sent` is a message with the causal past of its send. Under
+semantic order a message waits only for the messages on which its send is declared to depend.
+"""
 
 from __future__ import annotations
 
@@ -159,6 +163,7 @@ class Monitor:
             self._pasts[p] = self._pasts[p].after_delivery(record.sent, p, step.depends_on)
 
     def _check(self, item: str | UserProperty, p: int, step: Step) -> None:
+        """Check Minimality (the only built-in `item`) or a user's property on the step's new state and packets."""
         copies = [(one, self._get_record(one.message).sent) for one in step.packets if isinstance(one, Packet)]
         if isinstance(item, str):
             if frozenset(self._call("state_facts", step.state)) != self._pasts[p].required():

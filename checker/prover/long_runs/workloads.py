@@ -1,4 +1,8 @@
-"""The traffic patterns of long runs, and their sizes. A workload yields sends and moves the network between them."""
+"""The traffic patterns (workloads) of the long concrete runs that test a proved theorem.
+
+A workload is a generator that yields sends, and lets the simulator deliver packets between them. Its size grows with
+the integer constants in the model's code, so that a run exceeds thresholds such as `if number > 500`.
+"""
 
 from __future__ import annotations
 
@@ -9,6 +13,7 @@ from typing import NamedTuple
 from .simulator import Simulator
 
 PROCESSES, MESSAGES, MARGIN = 7, 300, 20
+"""The default size of a run, and the number of messages by which a run exceeds a constant of the model."""
 MAX_PROCESSES, MAX_BACKLOG, MAX_STREAM = 128, 1024, 2**16
 """The largest constants of a model that set a number of processes, a backlog, and a number of messages."""
 
@@ -54,7 +59,7 @@ def random_traffic(run: Simulator, messages: int) -> Sends:
 
 
 def burst(run: Simulator, messages: int) -> Sends:
-    """Send without receipts, so that queues fill. The last process gets its backlog in reverse; then more follows."""
+    """Send many messages from process 1 to the last process, which gets them late and in reverse; then a few more."""
     last = run.processes[-1]
     run.delayed, run.reversing = {(1, last)}, {1, last}
     yield 1, [2]
@@ -73,7 +78,7 @@ def burst(run: Simulator, messages: int) -> Sends:
 def dialogue(run: Simulator, messages: int, marks: Collection[int]) -> Sends:
     """Let process 1 send to 2 and 3, and 2 reply. Process 3 gets the replies first, and each batch in reverse.
 
-    After the first few hundred messages, 2 replies only when the count is near one of the `marks`.
+    After the first few hundred messages, 2 replies only when the count is near one of the model's constants (`marks`).
     """
     near = {mark + offset for mark in marks for offset in range(-MARGIN, MARGIN)}
     run.reversing = {3}

@@ -162,6 +162,7 @@ class _LoopTranslator:
     def _translate(
         self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
     ) -> tuple[Handler, MethodInterpreter]:
+        """Translate the loop once with the current shapes: find the homes, then build a move for each iteration."""
         self.homes, self.interpreter.choices = {}, HeadChoices([ME])
         self._find_homes(_only_move(call(self._insert_probes)).state)
         shape = self.protocol.state
@@ -333,6 +334,7 @@ class _LoopTranslator:
         return found
 
     def _build_move(self, iteration: Iteration, packets: SymCollection, delivered: SymCollection) -> Move:
+        """Convert one path through the loop body, with the packets and messages that it adds, to a move."""
         move = Move((), iteration.guard, self._state_with(iteration, iteration.results), packets, delivered)
         widen_shapes(self.protocol, [move])
         self.require_no_duplicates(iteration, iteration.results)
@@ -346,6 +348,7 @@ class _LoopTranslator:
         return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
 
     def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
+        """Require that handling one of the entries `offered` to an inner loop leaves the others unchanged."""
         if set(loop_variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
         after = {c.symbol: c.value for c in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)}

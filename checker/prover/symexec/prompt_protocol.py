@@ -59,7 +59,7 @@ class _PromptPath(_NoSelfSendInterpreter, MethodPath):
 
 
 class _ReceivePath(_PromptPath):
-    """For a `receive` that buffers its packet and loops: the first iteration delivers it, as part of the step."""
+    """Executes a `receive` that buffers its packet and then loops; the first iteration is part of the same step."""
 
     _in_first_iteration = False
     _packet: Value = None
@@ -95,11 +95,15 @@ class _ReceivePath(_PromptPath):
 
 
 class _PromptLoops(StepwiseInterpreter):
+    """Makes each loop iteration a step of its own."""
+
     def path_class(self, handler: Handler) -> type[MethodPath]:
         return _PromptPath
 
 
 class _PromptLoopsAfterReceipt(StepwiseInterpreter):
+    """Makes each loop iteration a step of its own, except the first one in `receive`."""
+
     def path_class(self, handler: Handler) -> type[MethodPath]:
         return _ReceivePath if handler.name == "receive" else _PromptPath
 
@@ -128,6 +132,7 @@ def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
 
 
 def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
+    """Translate with one step per iteration. If `receive` then may deliver nothing, include its first iteration."""
     found = translate_with_loops(model, load, _PromptLoops)
     delivers = all(move.deliveries for move in found.handler("receive").moves)
     return found if delivers else translate_with_loops(model, load, _PromptLoopsAfterReceipt)

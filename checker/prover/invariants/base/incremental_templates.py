@@ -45,7 +45,11 @@ def _known_at_last_send(past: SymbolicPast, sender: Term, to: Term, k: Term) -> 
 
 
 def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
-    """Yield (measure, "the slot holds it unless it is 0", candidate "the slot holds it if it has changed")."""
+    """Yield (measure, formula, candidate) for each measure that this slot of a copy may store.
+
+    The formula says that the slot stores the measure whenever that is positive. The weaker candidate says so only if
+    the measure has grown since the previous copy on the channel.
+    """
     axes, numbers = slot.axes(PROCESS), list(slot.axes(INT))
     if slot.present is not smt.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
         return

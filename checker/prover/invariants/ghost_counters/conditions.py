@@ -76,6 +76,7 @@ def _after_move(test: Term, move: Move) -> Term:
 
 
 def _may_set(handler: Handler, held: Term) -> bool:
+    """Return whether some move of the handler may change the predicate `held` from false to true."""
     return not all(is_valid(implies(and_(move.guard, _after_move(held, move)), held)) for move in handler.moves)
 
 
@@ -124,8 +125,11 @@ class GhostCondition(Condition):
 
 
 class Effect(NamedTuple):
-    """The effect of a move: the counters at which each transmission `leaves`, the functions `after` the move, and the
-    `stamps`, formulas that give its packets their causal pasts."""
+    """The effect of a move.
+
+    `leaves` pairs each transmission with the counters at its departure, `after` defines the functions after the move,
+    and `stamps` are formulas that give the new packets their causal pasts.
+    """
 
     leaves: list[tuple[Transmission, Snapshot]]
     after: dict[Symbol, Term]
@@ -202,6 +206,7 @@ class GhostConditions(Theory):
         return self._call_condition(handler, given, goal, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
+        """Yield the obligations of the translation, and conditions that the model sends and delivers as assumed."""
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
                 yield replace(self._call_condition(handler, [], formula, text), place=location)

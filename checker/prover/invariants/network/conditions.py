@@ -110,6 +110,7 @@ class NetworkConditions(Theory):
             yield forall([k, t, d], implies(TRANSMITTED(k, t, d), ARRIVED(k, t, d)))
 
     def _side_conditions(self) -> Iterator[Condition]:
+        """Yield the obligations of the translation, and conditions that no copy is transmitted or delivered twice."""
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
                 own = replace(self._call_condition(handler, [], formula, text), place=location)
@@ -135,6 +136,7 @@ class NetworkConditions(Theory):
             yield self._step_condition(step, early, smt.FALSE, WAITS_LONG_ENOUGH, due=False)
 
     def _no_delay_conditions(self) -> Iterator[Condition]:
+        """Yield the conditions for NoNeedlessDelay: a deliverable copy is accepted, and can leave the buffer."""
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
         yield self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER, has_copy=True)
@@ -209,6 +211,7 @@ class NetworkConditions(Theory):
                 yield self._step_condition(step, [one.branch.test], goal, conjunct.text)
 
     def _finalise(self, term: Term) -> Term:
+        """Rewrite a term over the functions of the global state, with redundant fields replaced by their originals."""
         return self.specialise(network.to_global(smt.expand(term, self.redundant_fields)))
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:

@@ -30,6 +30,7 @@ from ..base.templates import find_slots
 from .sampling import sample_protocol
 
 OWN, REBUILT, SENT = f"{STATE}.state", f"{STATE}.rebuilt_by", f"{CONTROL}.sent"
+"""The paths of the model's own state, of the values that its receivers decode, and of the transmitted differences."""
 NOTE = "control.rebuilt is what the receiver makes of control.sent; rebuilt_by[d] is that value of the last copy to d"
 LEMMA = "on a FIFO channel, the receiver rebuilds from the copies what the sender would rebuild from them"
 
@@ -74,6 +75,7 @@ def find_candidates(
 
 
 def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
+    """Yield "the receiver has this value unless the next copy would carry it", and bounds between own numbers."""
     numbers = [x for x in find_slots(protocol.state, STATE, STATE) if x.symbol.sort == INT and x.present is smt.TRUE]
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, copy in product(own, (x for x in numbers if x not in own)):

@@ -53,9 +53,10 @@ class Family(NamedTuple):
 
 
 class Relation(NamedTuple):
-    """A set or queue as a predicate on owner and key, or a kind of signal as one on its two `ends` and its numbers.
+    """A set or queue as a predicate on its owner and an entry's key, or a kind of signal as a predicate.
 
-    `message` is the argument position of the sender of a Message in the key, if there is one.
+    The first `ends` arguments of `symbol` are processes: the owner, or a signal's sender and receiver. `message` is the
+    argument position of the sender of a Message in the key, if any. For a queue, `ahead` orders two keys.
     """
 
     symbol: Symbol
@@ -277,7 +278,11 @@ LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
 
 
 class Mention(NamedTuple):
-    """An entry, a signal or a copy that refers to k.t, and perhaps to d. `fields` are functions of its `key`."""
+    """A queue entry, a signal or a copy that refers to k.t, and perhaps to d; `atom` says that it exists.
+
+    The atom applies the predicate `symbol` to the arguments `key`, of which the `hidden` ones are existentially
+    quantified. `fields` are the further values stored under that key. For a queue, `ahead` orders two keys.
+    """
 
     atom: Atom
     symbol: Symbol
@@ -331,6 +336,7 @@ def _entry_fields(conditions: NetworkConditions, entries: Symbol) -> list[Slot]:
 
 
 def _find_mentions(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Mention]:
+    """Yield the copy of k.t, and each pattern of an entry or signal that names only sent messages in the samples."""
     slots = find_slots(conditions.protocol.control, CONTROL, CONTROL)
     metadata = [x for x in slots if x.symbol not in conditions.redundant_fields]
     shapes = {f"all {path}": shape for path, shape in find_collections(conditions.protocol.state)}
@@ -361,6 +367,7 @@ def _flag_atoms(mention: Mention) -> Iterator[Atom]:
 
 
 def _is_previous(number: Term) -> Term:
+    """Return the formula "`number` is 0, or the number of a message of k to d before k.t"."""
     return _is_message_or_zero(number, k, d, smt.plus(t, -1))
 
 

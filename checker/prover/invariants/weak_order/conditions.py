@@ -27,7 +27,7 @@ WAIT_RULES: dict[str, weak.Function] = {
     "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
     AWAITED: COPY_VIEW.awaited.known,
 }
-"""For each rule, how many messages of k a copy waits for. No count falls from a sender's message to its next."""
+"""For each rule, how many messages of k a copy waits for. A sender's later message never waits for fewer."""
 
 
 class Plan(NamedTuple):
@@ -97,6 +97,7 @@ class WeakConditions(Theory):
             yield at_step(receive, (smt.not_(IN_FIFO_ORDER), *previous), blocked, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
+        """Yield the obligations of the translation, and the condition that an event depends only on an earlier one."""
         earlier = smt.and_(smt.le(smt.ZERO, DEPENDS_ON), smt.le(DEPENDS_ON, STATE_VIEW.events(ME)))
         for action in self.algorithm.actions:
             for formula, text, location in dict.fromkeys(action.obligations):

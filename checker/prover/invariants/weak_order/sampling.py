@@ -38,7 +38,11 @@ Counts = Counter[tuple[int, ...]]
 
 
 class EventNode:
-    """A process after one of its events under semantic order, or at its start. `origin` is a delivery's send."""
+    """A process at its start or after one of its events, under semantic order.
+
+    `before` is its previous node, `sent` the send if the event is one, `origin` the node of the send if it is a
+    delivery, and `depends_on` the number of the earlier event of the process on which it depends.
+    """
 
     def __init__(
         self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
@@ -118,7 +122,7 @@ class EventGraph:
 
 
 class ViewTables(NamedTuple):
-    """The tables of `View.past` and of `View.awaited`."""
+    """The counters (known, seen, covered) of a whole causal `past`, and of its part that is `awaited`."""
 
     past: tuple[Counts, ...]
     awaited: tuple[Counts, ...]
@@ -290,6 +294,7 @@ def find_predicates(action: Action | None, holder: str, variables: Container[Ter
 
 
 def _candidate_barriers(algorithm: SymbolicAlgorithm) -> Iterator[Barriers]:
+    """Yield the definitions of barriers to try, built from the tests in `send` and `internal`."""
     sends, internals = (find_predicates(step, STATE, (ME, DEPENDS_ON)) for step in (algorithm.send, algorithm.internal))
     internals = [smt.FALSE, smt.TRUE, *internals] if algorithm.internal else [smt.FALSE]
     for send, internal in product([smt.TRUE, *sends], internals) if algorithm.semantic else ():

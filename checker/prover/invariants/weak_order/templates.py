@@ -57,6 +57,7 @@ class WeakTemplates:
         return and_(happened, DEPENDS(self.owner, u, k, t))
 
     def _count_templates(self) -> Iterator[Template]:
+        """Yield the counts of the messages, or of the events, of a process in the past."""
         for (word, part), (k, K) in product(self.parts.items(), self.slot.processes.items()):
             yield Template(part.known(k), f"the count of {word} messages of {K}")
         for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
@@ -65,6 +66,7 @@ class WeakTemplates:
             yield Template(smt.plus(STATE_VIEW.events(ME), 1), "the number of the next event of this process")
 
     def _integer_templates(self) -> Iterator[Template]:
+        """Yield the terms that a stored integer may equal: counts of messages, and numbers of latest messages."""
         seen = self.view.past.seen
         yield Template(smt.ZERO, "0")
         for k, K in self.slot.axes(PROCESS).items() if self.plan.in_order and self.slot.holder == STATE else ():
@@ -87,6 +89,7 @@ class WeakTemplates:
             yield Template(HIGHEST(self.owner, u, k), f"the latest message of {K} that {text}")
 
     def _boolean_templates(self) -> Iterator[Template]:
+        """Yield the formulas that a flag or a set membership may stand for."""
         slot = self.slot
         yield Template(smt.FALSE, "never")
         yield Template(smt.TRUE, "always")
@@ -109,6 +112,7 @@ class WeakTemplates:
                     yield Template(smt.exists([some], term), text)
 
     def _destination_templates(self, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
+        """Yield statements about the message k.t and the process d, whose printed names are M and D."""
         yield Template(DEST(k, t, d), f"{M} goes to {D}")
         yield Template(self.view.delivered(k, t, d), f"{M} is known to be delivered at {D}")
         for word, part in self.parts.items():

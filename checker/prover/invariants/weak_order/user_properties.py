@@ -1,5 +1,8 @@
-"""Symbolic execution of the `past` argument of a user's property or hint, in proofs that do not assume causal order. A
-set is a comprehension (`Branch`), a `vector` has one item per process, and (k, t) is message t of process k."""
+"""Translates a user's property or hint (candidate invariant) into a formula, in proofs without causal order.
+
+Such a Python function may read its argument `past`, the causal past of a process or of a copy (a message to one
+destination). This module gives that argument a symbolic value. A `Sent` is a message with the past of its send.
+"""
 
 from __future__ import annotations
 
@@ -25,11 +28,12 @@ class Events:
 
 
 def _symbolic_past(known: Function, delivered: Function) -> SymTuple:
+    """Build a past with `known(k)` messages of k, in which message t of k reached d if `delivered(k, t, d)`."""
     return SymTuple(Past, (sym.vector(tuple, known), facts_where(delivered), Events))
 
 
 class WeakPropertyInterpreter(PropertyInterpreter):
-    """Supports `sent`, `delivered`, `to` and `delivered_at`, also on the past of each message in `sent`."""
+    """A symbolic interpreter for `past.sent`, `.delivered`, `.to(p)` and `.delivered_at(p)`, also of nested pasts."""
 
     def __init__(self, model: Model) -> None:
         super().__init__()
