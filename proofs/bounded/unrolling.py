@@ -65,7 +65,9 @@ class Copy:
 
 @dataclass
 class SymbolicStep:
-    """The variables of one step: its process, whether it sends and to whom, and the slot that it receives from."""
+    """The variables of one step. at[p]: process p takes it. sends: it sends a message. dests[d]: that message goes to
+    d. receives[slot], takes_signal[slot]: it receives the copy, or the signal, that step `slot` transmitted.
+    depends_on[slot]: it semantically depends on that step."""
 
     at: dict[int, Bit]
     sends: Bit

@@ -4,9 +4,10 @@
 messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a message's send.
 They never change and are unconstrained for unsent messages, so a send picks a message for which they fit.
 
-A send to d covers the messages in its past, for d. Two ghost functions avoid reasoning about finite sets, since the
-steps compute them: `newest` gives a sender's newest message in a past, and `latest` an uncovered message to d that
-equals or follows m.
+A message m is *covered* for process d once a causally later message is sent to d: whoever waits for that message also
+waits for m. Two ghost functions (state that exists only in the proof) avoid reasoning about finite sets, since the
+steps compute them. newest(p, q) is the newest message of q in the past of p, and latest(p, m, d) an uncovered message
+to d in that past that equals or follows m.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ covered_before = Function("covered_before", Message, Message, Process, Bool)
 """covered_before(x, m, d): a send to d that follows Send(m) happened before Send(x)."""
 newest_before = Function("newest_before", Message, Process, Message)
 latest_before = Function("latest_before", Message, Message, Process, Message)
+"""The values of `newest` and `latest` at the sender of the first argument, just before it sends that message."""
 
 MESSAGE_AXIOMS = (
     ("timestamps are those of one sender", ForAll([m, n], Implies(before(m, n), sender(m) == sender(n)))),
@@ -58,7 +60,9 @@ class Pasts:
     latest: Callable[..., z3.ExprRef]
 
     def required(self, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        """Return the Propagation Constraints: p must hold the fact that m must still reach d."""
+        """Return the formula that p must remember that m has yet to reach d (the Propagation Constraints of
+        Kshemkalyani and Singhal): m goes to d and is in the past of p, where it is neither delivered at d nor
+        covered."""
         return And(self.past(p, m), dest(m, d), Not(self.delivered(p, m, d)), Not(self.covered(p, m, d)))
 
     def initially(self) -> z3.BoolRef:

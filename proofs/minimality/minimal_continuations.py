@@ -1,12 +1,13 @@
 """Boolean encoding of all continuations of a cut, to find one that violates causal order when facts are missing.
 
-A fact says "message m must still reach d". A cut is the causal past of one process state or copy (a message in transit
-to one destination), its holder; see `minimal_cut`. The unknowns are the further steps and the holder's facts.
+A fact says "message m must still reach d". The *holder* is the process state or copy (a message in transit to one
+destination) whose facts are under test. A *cut* is its causal past (see `minimal_cut`), and a *continuation* is a
+sequence of further sends and receipts. The unknowns are these steps and the holder's facts.
 
-A twin is a second run with the same events in which some destinations were not addressed. Every acting process and
-received copy has the same facts and messages in both runs, the holder's facts are exactly those required in the twin,
-and there the last delivery is correct. No algorithm that sees only facts can then be right in both runs: delivering is
-wrong in one, and in the other there is nothing to wait for.
+A *twin* supports an indistinguishability argument. It is a second run with the same events, in which some messages have
+fewer destinations. Every acting process and received copy has the same facts and messages in both runs, the holder's
+facts are exactly those required in the twin, and there the last delivery is correct. No algorithm that sees only facts
+can then be right in both runs: delivering is wrong in one, and in the other there is nothing to wait for.
 """
 
 from __future__ import annotations
@@ -34,7 +35,8 @@ class Continuation(NamedTuple):
 
 @dataclass
 class SymbolicState:
-    """The symbolic state after some steps: known messages, facts, deliveries, and the contents of copies."""
+    """The state after some steps, as Boolean formulas. known[p, m]: process p knows of message m. facts[p, f]: it holds
+    the fact f. delivered[m, d]: d has delivered m. is_sent[m]: the new message m is sent. dests[m, d]: m goes to d."""
 
     known: dict[tuple[int, MessageId], Bit]
     facts: dict[tuple[int, Fact], Bit]
@@ -81,6 +83,7 @@ class Continuations:
         return None
 
     def _solve(self, assumed: list[Bit], most: int, twin: bool) -> Continuation | None:
+        """Return a violating continuation of at most `most` steps under the `assumed` formulas, or None."""
         if any(bit is False for bit in assumed):
             return None
         self.solver.push()
@@ -146,6 +149,7 @@ class Continuations:
         return SymbolicState(known, facts, delivered, dict.fromkeys(self.new, False), dests, before, carried)
 
     def _unroll(self) -> None:
+        """Add the formulas of all steps. Each makes at most one move, and none follows an idle step or a violation."""
         now = self._start()
         over: Bit = False
         self.solver.add(*self._twin_constraints())

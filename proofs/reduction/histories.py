@@ -6,11 +6,12 @@ arbitrary.
 
 Here a `Message` stands for an event, that is, any step that transmits packets. The model is an arbitrary relation in
 which a step depends on one process state and at most one copy. The closure is any relation closed under
-`closure_rules`. The data recorded about an event is fixed when it occurs; light pasts record less, which only enlarges
-the closure.
+`closure_rules`. The data recorded about an event is fixed when it occurs; the engine's *light* pasts, which omit the
+past of each known message, record less and only enlarge the closure.
 
 The network is arbitrary too: `blocks` says which copies hold back later ones in their channel, and `lost` and
-`repeated` say which copies suffer faults. A crash or restart is an internal step.
+`repeated` say which copies suffer faults. A crash or restart is an internal step. The argument `steps` lets mutation
+tests disable a rule by its label.
 
 A copy is a packet to one process. A state and a copy are *compatible* if their pasts agree; the closure then lets the
 state receive the copy. The proof is an induction over runs: each state and copy that occurs is in the closure, and a
@@ -52,15 +53,20 @@ R = Const("R", Copies)
 L, a, A = Const("L", Local), Const("a", Content), Const("A", StepResult)
 c, e, C = Consts("c e C", Copy)
 i, M = Const("i", Process), Const("M", Message)
+"""Throughout, K is the set of events that a process knows, R the set of copies that it has received, and L its local
+state. Q is the past of a copy's event, `a` the copy's content, and A the result of a step."""
 
 of = Function("of", Copy, Message)
 to = Function("to", Copy, Process)
+"""of(c): the event that transmitted the copy c. to(c): its receiver."""
 nothing, no_copies = Const("nothing", Messages), Const("no_copies", Copies)
 has = Function("has", Messages, Message, Bool)
 with_one = Function("with_one", Messages, Message, Messages)
 joined = Function("joined", Messages, Messages, Messages)
 holds = Function("holds", Copies, Copy, Bool)
 with_copy = Function("with_copy", Copies, Copy, Copies)
+"""Set operations. On events: `has` is membership, `with_one` insertion and `joined` union. On copies: `holds` is
+membership and `with_copy` insertion."""
 within = Function("within", Messages, Bool)
 """within(S): the sends among the events S do not exceed the bound."""
 
@@ -69,10 +75,11 @@ moves = Function("moves", Local, StepResult, Bool)
 sends = Function("sends", Local, Message, StepResult, Bool)
 receives = Function("receives", Local, Content, Copy, StepResult, Bool)
 answers = Function("answers", Local, Content, Copy, Message, StepResult, Bool)
-"""The model's steps: `moves` and `sends` receive nothing, `receives` and `answers` a copy. `sends` and `answers`
-transmit."""
+"""starts(p, L): L is an initial state of p. The other four relate a state to a step's result: `moves` is an internal
+step, `sends` only transmits, `receives` only receives a copy, and `answers` receives a copy and transmits."""
 state_of = Function("state_of", StepResult, Local)
 carried = Function("carried", StepResult, Copy, Content)
+"""state_of(A): the next local state in the result A. carried(A, c): the content that A gives the copy c."""
 
 ahead = Function("ahead", Copy, Copy, Bool)
 """ahead(e, c): the copy e entered the channel of c before c."""
@@ -110,7 +117,9 @@ def brought(K: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef) -> z3.ExprRef:
 
 def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps: Steps = ALL_STEPS) -> NamedFormulas:
     """Return the conditions under which a state (known events K, received copies R) can coexist with a copy c to it
-    whose event has the past Q. They are numbered as in the engine's README."""
+    whose event has the past Q. (1) For each process, one side knows a prefix of the events that the other knows. (2)
+    The copy knows no event of the receiver that is not in K. (3) If K has the copy's event, it has all of Q. (4) The
+    copy is not yet received, or is duplicated. (5) The union of both pasts is within the bound on sends."""
     theirs = with_one(Q, of(c))
     agree = Or(has(K, n), has(theirs, m))
     first = And(Implies(has(K, n), has(K, m)), Implies(has(theirs, n), has(theirs, m)))
@@ -146,7 +155,11 @@ def is_next(K: z3.ExprRef, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 def closure_rules(steps: Steps) -> NamedFormulas:
-    """Return the rules that generate the closure, without those that `steps` disables."""
+    """Return the rules that generate the closure, without those that `steps` disables.
+
+    The closure has the initial states, and the next state and the copies of every step from one of its states. A step
+    may receive any copy in the closure that is compatible with the state and that no copy ahead of it blocks.
+    """
     there = in_states(p, K, R, L)
     sent = And(there, is_next(K, p, M), sends(L, M, A))
     after = brought(K, C, Q)
@@ -353,7 +366,8 @@ model may hold back."""
 
 
 def coverage(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions that a run's states and copies are compatible, and its violations are in the closure."""
+    """Yield the conditions that a run's states and copies are compatible, and its violations are in the closure. For
+    each `bad_` predicate: if it is false throughout the closure, it is false in every reachable global state."""
     known = coverage_induction(steps).hypotheses
     for name, formula in compatible(X.known(to(C)), X.received(to(C)), C, X.known_before(of(C))):
         yield Condition(f"what is together is compatible, {name}", (*known, in_transit(X, C)), formula)

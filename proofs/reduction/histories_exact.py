@@ -1,14 +1,15 @@
 """Proof that the histories engine is exact with full pasts: every compatible state and copy occur together in a run.
 
+The engine computes a closure: a set of process states and copies (packets to one process) with their causal pasts. A
+*full* past also records the past of each event in it. A state and a copy are compatible if their pasts agree. A
+`Message` stands for an event, a step that transmits packets.
+
 See "When it is exact" in checker/search/histories/README.md; `histories` defines the symbols. Unlike there, two events
 may be the same send in different runs, so the events of a process are ordered only within one past.
 
 The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
 and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver
 has the past of `HERE`, and `C` is in transit. The numbers of processes and events are arbitrary.
-
-The engine computes a closure: a set of process states and copies (packets to one process) with their causal pasts. A
-state and a copy are compatible if their pasts agree. A `Message` stands for an event, a step that transmits packets.
 """
 
 from __future__ import annotations
@@ -103,8 +104,12 @@ def union(m: z3.ExprRef) -> z3.BoolRef:
 
 
 def compatible(steps: Steps) -> NamedFormulas:
-    """Return the compatibility conditions, numbered as in the README. The third follows since the state's past is
-    closed. The fifth bounds the number of events, and the replay performs only those of the union."""
+    """Return the conditions under which the state `HERE` and the copy C are compatible.
+
+    (1) For each process, one side knows a prefix of the events that the other knows. (2) The state knows every event of
+    its own process that the copy knows. (4) The copy is not yet received. Condition 3 of `histories` follows since the
+    state's past is closed. Condition 5 bounds the number of events, and the replay performs only those of the union.
+    """
     agree = Or(HERE.past(n), comes_with(C, m))
     everything = (
         ("1", ForAll([m, n], Implies(And(HERE.past(m), comes_with(C, n), sender(m) == sender(n)), agree))),
@@ -280,7 +285,7 @@ def replay_succeeds(steps: Steps) -> Iterable[Condition]:
 
 
 def exactness(steps: Steps) -> Iterable[Condition]:
-    """Return the conditions of both parts of the proof."""
+    """Return the conditions that the closure's pasts are well formed and that the replay succeeds."""
     return [*rule_conditions(steps), *replay_induction(steps).conditions(), *replay_succeeds(steps)]
 
 

@@ -6,7 +6,7 @@ An encoding is the Z3 formula for an algorithm's runs up to a number of steps. A
 independent steps. A reading, such as KS-6c, is one interpretation of an ambiguous step of a paper;
 checker/papers/registry/ lists them.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

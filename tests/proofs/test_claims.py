@@ -7,7 +7,7 @@ share. A refutation is a list of conditions that must all be false. A claim that
 A reading is one interpretation of an ambiguous step of a paper. The ids of claims and readings are listed in
 proofs/catalog.py and checker/papers/registry/.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

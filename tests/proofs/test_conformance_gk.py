@@ -13,7 +13,7 @@ the fields that exist only in the proof, are computed from the run (`given`). `f
 (enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
 pseudo-code.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations
@@ -35,14 +35,17 @@ delivery = z3.Function("delivery", Process, Event)
 
 
 def send(s, i, F, steps=ALL_STEPS):
+    """Return the Z3 action in which process i performs the send event F."""
     return gk.local_event(s, i, F, True, gk.FIGURE_3, steps)
 
 
 def receive(s, j, x, steps=ALL_STEPS):
+    """Return the Z3 action in which process j delivers the message of the send event x."""
     return gk.receive(s, j, delivery(j), x, gk.FIGURE_3, steps)
 
 
 def matrix_reader(of):
+    """Return a function that reads entry (k, d) of the matrix named `of` from a state or packet."""
     return lambda s, k, d: getattr(s, of)[k - 1][d - 1]
 
 

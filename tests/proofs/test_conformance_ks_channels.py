@@ -41,6 +41,7 @@ def sequence_actions(f, taken):
 
 
 def enabled_arrivals(run):
+    """Return the (process, message id) pairs with which a copy can arrive now."""
     return {"arrive": {(t.packet.to, t.message) for t in run.in_transit.values() if run.receivable(t)}}
 
 
@@ -50,10 +51,12 @@ def channel(f, a, d):
 
 
 def index_in_channel(f, m, d):
+    """Return the position of m among its sender's messages to d, counted from 1."""
     return channel(f, m[0], d).index(m) + 1
 
 
 def has_arrived(f, d, m):
+    """Return whether m waits in the buffer of process d or is delivered there."""
     waiting = {copy.packet.message[:2] for copy in f.run.states[d].buffer}
     return m in waiting or (m, d) in f.run.pasts[d].delivered
 
@@ -123,6 +126,7 @@ MAPPINGS = {
     "sequence": (SEQUENCE, Bounds(processes=3, sends=5), ks_sequence.LABELS),
     "differences": (DIFFERENCES, Bounds(processes=3, sends=5, channel="fifo"), ks_differences.LABELS),
 }
+"""For each system: its mapping to the model, the bounds of the random runs, and the labels of the steps to omit."""
 
 
 @pytest.mark.parametrize("name", MAPPINGS)

@@ -11,7 +11,7 @@ up one step of the model (`meaning`). In its functions, `f` is the `Follower` th
 state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
 or None, and the number of compared actions. A label names a step of the pseudo-code.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -32,6 +32,7 @@ REPRESENTATIVE = {1: 1, 2: 1, 3: 3, 4: 3}
 
 
 def centralised_actions(f, taken):
+    """Yield the Z3 actions of one step of the centralised model, as (name, arguments)."""
     p, M = taken.event.process, taken.message[:2]
     if isinstance(taken.event, SendEvent):
         yield ("send_itself" if p == 1 else "send"), (p, M)
@@ -55,6 +56,7 @@ def hop_action(p, m, sender):
 
 
 def hierarchical_actions(f, taken):
+    """Yield the Z3 actions of one step of the hierarchical model, as (name, arguments)."""
     p, M = taken.event.process, taken.message[:2]
     if isinstance(taken.event, SendEvent):
         yield ("send_itself" if p == REPRESENTATIVE[p] else "send"), (p, M)
@@ -72,7 +74,7 @@ def hierarchical_enabled(run):
 
 
 def zone_past_of(f, r, M):
-    """Return the messages that precede M among the representatives."""
+    """Return, for each message m, whether it precedes M in the run among the representatives, when r forwards M."""
     return {(m, M): known for (p, m), known in f.tables.get("zone_past", {}).items() if p == r}
 
 
@@ -119,6 +121,7 @@ MAPPINGS = {
         hierarchical.LABELS,
     ),
 }
+"""For each system: its mapping to the model, the bounds of the random runs, and the labels of the steps to omit."""
 
 
 @pytest.mark.sweep("hierarchical")

@@ -10,7 +10,7 @@ SA-12a, delivering one adds nothing to the causal past. A ghost is a field that 
 
 In the helpers, `told` is the `ExtendedHistory` so far, `taken` is a step of the model, and `of` is the name of a field.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations
@@ -59,16 +59,16 @@ class ExtendedHistory:
         return replace(self, dests=self.dests | {m: dests}, earlier=self.earlier | {m: self.past[m[0]]})
 
     def after_send(self, m: Id) -> ExtendedHistory:
-        """After the send of m."""
+        """Return the history after the send of m."""
         return replace(self, sent=(*self.sent, m), past=self.past | {m[0]: self.past[m[0]] | {m}})
 
     def after_delivery(self, j: int, m: Id) -> ExtendedHistory:
-        """After the delivery of m at j: that of an extra message adds nothing to the past."""
+        """Return the history after j delivers m. Delivering an extra message adds nothing to the past."""
         learned = self.earlier[m] | {m} if m[1] > 0 else frozenset()
         return replace(self, delivered=self.delivered | {(j, m)}, past=self.past | {j: self.past[j] | learned})
 
     def channel(self, a: int, d: int) -> list[Id]:
-        """The messages from a to d, in the order in which they are sent."""
+        """Return the messages from a to d, in the order in which they are sent."""
         return [m for m, dests in self.dests.items() if m[0] == a and d in dests]
 
     def relations(self, M: dict[int, Column], DELIV: dict[int, dict[int, int]]) -> dict[str, Any]:
@@ -193,7 +193,7 @@ def constants(told, p, m):
 
 
 def matrices(run):
-    """M and DELIV of all processes."""
+    """Return the matrix M and the vector DELIV of all processes."""
     processes = run.processes
     M = {p: {(a, d): s.M[a - 1][d - 1] for a, d in product(processes, repeat=2)} for p, s in run.states.items()}
     return M, {p: dict(enumerate(s.DELIV, 1)) for p, s in run.states.items()}
@@ -211,7 +211,8 @@ def is_ghost_valid(of, relations, told, args, found):
 
 
 def first_difference(moves, symbolic):
-    """The first guard or field in which the two differ, and how often each step was compared."""
+    """Return the first guard or field in which the model's steps `moves` and the Z3 system `symbolic` differ, and how
+    often each action was compared."""
     seen = Counter()
     for run, taken, after in moves:
         told, (M, DELIV) = run.told, matrices(run)

@@ -62,7 +62,7 @@ def time(f, m):
 
 
 def waiting(f, p):
-    """The messages whose own copies wait at p."""
+    """Return the ids of p's broadcasts whose own copies still wait at p."""
     return {packet.message[:2] for packet in f.run.states[p].own}
 
 
@@ -72,6 +72,8 @@ def latest_to(f, i, M):
 
 
 def build_mapping(model, system, holds, **more):
+    """Return the mapping between the named model and the proof module `system`. `holds(run)` gives the processes that
+    hold the token, and `more` has further fields of `RunMapping`."""
     actions = {
         "send": (PROCESS_AND_MESSAGE, system.send),
         "receive": (PROCESS_AND_MESSAGE, system.receive),
@@ -133,6 +135,7 @@ MAPPINGS = {
     "broadcast": (BROADCAST, Bounds(processes=3, sends=4, dests="broadcast"), ks_serialised_broadcast.LABELS),
     "multicast": (MULTICAST, Bounds(processes=3, sends=4), ks_serialised_multicast.LABELS),
 }
+"""For each system: its mapping to the model, the bounds of the random runs, and the labels of the steps to omit."""
 
 
 @pytest.mark.sweep("broadcast")

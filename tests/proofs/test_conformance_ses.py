@@ -11,7 +11,7 @@ the fields that exist only in the proof, are computed from the run (`given`). `f
 (enabling condition) or field that differs, or None, and counts the compared steps. A label names a step of the
 pseudo-code.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations

@@ -31,16 +31,18 @@ PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 
 
 def transmitted(taken):
-    """The copies that a step transmits."""
+    """Return the copies that a step transmits, without the acknowledgements."""
     return [t for t in taken.transmitted if not isinstance(t.packet, Signal)]
 
 
 def rendezvous_actions(f, taken):
+    """Yield the single Z3 action of a rendezvous, as (name, (sender, receiver, message id))."""
     (to,) = taken.message.dests
     yield "meet", (taken.event.process, to, taken.message[:2])
 
 
 def stop_and_wait_actions(f, taken):
+    """Yield the Z3 action of a stop-and-wait step: a send, a delivery, or the receipt of an acknowledgement."""
     p = taken.event.process
     if isinstance(taken.event, SendEvent):
         yield "send", (p, taken.message[:2])
@@ -56,6 +58,7 @@ def signals(run):
 
 
 def buffered_actions(f, taken):
+    """Yield the Z3 actions of a step of Mattern and Fuenfrocken's protocol, ending with its transmissions."""
     p = taken.event.process
     if isinstance(taken.event, InternalEvent):
         yield "take", (p, taken.delivered[0][:2])
@@ -70,6 +73,8 @@ def buffered_actions(f, taken):
 
 
 def buffered_enabled(run):
+    """Return, for each action, the arguments with which the model can take it now. The model transmits as soon as it
+    may, so no transmission is enabled between its steps."""
     heads = {(p, s.IN[0][:2]) for p, s in run.states.items() if s.IN}
     acks = {(p, (p, t.packet.control[1])) for t in run.in_transit.values()
             if isinstance(t.packet, Signal) for p in [t.packet.to]}  # fmt: skip
@@ -88,6 +93,7 @@ def IN(f, m):
 
 
 def both_in(f, m, n):
+    """Return whether messages m and n wait in the same input queue."""
     return m in IN(f, m) and n in IN(f, m)
 
 
@@ -152,6 +158,7 @@ MAPPINGS = {
         acknowledged.LABELS,
     ),
 }
+"""For each system: its mapping to the model, the bounds of the random runs, and the labels of the steps to omit."""
 
 
 @pytest.mark.parametrize("name", MAPPINGS)

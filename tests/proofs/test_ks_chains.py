@@ -66,6 +66,7 @@ def chain_destinations(n):
 
 
 def format_scenario(n, firsts):
+    """Return the scenario text for n processes whose first messages go to the destinations in `firsts`."""
     lines = [f"f{p}: {p} -> {', '.join(map(str, sorted(to)))}" for p, to in firsts.items()]
     collected = ", ".join(f"f{p}" for p in firsts if p != X)
     return "\n".join((f"processes {n}", *lines, f"link: {X} -> {Y} after {collected}"))
@@ -186,6 +187,7 @@ def test_the_induction_fails_without_a_part_of_the_scenario(part, monkeypatch):
 
 
 def drop_hypotheses(condition, *left_out):
+    """Return the verification condition without the hypotheses `left_out`."""
     kept = tuple(h for h in condition.hypotheses if not any(h.eq(one) for one in left_out))
     assert len(kept) == len(condition.hypotheses) - len(left_out)
     return Condition(condition.name, kept, condition.goal)
@@ -193,6 +195,7 @@ def drop_hypotheses(condition, *left_out):
 
 @cache
 def condition_of(name):
+    """Return the named verification condition from the proof of Corollary 2."""
     return next(c for c in ks_chains.corollary_2(Steps()) if c.name == name)
 
 

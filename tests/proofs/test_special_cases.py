@@ -7,7 +7,7 @@ KS is Kshemkalyani and Singhal's algorithm. Its special cases need less control 
 by a token, synchronous sends, and relaying. C-KS-V4 says that on FIFO channels nothing need be sent twice. A label,
 such as s1, names a step of the pseudo-code.
 
-Cases marked `sweep` are slow and run only with `-m sweep`.
+Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
 
 from __future__ import annotations
@@ -69,7 +69,8 @@ COSTS = {
     "centralised": (Bounds(processes=4, sends=5, channel="fifo"), {0}),
     "psync": (Bounds(processes=3, sends=6, dests="broadcast"), {0, 1, 2, 3}),
 }
-"""Bounds, and all sizes of control information seen in random runs. Psync has at most one unit per process."""
+"""For each model: the bounds, and the set of sizes that its packets' control information has in random runs. Psync has
+at most one unit per process."""
 
 
 @pytest.mark.sweep(

@@ -1,10 +1,11 @@
-"""Proofs about Definitions 3 to 5 of Gambhire-Kshemkalyani (GK): Proposition 1, Lemma 1, Property 1 and the remarks.
+"""Proofs about the vector clocks of Gambhire-Kshemkalyani (GK): Definitions 3 to 5, Proposition 1, Lemma 1, Property 1.
 
 An event has two vector clocks (see `semantic_pasts`). ECV covers its causal past. MCV covers a prefix MC of that past
-with all events that it semantically depends on (written ->s), and is computed as in Definition 5. The test E1 decides
-whether MCV must advance to ECV. It looks at the *latest local dependency*: the last event of the same process on which
-the new event depends. The proofs do not concern the algorithm of Figure 3, and hold for any channel and delivery order.
-A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id.
+with all events that it semantically depends on (written ->s), as Definition 3 demands. Definitions 4 and 5 say how to
+compute it; 5.2 is the second rule of Definition 5. The test E1 decides whether MCV must advance to ECV. It looks at the
+*latest local dependency*: the last event of the same process on which the new event depends. The proofs do not concern
+the paper's algorithm (Figure 3), and hold for any channel and delivery order. A reading is one interpretation of an
+ambiguous step; models/papers/ lists the readings and claims by id.
 """
 
 from __future__ import annotations
@@ -94,14 +95,15 @@ def proposition_1(steps: Steps) -> Iterable[Condition]:
 
 
 def lemma_1(steps: Steps) -> Iterable[Condition]:
-    """Yield Lemma 1 for sends and internal events, and MCV <= ECV for all events."""
+    """Yield Lemma 1: MCV <= ECV at all events, and MCV of a send or internal event covers every event on which it
+    semantically depends."""
     yield Condition("GK L1: containment", HYPOTHESES, ForAll([p, q], S.MCV(p, q) <= S.ECV(p, q)))
     for action, known in local_events(steps):
         yield Condition(f"GK L1: {action.name}", (*known, sem(E, F)), num(E) <= action.after.MCV(i, proc(E)))
 
 
 def refute_lemma_1() -> list[Condition]:
-    """Refute Lemma 1 at a delivery: 2 delivers a message of 1 whose send depends on nothing."""
+    """Refute Lemma 1 at a delivery: process 2 delivers a message of process 1 whose send depends on nothing."""
     script = Script(2, {"x": send(1, 2), "r": delivery(2, "x")})
     run, r = script.run(gk.FIGURE_3), event("r")
     within = ForAll([x], Implies(sem(x, r), num(x) <= mcv(r, proc(x))))

@@ -3,13 +3,16 @@
 The module also proves what a copy must wait for under that order in any protocol. Both theorems are ours. They answer
 the suggestion in Section 3.2 of Gambhire and Kshemkalyani.
 
+Semantic order requires a message to be delivered only after the messages on which its send depends. Each process has
+two logs: LOG for its causal past, and PREV for the part that receivers must wait for. A copy (a message to one
+destination) carries them as SL and SP. The test g1 says whether a send depends on an event outside PREV; if so, PREV
+becomes LOG. MCV is the last send at which that happened.
+
 A log is modelled by the messages that it knows (those up to their sender's newest entry) and the destinations that it
-lists for them. A comparison with the counter SR becomes a test whether a message is delivered, since each channel
-delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as d1 are steps of
-the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and
-`HYPOTHESES` is the invariant in that state. Each process has two logs: LOG for its causal past, and PREV for the part
-that receivers must wait for. A copy (a message to one destination) carries them as SL and SP. The test g1 says whether
-a send depends on an event outside PREV; if so, PREV becomes LOG. MCV is the last send at which that happened.
+lists for them. A comparison with the delivery counter SR becomes a test whether a message is delivered, since each
+channel delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as g1 are
+steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary
+state, and `HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -34,6 +37,7 @@ LABELS = ("g2", "g3", "g4", "g6", "g8 LOG")
 moves = Function("moves", Message, Bool)
 """moves(x): the test g1 is true at the send of x."""
 last_missing = Function("last_missing", Message, Process, Message)
+"""last_missing(x, d): a causally maximal message that SP of x knows and that is in transit to d, if any."""
 
 
 class Log(NamedTuple):
@@ -45,7 +49,8 @@ class Log(NamedTuple):
 
 @dataclass(frozen=True)
 class GKKS:
-    """The state: the logs PREV and LOG of each process, and their copies SP and SL on each message."""
+    """The state: the logs PREV and LOG of each process, and their copies SP and SL on each message. Each log is a pair
+    of relations, such as PREV and PREV_D, for the two fields of `Log`."""
 
     pasts: Pasts
     PREV: Relation
@@ -158,7 +163,9 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 
 def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
-    """Return the Propagation Constraints of KS for a log, with the enforced order as happened-before."""
+    """Return the Propagation Constraints of KS for a log: it lists d for a known message to d unless that message is
+    delivered, or is covered by a known message to d that follows it in the `enforced` order. `exists` is the condition
+    under which the owner has the log."""
     knows, D = s.log(name, owner)
     covers = And(knows(n), s.enforced(m, n), dest(n, d))
     left_out = And(exists, knows(m), dest(m, d), Not(D(m, d)), Not(s.has(d, m)))
@@ -219,7 +226,12 @@ HYPOTHESES = INDUCTION.hypotheses
 
 
 def correctness(steps: Steps) -> Iterable[Condition]:
-    """Yield safety, liveness and size. M2 is the send at MCV; by g1, M depends only on M2 and its past."""
+    """Yield the conditions for semantic order, liveness and size.
+
+    Order: let M2 be the last send up to M at which g1 was true. M depends only on M2 and its past, and a process that
+    has delivered M has delivered those of them addressed to it. Liveness: a copy can be received once its causal
+    predecessors are delivered. Size: a log lists each destination at most once per sender.
+    """
     at_MCV = And(moves(M2), Or(M2 == M, before(M2, M)))
     depends = And(Or(M1 == M2, hb(M1, M2)), dest(M1, j))
     yield Condition("semantic order", (*HYPOTHESES, S.has(j, M), at_MCV, depends), S.has(j, M1))
@@ -282,7 +294,8 @@ LACKING = (
 
 
 def necessary_and_sufficient(steps: Steps) -> Iterable[Condition]:
-    """Yield both directions. For necessity, j delivers all of M's predecessors except M1, and then M."""
+    """Yield the conditions that waiting for the `required` messages is sufficient and necessary for semantic order. For
+    necessity, j delivers all of M's predecessors except M1, and then M."""
 
     def others(m: z3.ExprRef) -> z3.BoolRef:
         return Or(delivered_before(M, m, j), And(precedes(m), m != M1))

@@ -1,10 +1,13 @@
 """Liveness of Gambhire-Kshemkalyani (GK), in each variant for which Theorem 1 is proved.
 
-Among its causal predecessors to the same destination, a message waits only for those of its own sender and those that
-its matrix SP counts, as decided by the test E1. The paper states no liveness. It holds because the counts that the
-delivery condition R1 waits for never exceed the messages in the past. E1 asks whether a send depends on an event after
-the vector clock MCV. If so, the sender moves its counts of other messages (CONC, sent as SC) into those that receivers
-wait for (PREV, sent as SP). Ids such as GK-2b name readings (interpretations) of ambiguous steps; see models/papers/.
+Theorem 1 says that a message is delivered only after those on which it depends. A process has two matrices of message
+counts: PREV, which receivers must wait for, and CONC for the rest of its causal past. A message carries them as SP and
+SC. The test E1 asks whether a send depends on an event after the vector clock MCV; if so, CONC moves into PREV.
+
+The paper states no liveness. It holds because the counts that the delivery condition R1 waits for never exceed the
+messages in the past. Among its causal predecessors to the same destination, a message waits only for those of its own
+sender and those that SP counts. It is *due* once these are delivered. Ids such as GK-2b name readings (interpretations)
+of ambiguous steps; see models/papers/.
 """
 
 from __future__ import annotations
@@ -26,6 +29,7 @@ i, j, k = Consts("i j k", Process)
 F, X, Y = Consts("F X Y", Event)
 
 counted = Or(index(x, j) <= GK.SP(X, proc(x), j), proc(x) == proc(X))
+"""The formula that the message of send event X waits at j for the message of send event x."""
 DUE = And(
     GK.pasts.happened(X),
     to(X, j),

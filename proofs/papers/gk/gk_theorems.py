@@ -1,13 +1,15 @@
 """Proofs and refutations for Gambhire-Kshemkalyani (GK): Theorem 1, Lemmas 2 to 4, Property 2, reduction to RST.
 
-Theorem 1 (semantic causal order) holds for Figure 3 as printed only if each channel delivers in order (X-4c, X-4d).
-There are two reasons: step E7 leaves a message in CONC although it lies within MCV (GK-1a), and R1 compares only counts
-(GK-2a). The first also makes Lemmas 3 and 4 false. `gk` defines the transition system and its variants.
-
 PREV counts, per channel, the messages that the receivers of a send must wait for, and CONC the rest of the causal past;
 SP and SC are their values on a copy (a message to one destination). The vector clock ECV covers the causal past, and
 MCV a prefix with all that an event depends on. Ids such as GK-2b name readings (interpretations) of ambiguous steps,
-and C-GK-T1 a claim; models/papers/ lists both.
+and C-GK-T1 a claim; models/papers/ lists both. RST is the algorithm of Raynal, Schiper and Toueg.
+
+Theorem 1 says that the algorithm (Figure 3) delivers a message only after those on which it semantically depends. As
+printed, it holds only if each channel delivers in order (X-4c, X-4d). There are two reasons: the send step E7 leaves a
+message in CONC although it lies within MCV (GK-1a), and the delivery condition R1 compares only counts (GK-2a). The
+first also makes Lemmas 3 and 4 false. The test E1 decides whether MCV advances, which moves CONC into PREV. `gk`
+defines the transition system and its variants.
 """
 
 from __future__ import annotations
@@ -37,6 +39,8 @@ FIFO_DELIVERY = Variant(channel="fifo-delivery")
 UNORDERED = Variant(channel="unordered")
 IN_ORDER = Variant(channel="unordered", tested="b")
 ALWAYS = Variant(channel="unordered", precedence="b")
+"""Variants for unordered channels. In IN_ORDER, R1 also waits for all earlier messages of the sender. In ALWAYS, the
+test E1 is true at every send."""
 
 
 ConditionSource = Callable[[Steps], Iterable[Condition]]
@@ -86,6 +90,8 @@ TESTED = make_induction("GK-2b, unordered", IN_ORDER, order_invariant(IN_ORDER),
 COUNTS = make_induction("GK, unordered", UNORDERED, gk.counter_facts)
 LEMMAS = make_induction("GK-1d, GK-5c", REPAIRED, lambda s: [*gk.counter_facts(s), *gk.facts_of_lemmas(s)])
 IS_RST = make_induction("GK-12b", ALWAYS, no_CONC)
+"""One induction per variant. The first three prove semantic causal order, COUNTS only that PREV + CONC counts the
+causal past, LEMMAS the repaired Lemmas 3 and 4, and IS_RST that copies carry an empty SC."""
 
 
 def safety(*inductions: LayeredInduction[GK]) -> Callable[[Steps], Iterable[Condition]]:
@@ -100,7 +106,8 @@ def safety(*inductions: LayeredInduction[GK]) -> Callable[[Steps], Iterable[Cond
 
 
 def sent_within(s: GK, vector: Callable[..., z3.ArithRef], represented: Callable[..., z3.BoolRef]) -> z3.BoolRef:
-    """Return the formula: p represents exactly the messages of the first vector(p, k) events of each k."""
+    """Return the formula: for each process p, `represented` holds for exactly the messages that each process k sent in
+    its first vector(p, k) events."""
     sent = And(s.pasts.happened(x), to(x, d))
     return ForAll([p, x, d], Implies(sent, represented(p, x, d) == (num(x) <= vector(p, proc(x)))))
 
@@ -116,7 +123,8 @@ def in_both(s: GK) -> Callable[..., z3.BoolRef]:
 
 
 def lemma_2(steps: Steps) -> Iterable[Condition]:
-    """Yield Lemma 2 for states after a step (GK-14a), and for copies, without their own message (GK-14b)."""
+    """Yield Lemma 2: PREV + CONC counts the messages up to ECV. It is proved for states after a step (GK-14a), and for
+    copies without their own message (GK-14b)."""
     yield Condition("GK L2", COUNTS.hypotheses, sent_within(S, S.pasts.ECV, in_both(S)))
     total = S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
     known = (gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)

@@ -1,13 +1,15 @@
 """The first-order theory of events and semantic dependencies of Gambhire and Kshemkalyani (HiPC 2000).
 
 An event is a send, a delivery or an internal event. `dep(f, g)` is the application's choice that f depends on the event
-g of its own process. `sem(e, f)` is the semantic order e ->s f, and `via(e, f)` the last event before f on a chain from
-e. These never change and are unconstrained for future events, so a step picks an event for which they fit.
+g of its own process. `sem(e, f)` is the semantic order e ->s f (f depends on e, directly or through a chain), and
+`via(e, f)` the last event before f on a chain from e. These never change and are unconstrained for future events, so a
+step picks an event for which they fit.
 
-ECV is the usual vector clock, which counts the causal past. MCV (Definition 5; readings GK-10a, GK-9b) bounds a prefix
-MC of it that contains the semantic past; deliveries may depend on any events of their process. The ghost `source(p, q)`
-is an event within MCV of p whose ECV attains component q. A reading is one interpretation of an ambiguous step (see
-models/papers/). Ghost state exists only in the proof. The argument `steps` lets mutation tests disable a labelled step.
+ECV is the usual vector clock, which counts the causal past. MCV (Definition 5; readings GK-10a, GK-9b) is a vector
+clock that bounds a prefix MC of that past with all events on which an event depends; deliveries may depend on any
+events of their process. The ghost `source(p, q)` is an event within MCV of p whose ECV attains component q. A reading
+is one interpretation of an ambiguous step (see models/papers/). Ghost state exists only in the proof. The argument
+`steps` lets mutation tests disable a labelled step.
 """
 
 from __future__ import annotations
@@ -27,6 +29,7 @@ Event = z3.DeclareSort("Event")
 e, f, g, x = Consts("e f g x", Event)
 
 proc = Function("proc", Event, Process)
+"""proc(e): the process at which event e happens."""
 num = Function("num", Event, Int)
 """num(e): the position of e among the events of its process, from 1."""
 to = Function("to", Event, Process, Bool)
@@ -52,9 +55,9 @@ index = Function("index", Event, Process, Int)
 
 @dataclass(frozen=True)
 class SemanticPasts:
-    """The pasts of all processes. past(p, e): e is in the past of p. ECV, MCV and source are those of p's last event.
-    delivered(d, x): d has delivered the message of x. count(a, d): the number of messages from a to d. nth(a, d, v):
-    the send of the v-th of them."""
+    """The pasts of all processes. happened(e): e has occurred. past(p, e): e is in the past of p. ECV, MCV and source
+    are those of p's last event. delivered(d, x): d has delivered the message of x. count(a, d): the number of messages
+    from a to d. nth(a, d, v): the send of the v-th of them."""
 
     happened: Relation
     past: Relation

@@ -33,6 +33,7 @@ from .jang_theorems import HYPOTHESES, INDUCTION, NO_SELF, S, theorem
 
 place = Function("place", Process, Message, Process)
 place_m = Function("place_m", Message, Message, Process)
+"""place_m(x, m): the same map as `place`, for the tuple of m that message x carries."""
 
 
 def is_latest_or_nonempty(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
@@ -41,8 +42,8 @@ def is_latest_or_nonempty(p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
 
 
 def size_bound(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for at most n - 1 tuples per sender: their places differ, and none is the sender. The one
-    empty tuple that S5 may leave in the sender's own CI is counted separately."""
+    """Yield the conditions for at most n - 1 tuples per sender: `place` maps them to distinct processes other than the
+    sender. The one empty tuple that the last send step, S5, may leave in the sender's own CI is counted separately."""
     places = ForAll([m], Implies(S.tuple(p, m), is_place(lambda d: S.D(p, m, d), place(p, m), m)))
     two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
     unlike = And(two, m != n, is_latest_or_nonempty(p, m), is_latest_or_nonempty(p, n))
@@ -63,7 +64,8 @@ def size_bound(steps: Steps) -> Iterable[Condition]:
 
 
 def refute_size_bound() -> Sequence[Condition]:
-    """Refute the printed bound: of three processes, 1 sends to 3, 2 and 2, and has three tuples of its own."""
+    """Refute the printed bound with three processes. Process 1 sends one message each to processes 3, 2 and 2, and then
+    has three tuples of its own."""
     domain = interpretation_of(a=(1, {3}), b=(1, {2}), c=(1, {2}))
     run = start_run(domain, jang.some_state(), jang.initial)
     for name in domain.sends:
@@ -73,8 +75,8 @@ def refute_size_bound() -> Sequence[Condition]:
 
 
 def refute_r6_remark() -> Sequence[Condition]:
-    """Refute that R6 matters only for multicast. Process 1 sends to 3, which delivers and replies. At 1, CI says that
-    the first message must reach 3 and CI_m does not, so R6 removes it."""
+    """Refute that R6 matters only for multicast. Process 1 sends to process 3, which delivers and replies. At process
+    1, CI says that the first message must reach process 3 and CI_m does not, so R6 removes it."""
     domain = interpretation_of(a=(1, {3}), b=(3, {1}))
     P, named = domain.process, domain.message
     run = start_run(domain, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))

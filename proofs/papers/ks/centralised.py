@@ -155,7 +155,8 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 
 def refute_unordered() -> list[Condition]:
-    """Refute causal order without FIFO: the coordinator sends a to 3, then b to 2 and 3; 3 delivers b first."""
+    """Refute causal order without FIFO: the coordinator sends message a to process 3, then b to processes 2 and 3, and
+    process 3 delivers b first."""
     w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
     one, three, a, b = w.process(1), w.process(3), w.message("a"), w.message("b")
     run = start_run(w, S, lambda s: And(initial(s), coordinator == one)).extend([

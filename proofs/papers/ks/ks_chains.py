@@ -1,12 +1,15 @@
 """Theorem 8 and Corollary 2 of Kshemkalyani-Singhal (KS): messages and logs need a quadratic number of bits.
 
-The proof uses these runs of any protocol. Every participant p first sends one message, `first(p)`, to x and any others.
-When all are sent, x alone delivers them and sends `link` to y, which delivers it if no first message goes to y. A later
-message from y to d then ends a chain of three: first(m) to x, link to y, and y to d. The participants and destinations
-are unconstrained, so the proofs cover every choice, and any set of facts "first(m) must reach d" can be required at
-once. Different sets of facts force different control information on `link`. The module also bounds how many facts can
-be required at once. A copy is a message on its way to one destination, and LOG is the stored control information of KS.
-Theorem 2 (`ks_constraints`) says that omitting a required fact allows a violation of causal order (CO).
+The proof considers a family of runs of an arbitrary protocol, with two fixed processes x and y. Every participating
+process p first sends one message, `first(p)`, to x and any others. When all are sent, x alone delivers them and sends
+`link` to y, which delivers it if no first message goes to y. A later message from y to a process d then ends a causal
+chain of three messages: first(p), `link` and that message.
+
+The participants and destinations are unconstrained, so the proofs cover every choice, and any set of facts "first(p)
+must reach d" can be required at once. Different sets of facts force different control information on `link`. The module
+also bounds how many facts can be required at once. A copy is a message on its way to one destination, and LOG is the
+stored control information of KS. Theorem 2 (`ks_constraints`) says that omitting a required fact allows a violation of
+causal order (CO). As in the paper, m often names a process here.
 """
 
 from __future__ import annotations
@@ -162,6 +165,7 @@ def are_distinct(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
 
 fact = Function("fact", Process, Process, Bool)
 goes = And(m == first(sender(m)), Or(And(d == X, sender(m) != X), And(are_distinct(sender(m), d), fact(sender(m), d))))
+"""The formula that the message m is a first message that goes to d: d is the collector x, or `fact` selects it."""
 ANY_FACTS = (
     ForAll([p], takes_part(p) == And(p != X, p != Y)),
     ForAll([m, d], dest(m, d) == Or(goes, And(m == link, d == Y))),
@@ -171,7 +175,8 @@ ANY_FACTS = (
 
 
 def runs_exist(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions that every set of facts has a run, which any truthful protocol can take."""
+    """Yield the conditions that every set of facts has a run, which any protocol whose copies satisfy `is_truthful` can
+    take."""
     for name, formula in (*DESTINATION_AXIOMS, ("nothing goes to y", none_to_y())):
         yield Condition(f"T8: whatever facts are chosen, {name}", ANY_FACTS, formula)
     holds = ForAll([p, d], Implies(are_distinct(p, d), dest(first(p), d) == fact(p, d)))
@@ -198,11 +203,13 @@ def copy_names_facts(steps: Steps) -> Iterable[Condition]:
 
 Run, Memory = z3.DeclareSort("Run"), z3.DeclareSort("Memory")
 r, r1, r2 = Consts("r r1 r2", Run)
+"""Arbitrary runs of the family. The sort Memory stands for any control information, stored or sent."""
 facts_of = Function("facts_of", Run, Process, Process, Bool)
 """facts_of(r, m, d): in run r, first(m) goes to d."""
 names = Function("names", Memory, Process, Process, Bool)
 """names(k, d, m): y's copy to d lists first(m) when y's memory is k."""
 link_of, log_of, log_of_x = (Function(name, Run, Memory) for name in ("link_of", "log_of", "log_of_x"))
+"""In a run: the control information on the link, the memory of y after it, and the memory of x before it."""
 told_by, learnt = Function("told_by", Memory, Memory), Function("learnt", Memory, Memory)
 """told_by maps x's memory to the link's contents; learnt maps these to y's memory after its only receipt."""
 DETERMINED = (
@@ -211,6 +218,7 @@ DETERMINED = (
 )  # fmt: skip
 """Hypotheses: the protocol is deterministic, and in every run y's copy is as in `copy_names_facts`."""
 DIFFER = (are_distinct(p, d), facts_of(r1, p, d), Not(facts_of(r2, p, d)))
+"""Hypotheses: first(p) goes to d in run r1, but not in run r2."""
 
 
 def distinguishes(name: str, by: Sequence[tuple[str, z3.FuncDeclRef]]) -> Iterable[Condition]:
@@ -298,7 +306,7 @@ def max_required_facts(steps: Steps) -> Iterable[Condition]:
 
 
 def max_facts_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
-    """Yield a run of KS that attains the bound: three processes broadcast, and 1 collects and sends on."""
+    """Yield a run of KS that attains the bound: three processes broadcast, and process 1 collects and sends on."""
     everyone = (1, 2, 3)
     w = interpretation_of(f1=(1, {2, 3}), f2=(2, {1, 3}), f3=(3, {1, 2}), link=(1, {2}))
     steps = [*(snd(w, a, f"f{a}") for a in everyone), rcv(w, 1, "f2"), rcv(w, 1, "f3"), snd(w, 1, "link")]

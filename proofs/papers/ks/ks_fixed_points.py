@@ -36,10 +36,12 @@ OWN_DELIVERIES = SmallInduction(
     INDUCTION.actions,
     delivery_lemmas,
 )
+"""An auxiliary invariant: a process has delivered every message to itself that lies in its causal past."""
 
 
 def corollary_1(steps: Steps) -> Iterable[Condition]:
-    """Yield Corollary 1: the fact is in LOG before an FP2, and that send carries it to d."""
+    """Yield Corollary 1: just before a first later send to d (FP2), the sender's LOG has the fact, and the send carries
+    it to d."""
     snd, _ = INDUCTION.actions(S, steps)
     fp2 = And(
         S.pasts.past(j, m), dest(m, d), dest(M, d), Not(S.pasts.covered(j, m, d)), Not(S.pasts.delivered(j, m, d))
@@ -54,7 +56,8 @@ def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
 
 
 def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions that fixed points are concurrent, and no send to d lies between m and FP1."""
+    """Yield the conditions that no fixed point of a fact happens before another: no FP2 precedes another FP2, the
+    delivery of m at d (FP1) precedes no FP2, and no later send to d precedes that delivery."""
     two = (*HYPOTHESES, is_fp2(x, m, d), is_fp2(y, m, d))
     yield Condition("FP: two FP2 are concurrent", two, Not(hb(x, y)))
     yield Condition("FP: no FP1 is before an FP2", (*HYPOTHESES, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))

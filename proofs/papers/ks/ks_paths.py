@@ -1,10 +1,14 @@
 """Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): how facts travel along paths.
 
-A fact says "m must still reach d". A path is a sequence of edges of the computation graph, so each statement is proved
-for the edges into and out of one event. Local edges are labelled with LOG. Message edges are labelled with O_M and, on
-arrival, the message's own entry. `S` is an arbitrary state of the system in `ks`. LOG is a process's stored set of
-facts, and O_M the set on a copy (a message to one destination). A later send to d *covers* m. A fact's fixed points,
-where it ends, are the delivery of m at d and the first covering sends (FP2).
+A fact says "message m must still reach process d". A process stores facts in its LOG, and a copy (a message to one
+destination) carries them in O_M, both with one entry per message. A later send to d *covers* m. A fact stops travelling
+at its *fixed points*: the delivery of m at d, and the first covering sends (FP2 in the paper).
+
+The computation graph has the events as nodes. A local edge joins consecutive events of a process and is labelled with
+LOG. A message edge joins a send to a delivery and is labelled with O_M and, on arrival, the message's own entry. Each
+statement about paths is proved for the edges into and out of one event, in which process j sends (SND) or delivers
+(RCV) the message M. `S` is an arbitrary state of the system in `ks`. The paper writes (i,a) for event a of process i,
+and TS for the timestamp of a sender's newest entry.
 """
 
 from __future__ import annotations
@@ -46,6 +50,7 @@ class CoverState:
 
 
 first_before = Function("first_before", Message, Message, Process, Message)
+"""first_before(x, m, d): the value of the ghost `first` at the sender of x just before it sends x."""
 COVERS = CoverState(S, Function("first", Process, Message, Process, Message))
 
 
@@ -187,6 +192,7 @@ def implicit_entries(steps: Steps) -> Iterable[Condition]:
 
 
 PATHS = ("paths",)
+"""The argument that Z3 does not check: induction over the edges of a path."""
 THEOREMS: tuple[Theorem, ...] = (
     theorem(
         "C-KS-IMPL",

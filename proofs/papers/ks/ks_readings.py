@@ -5,8 +5,9 @@ and that the claim fails after it.
 
 A reading is one interpretation of an ambiguous step; models/papers/ lists the readings and claims by id. LOG (stored)
 and O_M (on a copy) have an entry per message, whose set D lists the destinations that it must still reach. Each such
-pair is a fact. SND and RCV are the paper's procedures. Lookahead merges O_M into LOG on arrival, before the delivery.
-In the scripts, numbers are processes and letters are messages.
+pair is a fact. SND and RCV are the paper's procedures. Lookahead merges O_M into LOG on arrival, before the delivery. A
+fact is required until the causal past has its delivery or a later send to its destination. In the scripts, numbers are
+processes, letters are messages, and `w` is the finite domain that names them.
 """
 
 from __future__ import annotations
@@ -57,7 +58,8 @@ def nothing_missing(s: ks.KS) -> z3.BoolRef:
 
 
 def refute_printed_guard() -> Sequence[Condition]:
-    """Refute minimality as printed: 1 sends a, then b, which supersedes it, and relearns a from 3."""
+    """Refute that RCV(4) as printed keeps only required facts. Process 1 sends a and then b, which supersedes a. It
+    then learns the obsolete fact about a again from process 3, and keeps it."""
     w = interpretation_of(a=(1, {2, 3}), b=(1, {2, 3}), c=(3, {1}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), rcv(w, 3, "a"), snd(w, 3, "c"), rcv(w, 1, "c", PRINTED)])
     return [run.condition("KS-2a: LOG has nothing redundant", nothing_redundant(run.state))]
@@ -72,7 +74,8 @@ def printed_guard_never_holds(steps: Steps) -> Iterable[Condition]:
 
 
 def send_shared(s: ks.KS, w: Interpretation, j: int, M: str, lowest: int) -> Action:
-    """Return SND with one O_M reduced for each destination in turn: all but the lowest lose their facts."""
+    """Return the send action under reading KS-6c, which reduces one shared O_M for each destination in turn. Every copy
+    except the one to process `lowest` loses the facts about the destinations of M."""
     action = ks.snd(s, w.process(j), w.message(M))
     after, this = action.after, w.message(M)
     first = w.process(lowest)
@@ -84,7 +87,8 @@ def send_shared(s: ks.KS, w: Interpretation, j: int, M: str, lowest: int) -> Act
 
 
 def refute_shared_copy() -> Sequence[Condition]:
-    """Refute KS-6c: 1 sends a to 3, then b to 2 and 3. The copy of b to 3, made from that to 2, omits a."""
+    """Refute causal order with a shared O_M (KS-6c). Process 1 sends a to process 3, then b to processes 2 and 3. The
+    copy of b to process 3 is made from the copy to process 2, so it omits a and overtakes it."""
     w = interpretation_of(a=(1, {3}), b=(1, {2, 3}))
     run = run_of(w, [snd(w, 1, "a"), lambda s: send_shared(s, w, 1, "b", 2), rcv(w, 3, "b")])
     return [run.condition("KS-6c: causal order", run.state.pasts.causal_order())]
@@ -107,7 +111,7 @@ def refute_own_entry() -> Sequence[Condition]:
 
 
 def refute_literal_section_4_2() -> Sequence[Condition]:
-    """Refute that older entries stay in LOG: 1 sends twice to 3, and the first entry is purged."""
+    """Refute that older entries stay in LOG: process 1 sends twice to process 3, and the first entry is purged."""
     w = interpretation_of(a=(1, {3}), b=(1, {3}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b")])
     older = ForAll([p, m, n], Implies(And(run.state.entry(p, n), before(m, n)), run.state.entry(p, m)))
@@ -136,7 +140,8 @@ def lookahead_step(w: Interpretation, j: int, M: str, letter: str) -> Step[ks.KS
 
 
 def refute_lookahead() -> Sequence[Condition]:
-    """Refute every form of lookahead: each loses required facts, and KS-3a also violates causal order."""
+    """Refute the four forms of lookahead in `LOOKAHEAD_SKIPS`: form a violates causal order, and forms b to d lose
+    required facts from LOG."""
     w = interpretation_of(a=(3, {1, 2}), b=(3, {1, 2}), c=(1, {2}))
     steps = [snd(w, 3, "a"), snd(w, 3, "b"), lookahead_step(w, 1, "b", "a"), rcv(w, 1, "a")]
     run = run_of(w, [*steps, snd(w, 1, "c"), rcv(w, 2, "c")])

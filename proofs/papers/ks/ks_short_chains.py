@@ -195,7 +195,8 @@ def respects_chains(s: Chains) -> z3.BoolRef:
 
 
 def knowledge_facts(s: Chains) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts that define knowledge over at most one hop."""
+    """Return the invariant conjuncts that define `known`: the messages that a process has sent or delivered, and
+    earlier ones of the same senders."""
     by_hop = Exists([g], And(s.got(p, g), up_to(m, g)))
     hop_before = Exists([g], And(had(x, g), up_to(m, g)))
     return [
@@ -309,7 +310,8 @@ def run_of(domain: Interpretation, reading: Reading, steps: Sequence[tuple[str, 
 
 
 def refute_without_itself() -> Sequence[Condition]:
-    """Refute KS-23senda: 1 sends a to 2 and 3. Process 2 is not told of the copy to 3, and its b overtakes it."""
+    """Refute the lemma if list (1) omits the message that carries it (KS-23senda). Process 1 sends a to processes 2 and
+    3. Process 2 is not told of the copy to process 3, and its message b overtakes that copy."""
     w = interpretation_of(a=(1, {2, 3}), b=(2, {3}))
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b")]
     run = run_of(w, Reading(counts_itself=False), steps)
@@ -317,15 +319,16 @@ def refute_without_itself() -> Sequence[Condition]:
 
 
 def refute_without_own() -> Sequence[Condition]:
-    """Refute KS-23ownb: 1 sends a and b to 2, which delivers b first."""
+    """Refute the lemma if list (2) omits the sender's own messages (KS-23ownb). Process 1 sends a and then b to process
+    2, which delivers b first."""
     w = interpretation_of(a=(1, {2}), b=(1, {2}))
     run = run_of(w, Reading(names_own=False), [("send", 1, "a"), ("send", 1, "b"), ("receive", 2, "b")])
     return [run.condition("KS-23ownb: chains of one", respects_chains(run.state))]
 
 
 def refute_chain_of_three() -> Sequence[Condition]:
-    """Refute the lemma for a chain of three, as in Theorem 8: a goes from 1 to 2 and 4, b from 2 to 3, and c from 3 to
-    4, where it overtakes a."""
+    """Refute the lemma for a chain of three, as in Theorem 8: message a goes from process 1 to processes 2 and 4, b
+    from 2 to 3, and c from 3 to 4, where it overtakes a."""
     w = Interpretation(4, {"a": (1, frozenset({2, 4})), "b": (2, frozenset({3})), "c": (3, frozenset({4}))})
     steps = [("send", 1, "a"), ("receive", 2, "a"), ("send", 2, "b"), ("receive", 3, "b"), ("send", 3, "c")]
     run = run_of(w, DEFAULT, [*steps, ("receive", 4, "c")])

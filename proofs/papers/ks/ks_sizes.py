@@ -36,7 +36,8 @@ def is_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.Exp
 
 
 def entry_bound(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions for at most n - 1 entries per sender: their places differ, and none is the sender."""
+    """Yield the conditions for at most n - 1 entries per sender: `place` maps them to distinct processes, none of which
+    is the sender."""
     places = ForAll([named], Implies(S.entry(p, named), is_place(lambda d: S.D(p, named, d), place(p, named), named)))
     two = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
     yield Condition("S1: places in LOG", (*HYPOTHESES, places, two), place(p, m) != place(p, n))
@@ -61,8 +62,8 @@ def empty_entry_bound(steps: Steps) -> Iterable[Condition]:
 
 
 def refute_bound_per_sender() -> Sequence[Condition]:
-    """Refute the bound n/2 per sender. Of three processes, 1 sends to 2, 3 and 2. The last copy lists two destinations,
-    in two entries that are each smaller than their complements."""
+    """Refute the bound n/2 per sender. Of three processes, the first sends one message each to processes 2, 3 and 2, in
+    that order. The last copy lists two destinations, in two entries that are each smaller than their complements."""
     w = interpretation_of(a=(1, {2}), b=(1, {3}), c=(1, {2}))
     run = run_of(w, [snd(w, 1, "a"), snd(w, 1, "b"), snd(w, 1, "c")])
     s = run.state

@@ -34,6 +34,7 @@ n, t, K = Ints("n t K")
 
 at = Function("at", IntSort(), Process)
 place = Function("place", Process, IntSort())
+"""place(p): the number of process p, from 1 to n. `at` is its inverse."""
 NUMBERING_AXIOMS = (
     n >= 1,
     ForAll([p], And(place(p) >= 1, place(p) <= n, at(place(p)) == p)),
@@ -180,8 +181,8 @@ def pigeonhole_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
 
 
 def refute_one_extra() -> list[Condition]:
-    """Refute SA-3a for n = 4 and K = 5: process 1 merges two matrices of at most K entries, sends one extra message,
-    and still has more than K."""
+    """Refute that one pass suffices (SA-3a), for n = 4 and K = 5: process 1 merges two matrices of at most K entries,
+    sends one extra message, and still has more than K."""
     processes, limit = range(1, 5), 5
     old, carried, after = (
         {(a, b): Int(f"{name}{a}{b}") for a in processes for b in processes} for name in ("M", "Mm", "M'")

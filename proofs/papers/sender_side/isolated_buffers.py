@@ -1,12 +1,14 @@
 """Proof that the isolated-buffers algorithm without eviction obeys the two rules of `permission`, and so causal order.
 
 The rules are FIFO delivery, and that a message leaves its sender only when the earlier messages of the processes that
-it has heard from are delivered. A permit is a control message by which a sender confirms that its earlier messages to
-other processes are acknowledged.
+it has heard from are delivered. A message is flagged if its sender's earlier messages to other processes are not all
+acknowledged. A permit is a control message that confirms that they now are. The algorithm has one output buffer per
+destination.
 
-The number of processes is arbitrary, and channels are FIFO. A process that is not `honest` may acknowledge any message
-sent to it at any time, and any process may withhold control messages. Forged permits and flags are not modelled. Labels
-such as i2 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+The number of processes is arbitrary, and channels are FIFO. Order is guaranteed at the processes in an arbitrary set
+`honest`. Any other process may acknowledge any message sent to it at any time, and any process may withhold control
+messages. Forged permits and flags are not modelled. Labels such as i2 are steps of the pseudo-code in models/README.md.
+`pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations
@@ -60,7 +62,8 @@ def initial(s: Isolated) -> z3.BoolRef:
 
 
 def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
-    """Return all actions on the message M."""
+    """Return the six actions on the message M: the application sends it, it leaves its sender, it is delivered, its
+    acknowledgement arrives, its permit is sent, and its permit arrives."""
     i, j, t, true = sender(M), receiver(M), number(M), BoolVal(True)
     others_acked = ForAll([k], Implies(And(before(k, M), receiver(k) != j), s.acked(k)))
     is_head = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))

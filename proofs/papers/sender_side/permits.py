@@ -6,7 +6,8 @@ covers reordering, loss, duplication, retransmission and forgotten permits.
 
 A message is flagged as needing a permit if earlier messages of its sender are unacknowledged. The permit is a control
 message that says that they now are; until it arrives, the receiver holds back its own messages. The two rules are FIFO
-delivery, and that a message leaves only when the earlier messages of those its sender heard from are delivered.
+delivery, and that a message leaves only when the earlier messages of the processes that its sender has heard from are
+delivered.
 """
 
 from __future__ import annotations
@@ -88,7 +89,9 @@ def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """An algorithm's step labels, and its rule waits_for(s, M, n): M is held back while n lacks its permit."""
+    """The parts in which the two algorithms differ. `wait`, `flag`, `fifo` and `permit` label the pseudo-code steps
+    that wait for permits, flag a message, test FIFO order and send a permit. waits_for(s, M, n): in state s, message M
+    is held back while message n lacks its permit."""
 
     wait: str
     flag: str
@@ -102,7 +105,8 @@ class Algorithm:
         return self.wait, self.flag, self.fifo, self.permit
 
     def actions(self, s: Permits, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
-        """Return all actions on the message M."""
+        """Return the six actions on the message M: the application sends it, it leaves its sender, it is delivered, its
+        acknowledgement arrives, its permit is sent, and its permit arrives."""
         i, j, true = sender(M), receiver(M), BoolVal(True)
         is_head = ForAll([m], Implies(before(m, M), s.transmitted(m)))
         has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
