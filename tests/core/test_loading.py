@@ -56,7 +56,7 @@ def test_a_models_own_file_is_loaded(tmp_path: Path) -> None:
 
 
 def with_line(line: str) -> str:
-    """EAGER with one line more at the top of its class."""
+    """Return the source `EAGER` with `line` added at the top of its class."""
     return EAGER.replace("class Eager(Model):", f"class Eager(Model):\n    {line}")
 
 
@@ -187,6 +187,7 @@ INVALID_FILES = {
         "the default 'c' of reading MY-1 is not one of its variants (a, b)",
     ),
 }
+"""For each mistake: the file's text, the class to load, the expected exception, and a part of its message."""
 
 
 @pytest.mark.parametrize("case", INVALID_FILES)

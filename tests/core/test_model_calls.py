@@ -45,6 +45,7 @@ def make_calls(model: Model, **bounds: Any) -> ModelCalls:
 
 
 def calls_with_method(method: str, function: Any) -> ModelCalls:
+    """Return the `ModelCalls` of an `Eager` model in which `function` replaces the named method."""
     return make_calls(type("Broken", (Eager,), {method: function})())
 
 
@@ -79,10 +80,12 @@ def test_equal_alternatives_are_merged_and_the_order_is_kept() -> None:
 
 
 def sending(*packets: Packet) -> Any:
+    """Return a `send` method that transmits exactly these packets."""
     return lambda self, state, message: Step(state, packets)
 
 
 def receiving(answer: Any) -> Any:
+    """Return a `receive` method that always returns `answer`."""
     return lambda self, state, packet: answer
 
 
@@ -159,6 +162,7 @@ WRONG_SENDS = {
         "control information that holds a By",
     ),
 }
+"""For each breach of the contract: a faulty `send` method, and a part of the expected error message."""
 
 WRONG_RECEIVES = {
     "text": (receiving("no"), "receive returns a str ('no'): return a Step, several of them, or None"),
@@ -191,6 +195,7 @@ WRONG_RECEIVES = {
     "an exception": (raises, "receive raised KeyError: 'no such\\nkey' ("),
     "an exit": (exits, "receive raised SystemExit: 1 ("),
 }
+"""For each breach of the contract: a faulty `receive` method, and a part of the expected error message."""
 
 
 @pytest.mark.parametrize("case", WRONG_SENDS)

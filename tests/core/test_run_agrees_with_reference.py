@@ -1,5 +1,7 @@
-"""Cross-check of `Run` against the reference explorer: along random walks, both must have the same successor states and
-the same violations."""
+"""Cross-check of `Run`, the step-by-step semantics, against the reference explorer, an independent naive search.
+
+Along random walks of small toy models, both must have the same successor states and the same violations.
+"""
 
 from __future__ import annotations
 
@@ -47,6 +49,7 @@ SYSTEMS = [
     (KSArrival(), {"duplicates": 1, "losses": 1}),
     (GK(), {"crashes": 1, "restarts": 1}),
 ]
+"""The cases, as pairs of a toy model and keyword arguments of its bounds."""
 
 
 def to_reference_state(run: Run) -> ReferenceState:

@@ -36,6 +36,8 @@ def counterexample_lengths(result):
 
 
 class Plain(Model):
+    """Has no control information, and delivers every packet on receipt."""
+
     direct = False
 
     def start(self, me, processes):
@@ -49,6 +51,8 @@ class Plain(Model):
 
 
 class Stack(Plain):
+    """Buffers received messages, and delivers the newest one first, in an internal step."""
+
     channel = "fifo-delivery"
 
     def receive(self, state, p):
@@ -59,6 +63,8 @@ class Stack(Plain):
 
 
 class QueueOfNames(Stack):
+    """Delivers the oldest buffered message first. It stores rebuilt messages, which lack the incarnation tag."""
+
     def receive(self, state, p):
         return Step((*state, Message(*p.message)))
 

@@ -3,6 +3,8 @@
 A Hypothesis state machine generates each run and then drives it to its end. Passing is evidence, not proof.
 
 Cases marked `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

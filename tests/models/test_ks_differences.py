@@ -113,7 +113,8 @@ def test_sizes_count_entries_and_removed_ids() -> None:
 
 
 ARRIVALS = {"fifo": (10521, 21750), "unordered": (16398, 38232)}
-"""States and transitions of KS with arrivals."""
+"""For each kind of channel, the numbers of states and transitions of KS when arrival and delivery are separate
+steps."""
 
 
 @pytest.mark.sweep
@@ -129,7 +130,7 @@ ARRIVALS = {"fifo": (10521, 21750), "unordered": (16398, 38232)}
 def test_only_ks_8b_on_fifo_channels_violates_no_property(
     letter: str, channel: str, counts: tuple[int, int], violated: dict[str, int]
 ) -> None:
-    """KS-8c is KS-8b on channels that are not FIFO. Minimality: of what is stored."""
+    """KS-8c is KS-8b on channels that are not FIFO. The violations of Minimality concern the stored log."""
     found = explored(KSDifferences(duplicates=letter), channel=channel)
     assert ((len(found.states), found.transitions), found.violated) == (counts, violated)
 

@@ -11,6 +11,8 @@ checker/papers/registry/. P1 is process 1. A copy is the packet of a message for
 the sender itself. The reference explorer is a naive search of all reachable states. A result such as {"CausalOrder": 4}
 maps each violated property to the number of steps of a shortest counterexample. Cases marked `sweep` are slow and run
 only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

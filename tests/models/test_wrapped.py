@@ -6,6 +6,8 @@ model's load is the kind of destination sets that it supports.
 
 A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
 checker/papers/registry/. Cases marked `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

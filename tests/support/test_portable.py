@@ -20,6 +20,7 @@ def remove(module, names):
 remove(os, "sched_getaffinity sched_setaffinity")
 remove(signal, "sigwaitinfo sigtimedwait")
 """
+"""The code that removes the functions that both systems lack."""
 SYSTEM_PATCHES = {
     "macOS": """
 import resource
@@ -33,6 +34,7 @@ remove(os, "fork register_at_fork killpg setsid pread wait4")
 remove(signal, "SIGHUP SIGALRM SIGUSR1 SIGCHLD SIGBUS SIGSYS SIGTRAP setitimer alarm pthread_sigmask")
 """,
 }
+"""For each system, the code that imitates its further limitations."""
 ROOT = Path(__file__).parents[2]
 LOG = ROOT / "tests/data/simple-reliable-broadcast.log"
 COMMANDS = [
@@ -41,6 +43,7 @@ COMMANDS = [
     (["check", "mine.py:Mine", "--trace", "run.json"], "violated: CausalOrder"),
     (["audit", LOG], "no violation in the 16 deliveries"),
 ]
+"""Pairs of a command's arguments and a text that its output must contain."""
 SLOW_COMMANDS = [
     (["demo"], "precede-demo.html"),
     (["claims", "RST", "--quick", "--check"], " 0 differences"),

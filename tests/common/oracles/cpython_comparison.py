@@ -40,7 +40,10 @@ ARGUMENTS = Fields(tuple, (
     Fixed(smt.PROCESS_COUNT), PROCESS, PROCESS, PROCESS, INT, VECTOR, VECTOR, Vector(tuple, VECTOR),
     Entries(frozenset, PROCESS), Entries(frozenset, PAIR), Entries(tuple, PAIR),
 ))  # fmt: skip
+"""The symbolic types of a generated function's arguments: the number of processes, three process ids, an integer, two
+vectors, a matrix, a set of processes, and a set and a queue of (process, integer) pairs."""
 NUMBERS = (0, 1, 2, 3, -1, -300, 60, 255, 256, 257, 1000, 2**31, 2**64, 2**64 + 1)
+"""The integers from which inputs are drawn, including values at the limits of fixed-width types."""
 MAX_READS = 150_000
 """Evaluating quantifiers is exponential. An input that needs more table reads is counted as skipped."""
 
@@ -102,6 +105,7 @@ class IntegerRecorder(ast.NodeTransformer):
 
 
 def random_arguments(random):
+    """Return random Python values of the types in `ARGUMENTS`."""
     n, numbers = random.choice([1, 2, 2, 3, 3, 4, 8]), random.sample(NUMBERS, random.choice([2, 3, 5]))
     everyone = range(1, n + 1)
     V, W, *M = (tuple(random.choices(numbers, k=n)) for _ in range(n + 2))
@@ -111,6 +115,7 @@ def random_arguments(random):
 
 
 def obligations_hold(handler, sample):
+    """Return whether all obligations that `handler` has collected are true in the interpretation `sample`."""
     bind_queue_heads(handler, sample)
     formulas = (one.formula for one in handler.obligations)
     return all(sample.evaluate(smt.forall([x for x in one.free if x not in sample.variables], one)) for one in formulas)
@@ -203,6 +208,7 @@ def compare_function(source, random, inputs=12):
 
 
 def outcome(obligations_held, real):
+    """Return the label under which one input is counted. `real` is CPython's result or exception."""
     return "equal" if obligations_held else "error predicted" if isinstance(real, Exception) else "obligation fails"
 
 

@@ -50,6 +50,7 @@ SEARCHES = {
     "states with symmetry": SearchOptions("states", symmetry=True),
     "auto with symmetry": SearchOptions(symmetry=True),
 }
+"""The configurations of the engines that are compared with the reference explorer, by name."""
 LIVENESS = ("Delivery", "Agreement", "SendProgress")
 MAX_WALK = 25
 """Steps of a random run. The usual limits would spend most of the time in idle cycles."""
@@ -139,6 +140,7 @@ class Comparison:
         return not all(packet_is_usual(self.explorer.model, t.packet) for effect in effects for t in effect.transits)
 
     def satisfies(self, name: str, state: ReferenceState) -> bool:
+        """Return whether a global state satisfies the user property `name`, one of the `usual` functions."""
         model = self.explorer.model
         if name == "state_is_usual":
             return all(state_is_usual(model, local.state) for _, local in live_processes(state))
@@ -188,12 +190,14 @@ class Comparison:
         return len(locals_), len({t for state in self.found.states for t in self.explorer.in_transit(state.network)})
 
     def check_explore(self) -> None:
+        """Check the engine of `precede explore`, which writes its states to files."""
         out = self.folder / "explored"
         problem = Problem(self.calls(), self.bounds, self.local, self.scenario)
         result = explore_on_spark(problem.calls, self.bounds, self.local, out, scenario=self.scenario)
         self.check_result(downgrade_unfinished_scenario(problem, result, None), ())
 
     def check_directed(self) -> None:
+        """Check that the guided random search reports only real violations, in runs that are not impossibly short."""
         for name, discovery in GuidedSearch(self.loaded, self.bounds, self.properties, self.seed).run(5).found.items():
             shortest = self.expect(name).length
             assert shortest is not None and len(discovery.schedule) >= shortest, (name, discovery, shortest)

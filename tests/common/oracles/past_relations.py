@@ -1,4 +1,8 @@
-"""Concrete values, in a real run, of the causal-past relations and ghost variables of the manual proofs.
+"""Concrete values, in a real run, of the causal-past relations and ghost variables of the hand-written proofs.
+
+Conformance tests use these values to evaluate a proof's formulas on a run of the Python model. A process's causal past
+holds the sends and deliveries that happened before its present state. A message m is covered at a destination d if the
+past has a causally later message to d.
 
 Ghost variables exist only in a proof. Some are choice functions (`newest`, `latest`, the n-th message) with several
 valid values. Before a step the conformance tests supply one valid value; after it they accept any valid value.
@@ -47,7 +51,7 @@ def history_of(run: Run, later: Run) -> History:
 
 @cache
 def known(past: Past) -> frozenset[Id]:
-    """The messages sent in a past."""
+    """Return the ids of the messages sent in a causal past."""
     return frozenset(s.id for s in past.sent)
 
 
@@ -59,13 +63,14 @@ def covered(past: Past) -> frozenset[tuple[Id, int]]:
 
 @cache
 def newest(past: Past, q: int) -> Id:
-    """The newest message of q in a past."""
+    """Return the id of process q's last message in a causal past, or `NONE`."""
     return max((m for m in known(past) if m[0] == q), default=NONE)
 
 
 @cache
 def latest(past: Past, m: Id, d: int) -> Id:
-    """A message of the past that is sent to d, is m or follows it, and is not covered."""
+    """Return a last message to d in the past, among m and the messages that causally follow m; `NONE` if there is
+    none."""
     follows = {s.id for s in past.sent if d in s.message.dests and (s.id == m or m in known(s.past))}
     return min((n for n in follows if (n, d) not in covered(past)), default=NONE)
 
@@ -92,7 +97,7 @@ def pasts(history: History) -> dict[str, Value]:
 
 
 def numbers(history: History) -> dict[str, Value]:
-    """Return the relations for message numbers and for the ghosts `SenderCounts`."""
+    """Return, by name, the functions for a message's number, a process's count of sends, and its n-th message."""
     sent = set(history.sent)
     return {
         "number": lambda m: m[1],
@@ -102,7 +107,8 @@ def numbers(history: History) -> dict[str, Value]:
 
 
 def indices(history: History) -> dict[str, Value]:
-    """Return the relations for the indices of messages in channels and for the ghosts `ChannelCounts`."""
+    """Return, by name, the functions for a message's position in a channel, a channel's count of messages, and its n-th
+    message."""
     sent, sends = history.sent, history.sends
 
     def channel(messages: Iterable[Id], a: int, d: int) -> list[Id]:
@@ -124,7 +130,8 @@ Relations = Mapping[str, Value]
 
 
 def is_latest(after: Relations, found: Id, p: int, m: Id, d: int) -> bool:
-    """Whether `found` is a valid value of `latest(p, m, d)`. Any is, unless p knows m and m goes to d."""
+    """Return whether `found` is a valid value of `latest(p, m, d)`, given the relations `after` a step. Every value is
+    valid unless m is in p's past and is addressed to d."""
     if not (after["past"](p, m) and after["dest"](m, d)):
         return True
     right = after["past"](p, found) and after["dest"](found, d) and not after["covered"](p, found, d)
@@ -145,11 +152,11 @@ CHOICE_VALIDATORS: dict[str, Callable[..., bool]] = {
 
 
 def leaves(past: Past) -> frozenset[Id]:
-    """The messages of a past that no other one in it follows."""
+    """Return the messages of a past that no other message in it follows."""
     return known(past) - {m for s in past.sent for m in known(s.past)}
 
 
 def elements(run: Run, messages: Iterable[object]) -> dict[str, list[object]]:
-    """The elements of the sorts: processes, messages, and the numbers of messages."""
+    """Return the domain of each Z3 sort in a run: its processes, its messages, and their numbers."""
     found = list(messages)
     return {"Process": list(run.processes), "Message": found, "Int": list(range(1, len(found) + 1))}

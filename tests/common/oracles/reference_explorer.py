@@ -53,7 +53,11 @@ def exact_first_field(kind: Any) -> Any:
 
 @exact_first_field
 class Local(NamedTuple):
-    """A process: its model state, its past, the messages received and not delivered, the sends before its restart."""
+    """The checker's view of one process.
+
+    `state` is the model's state and `past` the causal past. `held` has the messages that are received but not
+    delivered, and `before` is the number of sends before the last restart.
+    """
 
     state: State
     past: Past
@@ -245,12 +249,14 @@ class ReferenceExplorer:
         return earlier <= waiting | {sent.id for sent in state.locals[p - 1].held}
 
     def apply(self, state: ReferenceState, effect: Effect) -> ReferenceState:
+        """Return the global state after one process's step."""
         p = effect.process
         orders = state.orders and replaced(state.orders, p, state.orders[p - 1] + effect.delivered)
         network = self.add_packets(state.network, effect.transits)
         return ReferenceState(replaced(state.locals, p, effect.local), network, state.faults, orders)
 
     def joint(self, state: ReferenceState) -> list[Any]:
+        """Return the model's joint steps, which change all processes at once; none while a process is down."""
         states = tuple(local.state for _, local in live_processes(state))
         return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
 
@@ -323,6 +329,7 @@ class ReferenceExplorer:
         return message
 
     def intern(self, value: Any) -> Any:
+        """Return one shared object for all values with the same `typed_key`."""
         return self.values.setdefault(typed_key(value), value)
 
     # Channels
@@ -422,6 +429,7 @@ def alternatives(answer: Any) -> list[Step]:
 
 
 def distinct(values: Iterable[Any]) -> list[Any]:
+    """Return the values without duplicates, comparing by `typed_key`."""
     return list({typed_key(value): value for value in values}.values())
 
 

@@ -1,11 +1,12 @@
-"""Conformance testing of a manual proof's transition system against its Python model, over whole runs.
+"""Tests that the transition system of a hand-written proof behaves like its Python model, over whole runs.
 
-The system runs in lockstep with the model and computes its state by its own actions alone. Its enabled actions and
-fields must match the model's. This suits models with internal steps, signals (control messages), relays, or several
-actions per step.
+The transition system is a set of Z3 actions, each with a guard and updates of state fields. It runs in lockstep with
+the model and computes its state by its own actions alone. Its enabled actions and fields must match the model's. This
+suits models with internal steps, signals (control messages), relays, or several actions per step.
 
-Throughout, `tie` is the `RunMapping` between the two, and `of` is the name of a field. A copy is a message on its way
-to one destination.
+`first_difference` is the entry point. Throughout, `tie` is the `RunMapping` between system and model, and `of` is the
+name of a field. `steps` selects the steps of the paper's pseudo-code that the system includes, so that a test can omit
+one. A copy is a message on its way to one destination.
 """
 
 from __future__ import annotations
@@ -35,7 +36,9 @@ ActionCall = tuple[str, tuple[Any, ...]]
 MAX_STEPS = 40
 """The length limit of a run, since a token may circulate for ever."""
 DEFAULTS = {"Bool": False, "Int": 0, "Process": 0, "Message": (0, 0)}
+"""For each Z3 sort, the value of a function at the arguments that no action has set."""
 PASTS = ("sent", "past", "delivered", "covered")
+"""The relations about causal pasts that are compared with the run, if the system has them."""
 SEND_SNAPSHOTS = {"hb": "past", **{f"{of}_before": of for of in ("delivered", "covered", "newest", "latest")}}
 """Relations that a send fixes for its message, each with the sender's relation that it copies."""
 
@@ -75,7 +78,11 @@ class RunMapping:
 
 
 class CompiledActions:
-    """A system's actions as Python functions of a state, without the omitted pseudo-code steps."""
+    """A system's actions, compiled to Python functions of a state.
+
+    For each action, `guards` has its guard, `may` the guard without the conjuncts about values that the action itself
+    fixes, and `after` the new value of each field that it changes.
+    """
 
     def __init__(self, tie: RunMapping, steps: Steps = ALL_STEPS) -> None:
         self.functions = {function.name(): (of, function) for of, function in functions_of(tie.state).items()}
@@ -124,7 +131,7 @@ class Follower:
         return State(elements, tables | known | given, {})
 
     def possible(self, name: str) -> set[tuple[Any, ...]]:
-        """The arguments for which an action may be taken."""
+        """Return the argument tuples with which the action `name` is enabled."""
         state = self.value
         domains = product(*(state.elements[sort.name()] for sort in self.tie.actions[name][0]))
         return {args for args in domains if self._holds(self.system.may[name], state, args)}

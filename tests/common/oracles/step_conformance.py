@@ -1,10 +1,12 @@
-"""Conformance testing of a manual proof's transition system against its Python model, one step at a time.
+"""Tests that the transition system of a hand-written proof behaves like its Python model, one step at a time.
 
-For each step of a real run, the Z3 action is evaluated on the concrete state before it. Its guard, fields, causal pasts
-and ghost variables (proof-only state) must match the run.
+The transition system has two Z3 actions, send and receive, each with a guard and updates of state fields. For each step
+of a real run, the action is evaluated on the concrete state before it. Its guard, fields, causal pasts and ghost
+variables (proof-only state) must match the run.
 
-Throughout, `tie` is the `StepMapping` between the two, `of` is the name of a field, and process j sends or receives
-message M. A copy is a message on its way to one destination.
+`first_difference` is the entry point. Throughout, `tie` is the `StepMapping` between system and model, `of` is the name
+of a field, and process j sends or receives message M. `steps` selects the steps of the paper's pseudo-code that the
+system includes, so that a test can omit one. A copy is a message on its way to one destination.
 """
 
 from __future__ import annotations
@@ -40,7 +42,8 @@ from precede.proofs.framework.symbols import Message, Process
 
 
 class Move(NamedTuple):
-    """A step between two states of a run. If `taken` is None, only the guards are compared."""
+    """A run `before` and `after` one step, with the record `taken` of that step. If `taken` is None, there is no step
+    and only the guards are compared."""
 
     before: Run
     taken: StepTaken | None
@@ -158,7 +161,7 @@ class StepMapping:
 
 
 class CompiledSystem:
-    """A system's guards and updates as Python functions of a state, without the omitted pseudo-code steps."""
+    """A system's guards and updates, compiled to Python functions of a state."""
 
     def __init__(self, tie: StepMapping, steps: Steps) -> None:
         self.tie = tie

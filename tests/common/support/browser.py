@@ -60,12 +60,12 @@ def requested_urls(driver: Any) -> list[str]:
 
 
 def find(browser, selector):
-    """The elements of a selector."""
+    """Return the elements that match a CSS selector."""
     return browser.find_elements("css selector", selector)
 
 
 def text(browser, selector):
-    """The text of an element as it is shown."""
+    """Return the visible text of the first element that matches a CSS selector."""
     return browser.execute_script("return document.querySelector(arguments[0]).innerText", selector)
 
 
@@ -77,24 +77,24 @@ def press(browser, *keys):
 
 
 def current_step(browser):
-    """The step that is shown."""
+    """Return the number of the trace step that the page's slider selects."""
     return int(browser.execute_script("return document.querySelector('input[type=range]').value"))
 
 
 def click(browser, selector):
-    """Click an element, also one of an SVG."""
+    """Click the first element that matches a CSS selector. This also works inside an SVG."""
     browser.execute_script(
         "document.querySelector(arguments[0]).dispatchEvent(new MouseEvent('click', {bubbles: true}))", selector
     )
 
 
 def fragment(browser):
-    """The part of the address after #, with it."""
+    """Return the fragment of the page's URL, including the leading #."""
     return browser.execute_script("return location.hash")
 
 
 def texts(browser, selector):
-    """The texts of all elements of a selector."""
+    """Return the text of every element that matches a CSS selector."""
     return browser.execute_script(
         "return [...document.querySelectorAll(arguments[0])].map((e) => e.textContent)", selector
     )
@@ -107,7 +107,7 @@ def click_button(browser, words):
 
 @contextmanager
 def phone_screen(browser):
-    """A screen that is 390 pixels wide."""
+    """Emulate a screen that is 390 pixels wide, within the `with` block."""
     metrics = {"width": 390, "height": 844, "deviceScaleFactor": 1, "mobile": False}
     browser.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", metrics)
     try:
@@ -117,7 +117,7 @@ def phone_screen(browser):
 
 
 def overflows(browser, selector):
-    """Whether an element can be scrolled sideways."""
+    """Return whether an element's content is wider than the element."""
     return browser.execute_script(
         "const e = document.querySelector(arguments[0]); return e.scrollWidth > e.clientWidth", selector
     )

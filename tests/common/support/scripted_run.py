@@ -1,4 +1,8 @@
-"""Runs a model through a given list of steps with the reference explorer's semantics."""
+"""Runs a model through a given list of steps (a script) with the reference explorer's semantics.
+
+`send`, `receive` and `internal` build the steps. Under semantic order, each event names the earlier event of its
+process on which it depends: `depends_on` is that event's number, or 0 for none.
+"""
 
 from __future__ import annotations
 
@@ -19,17 +23,17 @@ class ScriptResult(NamedTuple):
 
 
 def send(process: int, *dests: int, depends_on: int = 0) -> tuple[Any, ...]:
-    """A send step. Under semantic order it depends on the event `depends_on`."""
+    """Return the step in which `process` sends a message to `dests`."""
     return "send", process, frozenset(dests), depends_on
 
 
 def receive(process: int, sender: int, number: int) -> tuple[Any, ...]:
-    """The receipt of message `number` of `sender`."""
+    """Return the step in which `process` receives the message that `sender` sent as its `number`-th."""
     return "receive", process, (sender, number), 0
 
 
 def internal(process: int, depends_on: int = 0) -> tuple[Any, ...]:
-    """An internal event."""
+    """Return the step in which `process` has an internal event."""
     return "internal", process, depends_on
 
 

@@ -17,5 +17,6 @@ def sweep_except(cases: Iterable[Any], kept: Container[Any] | Callable[[Any], bo
 
 
 def mark_slow(case: Any) -> Any:
+    """Return a test case, a value or a tuple of values, with the mark `sweep`."""
     values = case if isinstance(case, tuple) else (case,)
     return pytest.param(*values, marks=pytest.mark.sweep)

@@ -26,6 +26,7 @@ MODELS = ("rst", "ks", "jang")
 
 
 def calls_of(model: str, readings: str, bounds: Bounds, settings: str = "") -> ModelCalls:
+    """Load a built-in model, and return the `ModelCalls` through which engines call it."""
     return ModelCalls(load_model(model, readings.split(), settings.split()), bounds)
 
 
@@ -35,16 +36,19 @@ def properties_of(model: str, properties: str) -> tuple[str, ...]:
 
 @cache
 def tlc(model: str, bounds: Bounds, readings: str = "", properties: str = "") -> TlcResult:
+    """Check the model's TLA+ specification with TLC."""
     loaded = load_model(model, readings.split())
     return run_tlc(model, loaded.readings, bounds, properties_of(model, properties))
 
 
 @cache
 def engine(model: str, bounds: Bounds, readings: str = "", properties: str = "") -> Result:
+    """Check the Python model with the explicit-state engine."""
     return explore(calls_of(model, readings, bounds), bounds, properties_of(model, properties))
 
 
 def counts(result: TlcResult | Result) -> tuple[str, int | None, int | None, int | None]:
+    """Return the verdict, the numbers of distinct states and of transitions, and the search depth."""
     return result.verdict, result.distinct_states, result.transitions, result.depth
 
 

@@ -12,6 +12,8 @@ and -rebuilt for the vectors that a receiver reconstructs.
 The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
 packet of a message for one destination. The reference explorer is a naive search of all reachable states. Cases marked
 `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations
@@ -76,6 +78,7 @@ HOLDING_CASES: list[Any] = [
     pytest.param("psync-requests", PsyncRequests(), {"sends": 3, "channel": "fifo"}, marks=pytest.mark.sweep),
     pytest.param("psync-requests", PsyncRequests(), {"sends": 2, "losses": 1}, marks=pytest.mark.sweep),
 ]
+"""Rows of (model name, model, bounds) for which all claims about the model hold."""
 
 
 @pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 3, 'dests': 'unicast', 'channel': 'fifo'}")
@@ -113,6 +116,7 @@ REFUTED_CASES: list[Any] = [
     ("birman-joseph", BirmanJoseph(carried="c"), {"sends": 2}, {"C-BJ-1": 3}),
     pytest.param("psync", Psync(subsets="c"), {"sends": 3, "dests": "unicast"}, {"C-PS-1": 5}, marks=pytest.mark.sweep),
 ]
+"""Rows of (model name, model, bounds, false claims with the lengths of their shortest counterexamples)."""
 
 
 @pytest.mark.sweep("birman-joseph-BirmanJoseph(carried='c')-{'sends': 2}-{'C-BJ-1': 3}")

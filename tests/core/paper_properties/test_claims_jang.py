@@ -17,6 +17,8 @@ The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2
 packet of a message for one destination. A fact ((sender, number), d) says that d must still get that message. The
 reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only with `-m
 sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

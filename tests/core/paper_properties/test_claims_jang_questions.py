@@ -10,6 +10,8 @@ A reading is one interpretation of an ambiguous step of a paper; a letter select
 checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the packet of a message for
 one destination. A fact ((sender, number), d) says that d must still get that message. The reference explorer is a naive
 search of all reachable states. Cases marked `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

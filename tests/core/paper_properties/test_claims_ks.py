@@ -11,6 +11,8 @@ entry implicitly tracks its sender's earlier messages. The suffix -msg states a 
 The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination. A fact ((sender,
 number), d) says that d must still get that message. The reference explorer is a naive search of all reachable states.
 Cases marked `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

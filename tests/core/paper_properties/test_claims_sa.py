@@ -15,6 +15,8 @@ two entries. SZ: sizes are O(K).
 The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination; an own copy goes
 to the sender itself. A signal is a control message. The reference explorer is a naive search of all reachable states.
 Cases marked `sweep` are slow and run only with `-m sweep`.
+
+Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
 """
 
 from __future__ import annotations

@@ -22,6 +22,7 @@ from precede.checker.core.programs.protocol import PACKET_FIELDS, REPLY_FIELDS, 
 
 
 def expect_program_error(command, **options):
+    """Check the program, assert that this raises a one-line `ProgramError`, and return the error."""
     with pytest.raises(ProgramError) as caught:
         check(program=command, **{"sends": 2, **options})
     assert "\n" not in str(caught.value) and caught.value.exit_code == 75
@@ -29,6 +30,7 @@ def expect_program_error(command, **options):
 
 
 def rerun_with_inputs(command, error):
+    """Run the program without precede, on the inputs that were saved with the error."""
     return subprocess.run(shlex.split(command), input=error.inputs.read_bytes(), capture_output=True)
 
 

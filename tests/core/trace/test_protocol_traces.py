@@ -36,6 +36,7 @@ SYSTEMS = [
     (toys.Counting(), {"dests": "groups", "groups": (frozenset({1, 2}), frozenset({2, 3})), **FAULTY}),
     (toys.Choosing(), {}),
 ]
+"""The cases, as pairs of a toy model and keyword arguments of its bounds."""
 
 
 @pytest.mark.parametrize(("model", "bounds"), SYSTEMS, ids=lambda v: type(v).__name__)

@@ -167,6 +167,7 @@ def test_every_truncation_of_a_trace_is_refused(tmp_path):
 
 
 def set_at_path(found, where, value):
+    """Set the item at the path `where`, a sequence of keys and indices, in the JSON document `found`."""
     *path, last = where
     for key in path:
         found = found[key]
