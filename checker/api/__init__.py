@@ -9,7 +9,8 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .model_check import Property, check
+    from .model_check import check
+    from .problem_options import Property
     from .results import Checked
     from .validation import several
 
@@ -20,4 +21,4 @@ def __getattr__(name: str) -> Any:
     """Load a public name on first use, so that one job does not import the others."""
     if name not in __all__:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(import_module(".model_check", __name__), name)
+    return getattr(import_module(".validation" if name == "several" else ".model_check", __name__), name)

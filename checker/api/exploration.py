@@ -10,10 +10,10 @@ from typing import TYPE_CHECKING, Any
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.support.progress import ProgressLine, text_callback
-from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, SparkOptions, library_call
-from .model_check import Property
+from .jobs import SparkOptions, library_call
+from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import Checked, save_trace
-from .validation import Duration, Integer, as_settings, several, validate
+from .validation import Duration, Integer, build_options, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -102,13 +102,7 @@ def explore(
     explore`, with `memory` in bytes. With `spark`, that session computes every level, and stays running and unchanged;
     without it, Spark starts only for large levels or a cluster. Errors and signals are treated as in `check`.
     """
-    options = ExploreOptions(
-        model=model, out=out, processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests,
-        groups=groups, channel=channel, self_addressed=self, duplicates=duplicate, losses=lose, crashes=crash,
-        restarts=restart, settings=as_settings(set), readings=several(reading), properties=several(property),
-        scenario=None if scenario is None else Path(scenario), to_the_end=to_the_end, max_states=max_states,
-        time_limit=time_limit, master=master, memory=memory, spark=spark,
-    )  # fmt: skip
+    options = build_options(ExploreOptions, locals())
     with library_call():
         result = Checked.from_report(run_exploration(options))
         save_trace(result.trace, trace)

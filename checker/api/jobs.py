@@ -1,4 +1,4 @@
-"""Options that several jobs share, and the context in which a job runs when Python calls it.
+"""The options that the Spark jobs share, and the context in which a job runs when Python calls it.
 
 A *job* is one task of precede, such as `check` or `audit`, offered both as a command and as a Python function.
 """
@@ -7,54 +7,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, fields
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from precede.checker.core.bounds import Channel, Dests, SelfAddressed
-from precede.checker.core.problem import Problem, build_problem
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from precede.models import Model
-from .model_check import RULES, Property
 from .validation import Integer, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
-
-AnyModel = str | Path | type[Model] | Model
-"""A built-in name, "path/to/file.py:Class" as a string or Path, a class or an instance."""
-
-
-@dataclass(frozen=True, kw_only=True)
-class ProblemOptions:
-    """The options of `precede check` that describe a verification problem. None selects the model's default.
-
-    `settings` set the model's parameters, and `readings` choose interpretations of ambiguous steps of its paper.
-    """
-
-    model: AnyModel
-    processes: int | None = None
-    sends: int | None = None
-    sends_per_process: int | None = None
-    dests: Dests | None = None
-    groups: str | None = None
-    channel: Channel | None = None
-    self_addressed: SelfAddressed = "forbidden"
-    duplicates: int = 0
-    losses: int = 0
-    crashes: int = 0
-    restarts: int = 0
-    settings: tuple[str, ...] = ()
-    readings: tuple[str, ...] = ()
-    properties: tuple[Property, ...] = ()
-    scenario: Path | None = None
-
-    def build_problem(self, **overrides: Any) -> Problem:
-        """Load the model and return the problem. Raises a PrecedeError for a mistake in either."""
-        return build_problem(**{field.name: getattr(self, field.name) for field in fields(ProblemOptions)} | overrides)
-
-
-PROBLEM_RULES = {field.name: RULES[field.name] for field in fields(ProblemOptions) if field.name in RULES}
 
 
 @dataclass(frozen=True, kw_only=True)

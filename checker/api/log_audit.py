@@ -12,7 +12,8 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable
 from precede.checker.support.progress import ProgressLine, text_callback
-from .jobs import AnyModel, SparkOptions, library_call
+from .jobs import SparkOptions, library_call
+from .problem_options import AnyModel
 from .validation import Duration, Integer, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ The command line imports this module at start-up, so each mode imports its engin
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from enum import Enum
@@ -13,7 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from precede.checker.core.bounds import CHANNELS, DESTS, SELF_ADDRESSING_MODES, Channel, Dests, SelfAddressed
+from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.core.problem import (
     DEFAULT_RUNS,
     DEFAULT_STARVATION_SENDS,
@@ -22,19 +22,18 @@ from precede.checker.core.problem import (
     MAX_Z3_PROCESSES,
     Problem,
     SearchOptions,
-    build_problem,
 )
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
+from .problem_options import PROBLEM_FIELDS, PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import Checked, Report, save_trace
-from .validation import Duration, Integer, Rule, as_settings, changed_fields, flag_of, several, validate
+from .validation import Duration, Integer, Rule, build_options, changed_fields, flag_of, validate
 
 if TYPE_CHECKING:
     from precede.checker.core.programs import Program
 
-Property = str | Callable[..., bool]
 Engine = Literal["auto", "histories", "states", "z3"]
 SearchOrder = Literal["bfs", "dfs", "random", "directed"]
 
@@ -51,7 +50,7 @@ class Mode(Enum):
 
 _COMMON = {"model", "processes", "sends", "dests", "channel", "settings", "readings", "time_limit", "verbose"}
 _SYSTEM = _COMMON | {"groups", "self_addressed"}
-_ANY_RUN = _SYSTEM | {"sends_per_process", "duplicates", "losses", "crashes", "restarts"}
+_ANY_RUN = _COMMON | (PROBLEM_FIELDS - {"properties", "scenario"})
 _PROGRAM = {"program", "timers", "answer_limit"}
 _LIMITS = {"max_states", "memory_limit"}
 ACCEPTED = {
@@ -64,17 +63,13 @@ ACCEPTED = {
 ONLY_IN = {"steps": Mode.Z3, "runs": Mode.DIRECTED}
 
 RULES: dict[str, Rule] = {
-    # `Bounds`, `build_program` and `measure_starvation` check the ranges of these
-    **dict.fromkeys(("processes", "sends", "sends_per_process", "timers", "silence"), Integer()),
-    **dict.fromkeys(("duplicates", "losses", "crashes", "restarts"), Integer()),
+    **PROBLEM_RULES,
+    **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
     "steps": Integer(1, MAX_STEPS),
     "seed": Integer(0, 2**63 - 1),
     "time_limit": Duration(),
     "answer_limit": Duration(),
-    "dests": DESTS,
-    "channel": CHANNELS,
-    "self_addressed": SELF_ADDRESSING_MODES,
     "engine": get_args(Engine),
     "search": get_args(SearchOrder),
 }
@@ -86,35 +81,19 @@ Z3_RULES: dict[str, Rule] = {
 }
 
 
-@dataclass(frozen=True)
-class CheckOptions:
+@dataclass(frozen=True, kw_only=True)
+class CheckOptions(ProblemOptions):
     """The options of `precede check`. Raises UsageError for a value out of range, or one that the mode would ignore.
 
-    None selects a default that depends on the model or on the mode. `readings` choose interpretations of ambiguous
-    steps of the model's paper. `silence` asks how long a sender can be kept waiting while the others send that many
-    messages.
+    None selects a default that depends on the model or on the mode. `silence` measures sender starvation: how
+    long a sender can be kept waiting while the others send that many messages.
     """
 
-    model: str | type[Model] | Model | None = None
+    model: AnyModel | None = None  # type: ignore[assignment]  # `program` can take its place
     program: str | Path | Sequence[str | Path] | None = None
     merge_states: bool = False
     timers: int | None = None
     answer_limit: float | None = None
-    processes: int | None = None
-    sends: int | None = None
-    sends_per_process: int | None = None
-    dests: Dests | None = None
-    groups: str | None = None
-    channel: Channel | None = None
-    self_addressed: SelfAddressed = "forbidden"
-    duplicates: int = 0
-    losses: int = 0
-    crashes: int = 0
-    restarts: int = 0
-    settings: tuple[str, ...] = ()
-    readings: tuple[str, ...] = ()
-    properties: tuple[Property, ...] = ()
-    scenario: Path | None = None
     engine: Engine = "auto"
     steps: int | None = None
     fingerprints: bool = False
@@ -170,7 +149,7 @@ class CheckOptions:
 
         return build_program(self.program, self.merge_states, self.timers, self.answer_limit)
 
-    def build_problem(self) -> Problem:
+    def build_problem(self, **overrides: Any) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""
         from precede.checker.core.limits import Limits
 
@@ -181,11 +160,8 @@ class CheckOptions:
         default_sends = {Mode.SILENCE: DEFAULT_STARVATION_SENDS, Mode.Z3: self.max_steps}.get(mode)
         # Delivery stands in for the model's own claims, which could raise the default number of processes.
         properties = ("Delivery",) if mode is Mode.SILENCE else self.properties
-        problem = build_problem(
-            model, self.processes, default_sends if self.sends is None else self.sends, self.sends_per_process,
-            self.dests, self.groups, self.channel, self.self_addressed, self.duplicates, self.losses, self.crashes,
-            self.restarts, self.settings, self.readings, properties, self.scenario,
-        )  # fmt: skip
+        sends = default_sends if self.sends is None else self.sends
+        problem = super().build_problem(**{"model": model, "sends": sends, "properties": properties} | overrides)
         if mode is Mode.EXPLORE:
             keep = "fingerprints" if self.fingerprints else "rows"
             search = SearchOptions(
@@ -316,18 +292,9 @@ def check(
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.
     """
+    options = build_options(CheckOptions, locals())
     from precede.checker.core.limits import forward_signals
 
-    options = CheckOptions(
-        model=model, program=program, merge_states=merge_states, timers=timers, answer_limit=answer_limit,
-        processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests, groups=groups,
-        channel=channel, self_addressed=self, duplicates=duplicate, losses=lose, crashes=crash, restarts=restart,
-        settings=as_settings(set), readings=several(reading), properties=several(property),
-        scenario=None if scenario is None else Path(scenario), engine=engine, steps=steps, fingerprints=fingerprints,
-        symmetry=symmetry, assume_symmetry=assume_symmetry, search=search, seed=seed, walks=walks, runs=runs,
-        sizes=sizes, silence=silence, verbose=verbose, max_states=max_states, time_limit=time_limit,
-        memory_limit=memory_limit,
-    )  # fmt: skip
     with forward_signals():
         result = Checked.from_report(run_check(options))
     if options.mode is Mode.Z3:  # that search catches the KeyboardInterrupt itself

@@ -11,9 +11,9 @@ from precede.checker.core.bounds import Channel, Dests
 from precede.checker.core.problem import build_problem
 from precede.checker.support.progress import ProgressLine, text_callback
 from precede.models import Model
-from .model_check import Property
+from .problem_options import Property
 from .results import Checked, save_trace
-from .validation import Duration, Integer, Rule, as_settings, several, validate
+from .validation import Duration, Integer, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from precede.checker.prover.invariants.outcome import Outcome
@@ -131,11 +131,7 @@ def prove(
     file for a counterexample. `smt2` names a folder for the verification conditions, one SMT-LIB file each.
     A mistake raises a subclass of `precede.checker.support.errors.PrecedeError`.
     """
-    options = ProveOptions(
-        model, dests=dests, channel=channel, readings=several(reading), settings=as_settings(set),
-        properties=several(property), hints=several(hint), processes=processes, sends=sends, seeds=seeds,
-        effort=effort, time_limit=time_limit, smt2=smt2,
-    )  # fmt: skip
+    options = build_options(ProveOptions, locals())
     outcome = run_proof(options)
     save_trace(outcome.trace, trace)
     if smt2 is not None:

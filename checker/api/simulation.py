@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING, Any, Literal, get_args
 
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine, text_callback
-from .jobs import AnyModel, library_call
+from .jobs import library_call
+from .problem_options import AnyModel
 from .validation import Duration, Integer, Number, Rule, as_settings, several, validate
 
 if TYPE_CHECKING:

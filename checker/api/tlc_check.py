@@ -11,10 +11,10 @@ from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine
 from precede.checker.support.stop_reason import raise_if_interrupted
-from .jobs import PROBLEM_RULES, AnyModel, ProblemOptions, library_call
-from .model_check import Property
+from .jobs import library_call
+from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import save_trace
-from .validation import Duration, Integer, Rule, as_settings, several, validate
+from .validation import Duration, Integer, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check import CrossCheck
@@ -137,13 +137,7 @@ def tlc(
     specification has. `time_limit` is in seconds, `memory_limit` in bytes, and `trace` names a file for TLC's
     counterexample. A mistake raises a `PrecedeError`. Calls from several threads take turns.
     """
-    options = TlcOptions(
-        model=model, processes=processes, sends=sends, sends_per_process=sends_per_process, dests=dests, groups=groups,
-        channel=channel, self_addressed=self, settings=as_settings(set), readings=several(reading),
-        properties=several(property), generate=generate, spec=spec, write_spec=write_spec, workers=workers,
-        states=states, temporal=temporal, symmetry=symmetry, coverage=coverage, simulate=simulate, depth=depth,
-        seed=seed, time_limit=time_limit, memory_limit=memory_limit, trace=trace,
-    )  # fmt: skip
+    options = build_options(TlcOptions, locals())
     with library_call():
         result = run_cross_check(options)
         raise_if_interrupted(result.states_left_out)

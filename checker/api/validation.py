@@ -1,15 +1,20 @@
-"""Range and type checks of the options types. A command and its Python function get the same one-line errors."""
+"""Building and validating options, so that a command and its Python function give the same one-line errors."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import fields
 from math import inf
 from numbers import Integral, Real
-from typing import Any, NamedTuple
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from precede.checker.support.errors import UsageError
 
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+Options = TypeVar("Options", bound="DataclassInstance")
 KEYWORDS = {
     "self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash", "restarts": "restart",
     "settings": "set", "readings": "reading", "properties": "property", "hints": "hint",
@@ -74,3 +79,17 @@ def several(given: Any) -> tuple[Any, ...]:
 def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:
     """Return the parameters of a model as NAME=VALUE strings."""
     return tuple(f"{name}={value}" for name, value in given.items()) if isinstance(given, Mapping) else several(given)
+
+
+_CONVERTERS: dict[str, Callable[[Any], Any]] = {
+    **dict.fromkeys(("readings", "properties", "hints"), several),
+    "settings": as_settings,
+    "scenario": lambda path: None if path is None else Path(path),
+}
+
+
+def build_options(options_type: type[Options], arguments: Mapping[str, Any]) -> Options:
+    """Return the options that the `arguments` of a Python function give. A field without one keeps its default."""
+    keywords = {field.name: KEYWORDS.get(field.name, field.name) for field in fields(options_type)}
+    values = {name: arguments[keyword] for name, keyword in keywords.items() if keyword in arguments}
+    return options_type(**values | {name: _CONVERTERS[name](values[name]) for name in values if name in _CONVERTERS})

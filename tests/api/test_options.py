@@ -1,0 +1,30 @@
+"""The options types: what they share, and how the keywords of the Python functions reach them."""
+
+from dataclasses import fields
+from inspect import signature
+
+import pytest
+
+from precede.checker.api.exploration import ExploreOptions, explore
+from precede.checker.api.model_check import CheckOptions, check
+from precede.checker.api.problem_options import PROBLEM_FIELDS
+from precede.checker.api.proof import ProveOptions, prove
+from precede.checker.api.tlc_check import TlcOptions, tlc
+from precede.checker.api.validation import KEYWORDS
+from precede.checker.core.problem import build_problem
+
+
+@pytest.mark.parametrize(
+    ("function", "options_type"),
+    [(check, CheckOptions), (explore, ExploreOptions), (tlc, TlcOptions), (prove, ProveOptions)],
+)
+def test_every_keyword_has_a_field(function, options_type):
+    """`build_options` would ignore a keyword without one. The functions write the `trace` themselves."""
+    keywords = {KEYWORDS.get(field.name, field.name) for field in fields(options_type)}
+    assert set(signature(function).parameters) - keywords <= {"trace"}
+
+
+@pytest.mark.parametrize("function", [check, explore])
+def test_every_option_of_a_problem_is_offered(function):
+    assert set(signature(build_problem).parameters) == PROBLEM_FIELDS
+    assert {KEYWORDS.get(name, name) for name in PROBLEM_FIELDS} <= set(signature(function).parameters)
