@@ -1,1 +1,1 @@
-"""The model checker, the prover and their tools. docs/architecture.md describes the packages and their layers."""
+"""The model checker, the prover and their tools. docs/internals/architecture.md describes the packages."""

@@ -13,7 +13,7 @@ TEXT_SUFFIXES = ("", ".py", ".tla", ".txt", ".md", ".json", ".toml")
 TEXT_FILES = [
     path for path in ROOT.glob("*") if path.is_file() and path.suffix in TEXT_SUFFIXES and path.name != ".git"
 ]
-for folder in (*TOP_FOLDERS, "tests", ".ci"):
+for folder in (*TOP_FOLDERS, "docs", "tests", ".ci"):
     TEXT_FILES += [p for p in sorted((ROOT / folder).rglob("*")) if p.is_file() and p.suffix in TEXT_SUFFIXES]
 
 

@@ -28,12 +28,17 @@ PAGES = {
     str(path.relative_to(ROOT)): path.read_text(encoding="utf-8")
     for path in (
         ROOT / "README.md",
+        ROOT / "models" / "pseudocode.md",
+        *sorted((ROOT / "docs").rglob("*.md")),
         *(path for room in TOP_FOLDERS for path in sorted((ROOT / room).rglob("README.md"))),
     )
     if path not in WRITTEN_BY_PRECEDE
 }
+# The files of the tutorial change as it goes on, so test_tutorial.py runs its blocks.
+EXAMPLE_PAGES = {page: text for page, text in PAGES.items() if page != "docs/tutorial.md"}
 CONSOLE = {
-    page: [content for kind, content in BLOCK.findall(text) if kind == "console"] for page, text in PAGES.items()
+    page: [content for kind, content in BLOCK.findall(text) if kind == "console"]
+    for page, text in EXAMPLE_PAGES.items()
 }
 
 
@@ -58,14 +63,14 @@ LONG = [
 def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """A working folder for each page, with the files that the page shows."""
     found = {}
-    for page, text in PAGES.items():
+    for page, text in EXAMPLE_PAGES.items():
         found[page] = tmp_path_factory.mktemp("reader")
         for name, content in extract_files(text).items():
             (found[page] / name).write_text(content, encoding="utf-8")
     for path in Path(str(resources.files("precede.tla"))).iterdir():
         if path.suffix in (".tla", ".cfg") or path.name == "configurations":
-            (found["tla/README.md"] / path.name).symlink_to(path)
-    (found["tla/README.md"] / "tla2tools.jar").symlink_to(find_jar())
+            (found["docs/guides/tlc.md"] / path.name).symlink_to(path)
+    (found["docs/guides/tlc.md"] / "tla2tools.jar").symlink_to(find_jar())
     return found
 
 
@@ -94,8 +99,8 @@ def test_commands_do_what_the_manuals_say(
 
 def test_every_code_block_is_run_or_is_plain_text() -> None:
     """Every file that a page shows must be used by one of its commands. Each block is a console session, plain text, or
-    a Python file with a header; only the top README may have other blocks."""
-    for page, text in PAGES.items():
+    a file with a header; only the top README may have other blocks."""
+    for page, text in EXAMPLE_PAGES.items():
         used = {
             word.partition(":")[0]
             for block in CONSOLE[page]
@@ -104,9 +109,7 @@ def test_every_code_block_is_run_or_is_plain_text() -> None:
         }
         assert set(extract_files(text)) <= used, page
         for kind, content in BLOCK.findall(text):
-            assert (
-                kind in ("console", "text") or (kind == "python" and FILE_HEADER.match(content)) or page == "README.md"
-            )
+            assert kind in ("console", "text") or FILE_HEADER.match(content) or page == "README.md", page
         outside = BLOCK.sub("", text)
         assert "```" not in outside and not re.search(
             r"^(    |\t)\s*(precede|java|python|\$)", outside, re.MULTILINE
@@ -141,7 +144,7 @@ def test_commands_and_options_in_sentences_exist(page: str) -> None:
 @pytest.mark.parametrize("page", PAGES)
 def test_files_and_links_lead_somewhere(page: str) -> None:
     here = (ROOT / page).parent
-    named = re.findall(r"`((?:models|checker|tla|proofs|tests|\.ci)/[\w./-]*)`", PAGES[page])
+    named = re.findall(r"`((?:models|checker|tla|proofs|docs|tests|\.ci)/[\w./-]*)`", PAGES[page])
     assert [name for name in named if not (ROOT / name).exists()] == []
     for target in re.findall(r"\]\(([^)\s]+)\)", BLOCK.sub("", PAGES[page])):
         path, _, place = target.partition("#")
@@ -171,14 +174,14 @@ def test_the_picture_of_the_readme_is_the_one_that_its_commands_draw(
 @pytest.mark.parametrize("name", CLASSES)
 def test_every_label_of_a_model_is_in_its_pseudo_code(name: str) -> None:
     """A label is a comment such as `# R1` that names a step of the paper. Each must occur in the model's section of
-    models/README.md."""
+    models/pseudocode.md."""
     source = (ROOT / "models" / f"{CLASSES[name].partition('.')[0]}.py").read_text("utf-8")
     labels = {
         comment.partition(" ")[0]
         for comment in re.findall(r"  # (.*)$", source, re.MULTILINE)
         if LABEL.fullmatch(comment)
     }
-    sections = re.split(r"^### ", PAGES["models/README.md"], flags=re.MULTILINE)
+    sections = re.split(r"^## ", PAGES["models/pseudocode.md"], flags=re.MULTILINE)
     own = [part for part in sections if f"`{name}`" in part.partition("\n")[0]]
     (section,) = own or [part for part in sections if part.startswith("`ks`")]
     assert [label for label in sorted(labels) if not re.search(rf"(?<!\w){re.escape(label)}(?!\w)", section)] == []

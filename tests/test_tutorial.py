@@ -9,7 +9,7 @@ import pytest
 
 from manuals import parse_commands, run_and_compare
 
-TEXT = (Path(__file__).parent.parent / "models" / "TUTORIAL.md").read_text(encoding="utf-8")
+TEXT = (Path(__file__).parent.parent / "docs" / "tutorial.md").read_text(encoding="utf-8")
 BLOCKS = re.findall(r"^```(\w+)\n(.*?)^```$", TEXT, re.DOTALL | re.MULTILINE)
 FILE_HEADER = re.compile(r"# (\w+\.py)(, continued)?(?:, from (\w+ \w+) on)?\n")
 CONSOLE = [place for place, (kind, _) in enumerate(BLOCKS) if kind == "console"]

@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* K. Birman, A. Schiper, P. Stephenson, Lightweight causal and atomic     *)
 (* group multicast, ACM Transactions on Computer Systems 9(3), 1991:       *)
-(* CBCAST in one group; the labels are those of models/README.md.          *)
+(* CBCAST in one group; the labels are those of models/pseudocode.md.      *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels, FIFO or not, and that every     *)
 (* message goes to all others: Load is "broadcast".                        *)

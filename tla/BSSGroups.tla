@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* K. Birman, A. Schiper, P. Stephenson, Lightweight causal and atomic     *)
 (* group multicast, ACM Transactions on Computer Systems 9(3), 1991:       *)
-(* CBCAST in groups that may overlap; labels of models/README.md.          *)
+(* CBCAST in groups that may overlap; labels of models/pseudocode.md.      *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels, FIFO or not, and that every     *)
 (* message goes to the other members of a group of its sender.             *)

@@ -3,7 +3,7 @@
 (* Y. Tong, N. Liittschwager, L. Kuper, Can you keep a secret?  A new      *)
 (* protocol for sender-side enforcement of causal message delivery, arXiv  *)
 (* 2603.14690, 2026.  Reconstructed; the labels are those of               *)
-(* models/README.md.                                                       *)
+(* models/pseudocode.md.                                                   *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels.                                 *)
 (* Checked: TypeOK, CausalOrder and NotStuck.                              *)

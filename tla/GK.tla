@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* P. Gambhire, A. Kshemkalyani, Reducing false causality in causal        *)
 (* message ordering, HiPC 2000, LNCS 1970, Figure 3, in the multicast form *)
-(* of models/README.md, with MCV as Definition 5 has it.                   *)
+(* of models/pseudocode.md, with MCV as Definition 5 has it.               *)
 (*                                                                         *)
 (* A copy waits only for messages up to MCV.  The application says on      *)
 (* which earlier event p of its process an event depends: any, or none.    *)

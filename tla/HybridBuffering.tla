@@ -3,7 +3,7 @@
 (* P. S. Almeida, Space-Optimal, Computation-Optimal, Topology-Agnostic,   *)
 (* Throughput-Scalable Causal Delivery through Hybrid Buffering, arXiv     *)
 (* 2601.11487, 2026.  Reconstructed; the labels are those of               *)
-(* models/README.md.                                                       *)
+(* models/pseudocode.md.                                                   *)
 (*                                                                         *)
 (* The channels here lose nothing.  So step c1 is left out, and c2 runs at *)
 (* most once for each missing permit.                                      *)

@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* Patel, Kshemkalyani, Byzantine-Tolerant Causal Unicast with Constant    *)
 (* Message Space Overhead, arXiv 2610.07368, 2026, Algorithm 2.            *)
-(* Reconstructed; the labels are those of models/README.md.  The queues of *)
+(* Reconstructed; the labels are those of pseudocode.md.  The queues of    *)
 (* all destinations are kept in one sequence, oldest first.                *)
 (*                                                                         *)
 (* Assumes reliable FIFO channels and the load "unicast".                  *)

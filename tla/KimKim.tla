@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* J. Kim, C. Kim, An efficient causal ordering protocol in group          *)
 (* communications, 10th Int. Conf. on Information Networking, 1996.        *)
-(* Without its n x n arrays; the labels are those of models/README.md.     *)
+(* Without its n x n arrays; the labels are those of models/pseudocode.md. *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels, FIFO or not, and one group:     *)
 (* Load is "broadcast".                                                    *)

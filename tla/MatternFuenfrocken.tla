@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* F. Mattern, S. Fuenfrocken, A non-blocking lightweight implementation   *)
 (* of causal order message delivery, LNCS 938, 1995.  Reconstructed; the   *)
-(* labels are those of models/README.md, with a3 for the receipt of an     *)
+(* labels are those of models/pseudocode.md, with a3 for the receipt of an *)
 (* acknowledgement, and r1, r2 for a release (MF-2d).                      *)
 (*                                                                         *)
 (* A message carries nothing.  The application puts it into OUT and never  *)

@@ -1,7 +1,7 @@
 -------------------------------- MODULE Oracle --------------------------------
 (***************************************************************************)
 (* The whole causal past on every copy, the upper end of every comparison: *)
-(* causal order as it is defined (models/README.md).                       *)
+(* causal order as it is defined (models/pseudocode.md).                   *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels; FIFO is not assumed.            *)
 (* Checked: TypeOK, CausalOrder, NoNeedlessDelay, NotStuck and Minimality. *)

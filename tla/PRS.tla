@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* R. Prakash, M. Raynal, M. Singhal, An efficient causal ordering         *)
 (* algorithm for mobile computing environments, ICDCS 1996, 744-751.       *)
-(* The labels are those of models/README.md.                               *)
+(* The labels are those of models/pseudocode.md.                           *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels; FIFO is not assumed.            *)
 (* Checked: TypeOK, CausalOrder, NoNeedlessDelay, NotStuck; violated:      *)

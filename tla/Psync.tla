@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* L. Peterson, N. Buchholz, R. Schlichting, Preserving and using context  *)
 (* information in interprocess communication, ACM Transactions on Computer *)
-(* Systems 7(3), 1989.  The labels are those of models/README.md.          *)
+(* Systems 7(3), 1989.  The labels are those of models/pseudocode.md.      *)
 (*                                                                         *)
 (* Assumes channels that lose nothing, FIFO or not, and that every message *)
 (* goes to all participants: Load is "broadcast".                          *)

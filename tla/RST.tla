@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* M. Raynal, A. Schiper, S. Toueg, The causal ordering abstraction and a  *)
 (* simple way to implement it, Information Processing Letters 39, 1991.    *)
-(* Multicast form; the labels are those of models/README.md.               *)
+(* Multicast form; the labels are those of models/pseudocode.md.           *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels; FIFO is not assumed.            *)
 (* Checked: TypeOK, CausalOrder, NoNeedlessDelay, NotStuck.                *)

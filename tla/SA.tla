@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* C. Sanchez, A. Alvarez, A lightweight asynchronous algorithm for causal *)
 (* delivery using extra message insertion, short paper, DISC 2000,         *)
-(* Section 3.  The labels are those of models/README.md.                   *)
+(* Section 3.  The labels are those of models/pseudocode.md.               *)
 (*                                                                         *)
 (* Messages carry a matrix of constraints.  When it has too many non-zero  *)
 (* entries, an extra message takes a column of it away.  An extra message  *)

@@ -2,7 +2,7 @@
 (***************************************************************************)
 (* A. Schiper, J. Eggli, A. Sandoz, A new algorithm to implement causal    *)
 (* ordering, 3rd Int. Workshop on Distributed Algorithms, LNCS 392, 1989.  *)
-(* Multicast form; the labels are those of models/README.md.               *)
+(* Multicast form; the labels are those of models/pseudocode.md.           *)
 (*                                                                         *)
 (* Assumes reliable asynchronous channels; FIFO is not assumed.            *)
 (* Checked: TypeOK, CausalOrder, NoNeedlessDelay, NotStuck.                *)

@@ -17,7 +17,7 @@ EPILOG = """\b
 Logs: NDJSON, JSON arrays, CSV and TSV, Parquet, key=value lines, sentences ("a sends m1 to b"), lines with
 vector clocks (ShiViz, GoVector), OpenTelemetry spans, traces of precede; also gzip, UTF-16, and the output of
 `docker compose logs` or `kubectl logs --prefix`. A LOG is a file, a folder, an hdfs: URI, or - for standard input.
-The manual: checker/audit/README.md.
+The manual: docs/guides/auditing.md.
 
 \b
 Exit codes:

@@ -23,7 +23,7 @@ MAX_FAULTS = 100
 
 @dataclass(frozen=True)
 class Bounds:
-    """The bounds of one exploration (checker/README.md). A run may have fewer sends than `sends`.
+    """The bounds of one exploration (docs/guides/checking.md). A run may have fewer sends than `sends`.
 
     `sends_per_process` is at most `sends`; None means no separate bound. With `dests="groups"` a message goes to the
     other members of one of its sender's `groups`. The last four fields bound the faults: how many packets may be

@@ -1,4 +1,4 @@
-"""Tells apart messages that have equal fields because their sender restarted (models/README.md, "Assumptions").
+"""Tells apart messages that have equal fields because their sender restarted (docs/reference/algorithms.md).
 
 An *incarnation* is the life of a process between two restarts, identified by the number of messages sent before it. A
 message is *tagged* with it by a subclass of `Message`: a model's `==` ignores the class, and state identity does not.

@@ -233,7 +233,7 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
     inner = unwrap_partial(function)[0]
     if not inspect.isfunction(inner) or inspect.iscoroutinefunction(inner):
         name = where.rpartition(" ")[2]
-        raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the README")
+        raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the manual")
     kind, needs = _infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
     predicate = _test_set_orders(spec, _wrap_with_error_checks(spec, function))

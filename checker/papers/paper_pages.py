@@ -1,7 +1,7 @@
 """Generate the Markdown pages of `precede claims --pages`: an overview, one page per paper, and one for the rest.
 
 No verdict is recomputed here. Verdicts come from the registry, runs from the stored traces, pseudo-code from
-models/README.md, and prose from `paper_texts`. A *reading* such as KS-2a is one interpretation of an ambiguous step;
+pseudocode.md, and prose from `paper_texts`. A *reading* such as KS-2a is one interpretation of an ambiguous step;
 the ambiguity KS-2 is called its *question*. The *registry* has a *row*, with a verdict, for each claim and reading. An
 *inquiry* is our question to a paper's authors. `parse_task` turns a row's commands into tasks, which describe their
 bounds.
@@ -206,7 +206,7 @@ def _paper_page(paper: PaperText, rows: Sequence[RegistryRow], parse_task: TaskP
     yield (
         f"{assumer} assumes {paper.assumes}. The [model](TOP/models/{module}), the "
         f"[TLA+ specification](TOP/tla/{paper.specification}) and the [proof](TOP/proofs/papers/{paper.proof}) "
-        "share the labels below ([notation](TOP/models/README.md#pseudo-code)). "
+        "share the labels below ([notation](TOP/models/pseudocode.md)). "
         f"`precede step {paper.model} --open` lets you run the algorithm by hand.\n"
     )
     yield _manual_section(paper.model)[2]
@@ -234,9 +234,9 @@ def _others_page(rows: Sequence[RegistryRow], parse_task: TaskParser) -> Iterato
     yield "# Other algorithms\n"
     yield (
         "We know these algorithms only from abstracts, summaries and public code. So each verdict is about "
-        "[our model](TOP/models/README.md#pseudo-code), and a failure says nothing against the original paper. "
+        "[our model](TOP/models/pseudocode.md), and a failure says nothing against the original paper. "
         "The questions from [X-1] on concern several algorithms, including those of [the papers that we read]"
-        f"({OVERVIEW_FILE}). [The manual](TOP/models/README.md#readings) explains the other abbreviations.\n"
+        f"({OVERVIEW_FILE}). [The manual](TOP/docs/reference/algorithms.md#readings) explains other abbreviations.\n"
     )
     yield from _claim_and_reading_tables(rows, parse_task)
 
@@ -254,9 +254,9 @@ def _claim_and_reading_tables(rows: Sequence[RegistryRow], parse_task: TaskParse
 
 
 def _manual_section(model: str) -> list[str]:
-    """Return the model's section of models/README.md in three parts: heading, citation and pseudo-code."""
-    manual = (ROOT / "models" / "README.md").read_text(encoding="utf-8")
-    (section,) = [part for part in manual.split("\n### ") if part.startswith(f"`{model}`:")]
+    """Return the model's section of models/pseudocode.md in three parts: heading, citation and pseudo-code."""
+    manual = (ROOT / "models" / "pseudocode.md").read_text(encoding="utf-8")
+    (section,) = [part for part in manual.split("\n## ") if part.startswith(f"`{model}`:")]
     return section.split("\n\n", 2)
 
 

@@ -52,7 +52,7 @@ MANY_RUNS_WARNING = (
 def model_check(problem: Problem, on_progress: OnProgress = None) -> Result:
     """Check the properties of a problem with the requested engine, or with the most suitable one.
 
-    histories/README.md, "When this engine is used", explains how `auto` chooses. Raises UsageError if the requested
+    docs/internals/histories.md explains how `auto` chooses. Raises UsageError if the requested
     engine does not apply, and ModelError if the model breaks its contract.
     """
     program = problem.calls.program

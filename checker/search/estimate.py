@@ -1,4 +1,4 @@
-"""Estimates the time and memory of a running search once it turns out to be long (README.md).
+"""Estimates the time and memory of a running search once it turns out to be long (docs/guides/estimates.md).
 
 The search pauses while *small searches* solve the same problem with 1, 2, ... sends. Their sizes are extrapolated to
 the full bound, scaled by the measured speed, and rounded so that the report claims no false precision. The engine is

@@ -1,4 +1,4 @@
-"""Exit codes and the errors that a user can meet (checker/README.md). Only `cli` turns errors into text."""
+"""Exit codes and the errors that a user can meet (docs/reference/cli.md). Only `cli` turns errors into text."""
 
 from __future__ import annotations
 

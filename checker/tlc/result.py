@@ -80,7 +80,7 @@ class TlcResult:
 
     @property
     def exit_code(self) -> int:
-        """The exit code (checker/README.md)."""
+        """The exit code (docs/reference/cli.md)."""
         if self.verdict == "violated":
             if self.violated_property != "Delivery":
                 return VIOLATED

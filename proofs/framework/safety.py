@@ -93,4 +93,4 @@ def unsafe_reading(
     check = (algorithm.lower(), "--reading", reading, *SMALL_BOUND, *options)
     statement = f"{algorithm} with the reading {reading} preserves causal order"
     refutation = Refutation(conditions, check, steps)
-    return Theorem(f"C-B-1-{reading}", "models/README.md", statement, assumptions=assumptions, refutation=refutation)
+    return Theorem(f"C-B-1-{reading}", "pseudocode.md", statement, assumptions=assumptions, refutation=refutation)

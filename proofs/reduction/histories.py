@@ -1,6 +1,6 @@
 """Proof that the histories engine is sound: a property that holds throughout its closure holds in every run.
 
-The engine (checker/search/histories/README.md) computes a closure, a set of process states and copies annotated with
+The engine (docs/internals/histories.md) computes a closure, a set of process states and copies annotated with
 their causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
 arbitrary.
 
@@ -397,7 +397,7 @@ def coverage(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS = (
-    Theorem("H-COVER", "checker/search/histories/README.md",
+    Theorem("H-COVER", "docs/internals/histories.md",
             "every run is covered: what no local step of the closure violates is violated in no run",
             conditions=lambda steps: [*coverage_induction(steps).conditions(), *coverage(steps)],
             witness=lambda: coverage_induction(ALL_STEPS).witnesses(), steps=LABELS,

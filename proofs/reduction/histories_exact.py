@@ -4,7 +4,7 @@ The engine computes a closure: a set of process states and copies (packets to on
 *full* past also records the past of each event in it. A state and a copy are compatible if their pasts agree. A
 `Message` stands for an event, a step that transmits packets.
 
-See "When it is exact" in checker/search/histories/README.md; `histories` defines the symbols. Unlike there, two events
+See "When it is exact" in docs/internals/histories.md; `histories` defines the symbols. Unlike there, two events
 may be the same send in different runs, so the events of a process are ordered only within one past.
 
 The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
@@ -290,7 +290,7 @@ def exactness(steps: Steps) -> Iterable[Condition]:
 
 
 THEOREMS = (
-    Theorem("H-EXACT", "checker/search/histories/README.md",
+    Theorem("H-EXACT", "docs/internals/histories.md",
             "with full pasts nothing else is met: a state and a copy that are compatible are together in a run, which "
             "makes just the events that they know", conditions=exactness,
             witness=lambda: replay_induction(ALL_STEPS).witnesses(), steps=LABELS,

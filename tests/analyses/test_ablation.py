@@ -1,7 +1,7 @@
 """Tests of `precede ablate`, which removes one labelled step of a model at a time and checks what then fails.
 
 The first tests cover the rewriting of source code; the others, the results for built-in and user models. A label is a
-comment such as `# s1` that names a step of the paper; models/README.md lists the steps of the built-in models rst, ks
+comment such as `# s1` that names a step of the paper; pseudocode.md lists the steps of the built-in models rst, ks
 and jang. A wait is a condition that delays a delivery. `needed_for` says what breaks without the step: it is empty if
 nothing breaks, and None if that is unknown.
 """

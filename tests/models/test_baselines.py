@@ -4,7 +4,7 @@ reading (interpretation of an ambiguous step).
 The tests pin state counts and counterexample lengths, and cross-check the engine with the reference explorer.
 
 The null model carries no control information, and the oracle carries the whole causal past. The others are named after
-their authors (see models/README.md). A spec is a model's name followed by readings, such as "ses SES-1b". A model's
+their authors (see the manual). A spec is a model's name followed by readings, such as "ses SES-1b". A model's
 load is the widest kind of destination sets that it supports.
 
 The ids are listed in checker/papers/registry/. A copy is the packet of a message for one destination; an own copy goes

@@ -157,7 +157,7 @@ def test_formats_are_named_in_one_file_only():
 
 
 def test_the_manual_names_every_field_of_results_and_traces():
-    manual = (ROOT / "checker" / "README.md").read_text()
+    manual = (ROOT / "docs" / "reference" / "json-formats.md").read_text()
     for found in (formats.RESULT, formats.TRACE):
         assert [name for name in found.fields if "." not in name and f"`{name}`" not in manual] == []
         assert found.name in manual

@@ -27,7 +27,7 @@ from slow_cases import sweep_except
 from tla_runs import needs_java
 
 FOLDER = Path(str(resources.files("precede.tla")))
-MANUAL = (FOLDER / "README.md").read_text()
+MANUAL = (Path(__file__).parents[2] / "docs" / "guides" / "tlc.md").read_text()
 RUNS = {run.name: run for run in read_manifest()}
 SMALL = [name for name, run in RUNS.items() if run.size == "small"]
 LARGE = [name for name, run in RUNS.items() if run.size == "large"]

@@ -1,4 +1,4 @@
-"""Model-checks an external program in any language, by exchanging lines of JSON with it (see README.md here)."""
+"""Model-checks an external program in any language, by exchanging lines of JSON (docs/guides/programs.md)."""
 
 from .failures import ProgramError
 from .model import Program

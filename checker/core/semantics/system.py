@@ -1,6 +1,6 @@
 """The reference semantics of the distributed system: its global state, and which events are enabled in it.
 
-It follows checker/README.md in plain Python, independently of the search engines. A model method may return several
+It follows docs/guides/checking.md in plain Python, apart from the search engines. A model method may return several
 steps, its *alternatives*. On a *rendezvous* channel a send and the receipts of its packets form one step. A `Transit`
 is a packet in transit, and a *copy* a pair (message, destination). A *scenario* scripts the sends and some arrivals. In
 a *joint* step all processes change their states together.

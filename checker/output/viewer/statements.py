@@ -1,6 +1,6 @@
 """The labelled statements (such as d1) of a model, for the viewer: their text, and which of them each call executed.
 
-The text comes from the Python source and from the pseudo-code in models/README.md.
+The text comes from the Python source and from the pseudo-code in models/pseudocode.md.
 """
 
 from __future__ import annotations
@@ -46,9 +46,9 @@ def find_pseudo_code(model: str) -> tuple[str, dict[str, str]]:
 
 @cache
 def _load_pseudo_code() -> dict[str, dict[str, str]]:
-    text = files("precede.models").joinpath("README.md").read_text(encoding="utf-8")
+    text = files("precede.models").joinpath("pseudocode.md").read_text(encoding="utf-8")
     found = {}
-    for section in text.partition("\n## Pseudo-code")[2].split("\n### ")[1:]:
+    for section in text.split("\n## ")[1:]:
         code = section.partition("```text")[2].partition("```")[0]
         statements = {label: re.sub(r"\n +", "\n", words) for label, words in _STATEMENT.findall(code)}
         for model in re.findall(r"`([\w-]+)`", section.partition(":")[0]):

@@ -23,7 +23,7 @@ from ..smt.terms import BOOL, FALSE, MEMBER, PROCESS, TRUE, Term, group
 class Unsupported(SpecificationError):
     """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
 
-    def __init__(self, what: str, instead: str = "proofs/README.md lists what is understood") -> None:
+    def __init__(self, what: str, instead: str = "see docs/reference/provable-subset.md") -> None:
         super().__init__(what)
         self.what, self.instead = what, instead
         self.place: tuple[str, int] | None = None

@@ -1,4 +1,4 @@
-"""The explicit-state model checker: a search of global states in compiled kernels. README.md has the details.
+"""The explicit-state model checker: a compiled search of global states (docs/internals/explicit-engine.md).
 
 Model states, packets and causal pasts are interned: equal values get the same small integer. A global state is then a
 short vector of integers (a state vector, `row` in the code). The Python model is called once for each distinct model

@@ -3,7 +3,7 @@
 The engine builds no global states. It computes a *closure*: all reachable local states of single processes, and all
 packets. A model is *direct* if it has no buffers, relays or control packets. Besides symmetry and abstracted pasts
 there is one reduction for *semantic* models, in which each step chooses the earlier event that it depends on:
-alternatives that differ only in that event are merged (README.md, "Semantic order").
+alternatives that differ only in that event are merged (docs/internals/histories.md, "Semantic order").
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Decides the liveness property Delivery from a closure, by sufficient conditions (README.md, "Delivery").
+"""Decides the liveness property Delivery from a closure, by sufficient conditions (docs/internals/histories.md).
 
 Delivery says that every message is eventually delivered. The *closure* holds all reachable local states and packets,
 but no global states. The verdict is "holds" with its reason, or else "incomplete"; it is never "violated".

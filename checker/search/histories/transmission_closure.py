@@ -1,8 +1,8 @@
 """Computes all reachable local states and packets (the *closure*) of models with buffers, protocol packets or faults.
 
 The explicit-state engine computes and checks the local steps. This module also tracks which transmitting steps
-(*transmissions*) each process knows of, so that it pairs only states and packets that meet in a real run (README.md,
-"Packets of the protocol"). A *node* (`parts`) is a local state with that knowledge; a *parcel* is a packet with its
+(*transmissions*) each process knows of, so that it pairs only states and packets that meet in a real run (see
+docs/internals/histories.md). A *node* (`parts`) is a local state with that knowledge; a *parcel* is a packet with its
 transmission. A *frontier* is a process with the newest transmission that it knows of each process; two frontiers are
 *linked* if they can coexist in a run. `net` holds these tables.
 """

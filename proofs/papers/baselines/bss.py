@@ -4,7 +4,7 @@ It is safe and live, its clocks are exact, and weaker delivery tests violate cau
 
 The transition system covers any number of processes, with the model's default readings (interpretations of ambiguous
 steps) BSS-1a, BSS-2a and BSS-5a. Step d2 is the delivery itself, and the sender's own copy takes no separate step.
-Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
 `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its way to one
 destination. It is *due* once its causal predecessors are delivered there. Ghost state exists only in the proof. The
 argument `steps` lets mutation tests disable a labelled step.
@@ -179,7 +179,7 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, without: str) -> Step
     return lambda s: rcv(s, process, message, Steps(frozenset({without})))
 
 
-SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
+SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/pseudocode.md"
 """The citation. Of the refuted readings below, BSS-5b tests only the sender's component, and BSS-5c only the others."""
 THEOREMS = (
     Theorem("C-B-1-BSS", SOURCE, "BSS, one group: safety and liveness", (INDUCTION,), safety_and_liveness,

@@ -5,7 +5,7 @@ It is safe and live, its clocks are exact, and a receiver must merge the vectors
 The transition system covers any number of processes and groups, with the default readings BSS-1a and BSS-3a. A message
 goes to the other members of its group; `place(m)` is its index among its sender's messages there. Step d2 is the
 delivery itself, and the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
+pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
 invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
 delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
 mutation tests disable a labelled step.
@@ -227,7 +227,7 @@ def refute_partial_merge() -> list[Condition]:
     return order_refutation(INDUCTION, domain, steps, "BSS-3c: P3 does not deliver C before A", given)()
 
 
-SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/README.md"
+SOURCE = "Birman, Schiper, Stephenson 1991, in the form of models/pseudocode.md"
 CHECK_ARGS = ("bss-groups", "--reading", "BSS-3c", *SMALL_BOUND, "--dests", "unicast")
 THEOREMS = (
     Theorem("C-B-1-BSS-groups", SOURCE, "BSS, overlapping groups: safety and liveness", (INDUCTION,),
@@ -235,7 +235,7 @@ THEOREMS = (
             formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),
     Theorem("C-BSS-1", SOURCE, "V_g[x] counts the known messages of x in g", (INDUCTION,), clocks_exact,
             assumptions=ASSUMPTIONS, formula="and T_g[x] those known before the send, and the message itself"),
-    Theorem("C-B-1-BSS-3c", "models/README.md",
+    Theorem("C-B-1-BSS-3c", "models/pseudocode.md",
             "BSS, overlapping groups, with the reading BSS-3c preserves causal order", assumptions=ASSUMPTIONS,
             refutation=Refutation(refute_partial_merge, CHECK_ARGS, 5)),
 )  # fmt: skip

@@ -2,7 +2,7 @@
 
 The number of processes is arbitrary. DP is the set of direct predecessors of a process's next message. The ghost `top`
 maps each message of the past to a message of DP that equals or follows it. Step d2 is the delivery with its count, and
-the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/README.md.
+the sender's own copy takes no separate step. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md.
 `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
 state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
 A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
@@ -215,7 +215,7 @@ def predecessors_exact(steps: Steps) -> Iterable[Condition]:
     yield Condition("Kim-Kim: DP", HYPOTHESES, S.DP(p, m) == last)
 
 
-SOURCE = "Kim, Kim 1996, in the form of models/README.md"
+SOURCE = "Kim, Kim 1996, in the form of models/pseudocode.md"
 THEOREMS = (
     Theorem("C-B-1-KimKim", SOURCE, "Kim-Kim: safety and liveness", (INDUCTION,), safety_and_liveness,
             assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"),

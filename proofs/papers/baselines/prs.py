@@ -4,7 +4,7 @@ It is safe and live, and direct dependencies suffice, but its causal barrier CB 
 
 The transition system uses the default readings PRS-1a to PRS-4a and X-5a. The causal barrier CB[d] holds at most one
 (sender, number) pair per process, so it is modelled as a vector with 0 for no pair. Step d2 has two parts: the delivery
-and its count. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols
+and its count. Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols
 (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that state. A copy is a message on its
 way to one destination. It is *due* once its causal predecessors are delivered there. A reading is one interpretation of
 an ambiguous step (see models/papers/). A fact "m must still reach d" is required until the delivery is known or a later
@@ -264,7 +264,7 @@ def refute_optimality() -> list[Condition]:
     return [run.condition("PRS: in this run of broadcasts, CB has required pairs only", optimal)]
 
 
-SOURCE = "Prakash, Raynal, Singhal 1996, in the form of models/README.md"
+SOURCE = "Prakash, Raynal, Singhal 1996, in the form of models/pseudocode.md"
 BROADCAST_ARGS = ("prs", "--reading", "PRS-4b", *SMALL_BOUND, "--dests", "broadcast", "--property", "Minimality")
 THEOREMS = (
     Theorem("C-B-1-PRS", SOURCE, "PRS: safety and liveness", (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS,

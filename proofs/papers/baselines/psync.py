@@ -3,7 +3,7 @@
 With reading PS-1a and reliable channels it preserves causal order, and a copy names at most one message per
 participant. A view is a process's graph of known messages. The ghost `above`, which the steps compute, gives a leaf at
 or after each message, so no reasoning about finite sets is needed. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A leaf is a message that no other in the view
+models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). A leaf is a message that no other in the view
 follows. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered
 there. The argument `steps` lets mutation tests disable a labelled step.
 """
@@ -175,7 +175,7 @@ def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     yield "B-5: a copy can name a message of each of two participants", (*run.formulas, both)
 
 
-SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/README.md"
+SOURCE = "Peterson, Buchholz, Schlichting 1989, in the form of models/pseudocode.md"
 ASSUMPTIONS = (RELIABLE, "every message goes to all participants (PS-1a)")
 THEOREMS = (
     Theorem("C-B-1-PSYNC", SOURCE, "Psync: safety and liveness", (INDUCTION,), safety_and_liveness,

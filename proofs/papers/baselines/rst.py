@@ -4,7 +4,7 @@ It is safe and live, and its counters are exact. Three other readings of its ste
 
 The transition system uses the default readings RST-1a to RST-6a, GK-19b and X-5a; `rcv` takes other readings of RST-1
 and RST-2 as arguments. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
+pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the
 invariant in that state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are
 delivered there. A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets
 mutation tests disable a labelled step.
@@ -228,7 +228,7 @@ def deliver_step(process: z3.ExprRef, message: z3.ExprRef, steps: Steps = ALL_ST
 
 def theorem(id: str, statement: str, conditions: Callable[[Steps], Iterable[Condition]], **more: object) -> Theorem:
     """Return a theorem about this paper that depends on the main invariant."""
-    source = "Raynal, Schiper, Toueg 1991, in the form of models/README.md"
+    source = "Raynal, Schiper, Toueg 1991, in the form of models/pseudocode.md"
     return Theorem(id, source, statement, (INDUCTION,), conditions, assumptions=ASSUMPTIONS, **more)  # type: ignore[arg-type]
 
 

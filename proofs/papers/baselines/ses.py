@@ -4,7 +4,7 @@ It is safe and live, but violates causal order without step d4.
 
 The transition system uses the default readings SES-1a to SES-3a. V is a set of (destination, vector time) pairs,
 modelled as a relation and a function. A clock counts sends, so it has reached `number(m)` for m's sender exactly if m
-is in the past. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/README.md.
+is in the past. Step d2 is the delivery itself. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md.
 `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary state, and `HYPOTHESES` is the invariant in that
 state. A copy is a message on its way to one destination. It is *due* once its causal predecessors are delivered there.
 A reading is one interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests
@@ -236,7 +236,7 @@ refute_without_d4 = order_refutation(
 
 
 THEOREMS = (
-    Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/README.md", "SES: safety and liveness",
+    Theorem("C-B-1-SES", "Schiper, Eggli, Sandoz 1989, in the form of models/pseudocode.md", "SES: safety and liveness",
             (INDUCTION,), safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
             witness=waiting_copy("SES", INDUCTION, rcv),
             formula="causal order; a copy in transit whose predecessors at its destination are delivered passes d1"),

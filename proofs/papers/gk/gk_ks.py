@@ -11,7 +11,7 @@ becomes LOG. MCV is the last send at which that happened.
 A log is modelled by the messages that it knows (those up to their sender's newest entry) and the destinations that it
 lists for them. A comparison with the delivery counter SR becomes a test whether a message is delivered, since each
 channel delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as g1 are
-steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary
+steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary
 state, and `HYPOTHESES` is the invariant in that state.
 """
 

@@ -3,7 +3,7 @@
 The algorithm is that of Mattern and Fuenfrocken (LNCS 938, 1995), with the readings KS-28b, MF-1a, MF-2a and MF-3a. A
 process queues its messages in the buffer OUT. Its transport transmits the next one when the previous one is
 acknowledged. The receiver's transport appends each arrival to the buffer IN and acknowledges it; the application takes
-messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+messages from IN in order. Labels such as d1 are steps of the pseudo-code in models/pseudocode.md. `pasts` defines the
 shared symbols (`hb`, `dest`). A reading is one interpretation of an ambiguous step; models/papers/ lists the readings
 and claims by id. The argument `steps` lets mutation tests disable a labelled step.
 """
@@ -193,10 +193,10 @@ THEOREMS = (
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
             formula="causal order, also where a message is acknowledged before it is delivered (KS-28b); the first of "
                     "OUT can move until it is acknowledged, the first of IN can be taken"),
-    Theorem("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/README.md",
+    Theorem("C-B-2", "Mattern, Fuenfrocken 1995, in the form of models/pseudocode.md",
             "CO without control information for unicast; at most one unacknowledged message per sender", (INDUCTION,),
             one_unacknowledged, assumptions=ASSUMPTIONS, steps=("s2",)),
-    Theorem("C-KS-SC-MF-1b", "models/README.md",
+    Theorem("C-KS-SC-MF-1b", "models/pseudocode.md",
             "with acknowledgements at the arrival, and any order of taking messages from IN, causal order is kept",
             assumptions=ASSUMPTIONS, refutation=Refutation(refute_any_order, ANY_ORDER_ARGS, 6)),
 )  # fmt: skip

@@ -1,7 +1,7 @@
 """Proof that a central coordinator gives causal order without control information, for any number of processes.
 
 Every message goes to the coordinator, which multicasts one at a time over FIFO channels (Kshemkalyani and Singhal 1998,
-Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the
+Section 7.1; reading KS-29a). Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the
 shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one interpretation of an
 ambiguous step; models/papers/ lists the readings and claims by id. The argument `steps` lets mutation tests disable a
 labelled step.
@@ -177,6 +177,6 @@ THEOREMS = (
     Theorem("C-KS-SC-CENTRAL", SOURCE, "centralised: causal order with no control information", (INDUCTION,),
             safety_and_liveness, assumptions=ASSUMPTIONS, on_paper=("minimal", "fairness"), steps=LABELS,
             formula="causal order; the next request of a process can be served, the next copy to a process delivered"),
-    Theorem("C-KS-SC-KS-29", "models/README.md", "centralised, over channels that are not FIFO: causal order",
+    Theorem("C-KS-SC-KS-29", "models/pseudocode.md", "centralised, over channels that are not FIFO: causal order",
             assumptions=ASSUMPTIONS[:1] + ASSUMPTIONS[2:], refutation=Refutation(refute_unordered, UNORDERED_ARGS, 3)),
 )  # fmt: skip

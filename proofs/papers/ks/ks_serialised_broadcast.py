@@ -2,7 +2,7 @@
 
 Only the holder of a token broadcasts, and a copy names just the previous broadcast (readings KS-25c, KS-25own y). The
 sender's own copy counts as delivered once the broadcast that it names does. The Python model handles all such own
-copies in one step; here each takes its own. Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts`
+copies in one step; here each takes its own. Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts`
 defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one destination. A reading is one
 interpretation of an ambiguous step (see models/papers/). The argument `steps` lets mutation tests disable a labelled
 step.

@@ -2,7 +2,7 @@
 
 Only the holder of a token sends. A vector of the latest message to each process travels with the token and on each copy
 (reading KS-26b). No process sends to itself, so KS-26own is irrelevant. Labels such as d1 are steps of the pseudo-code
-in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one
+in models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). A copy is a message on its way to one
 destination. `time` numbers all sends of the system. A reading is one interpretation of an ambiguous step (see
 models/papers/). The argument `steps` lets mutation tests disable a labelled step.
 """
@@ -210,7 +210,7 @@ THEOREMS = (
             on_paper=("minimal", "fairness"), steps=LABELS,
             formula="causal order, even the order of the sends; a copy of which all earlier messages to its "
                     "destination are delivered passes d1; it names one message at most for each process"),
-    Theorem("C-KS-SC-KS-26a", "models/README.md",
+    Theorem("C-KS-SC-KS-26a", "models/pseudocode.md",
             "serialised multicast with the sender's own vector keeps causal order",
             assumptions=("no copy is lost or duplicated", "sends under mutual exclusion"),
             refutation=Refutation(refute_own_vectors, OWN_VECTORS_ARGS, 7)),

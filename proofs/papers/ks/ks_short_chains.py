@@ -8,7 +8,7 @@ and KS-23owna of models/papers/. Two other readings, and the extension to longer
 
 `known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as the message that it
 numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code in
-models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
 from __future__ import annotations

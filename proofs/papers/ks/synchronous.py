@@ -3,7 +3,7 @@
 In Kshemkalyani and Singhal (1998, Section 7.1), "a send waits for the delivery" has two readings: both are one atomic
 step (KS-27a), or the sender's next send waits for an acknowledgement while it goes on receiving (KS-27b, the names
 ending in b). The number of processes is arbitrary. `pasts` defines the shared symbols (`hb`, `dest`). A reading is one
-interpretation of an ambiguous step. Labels such as d1 are steps of the pseudo-code in models/README.md, which mutation
+interpretation of an ambiguous step. Labels such as d1 are steps of the pseudo-code in pseudocode.md, which mutation
 tests can disable through `steps`.
 """
 

@@ -3,7 +3,7 @@
 It uses letter a of the readings SA-1, 6, 7, 8, 9 and 13. An extra message is a control message that lets its sender
 reset a column of its matrix M. Here a process may send one for any other column at any time, so the proofs hold for
 every threshold, choice of column and time of the check (SA-2 to SA-5, SA-11). `sa_size` treats the threshold (x1).
-Labels such as d1 are steps of the pseudo-code in models/README.md. `pasts` defines the shared symbols (`hb`, `dest`).
+Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
 
 User and extra messages share one sort, and `index(m, d)` is the position of m in its channel to d. An extra message is
 in its sender's past, but its delivery adds nothing to the receiver's past (SA-12a). The ghost `holder` maps a known,

@@ -7,7 +7,7 @@ destination.
 
 The number of processes is arbitrary, and channels are FIFO. Order is guaranteed at the processes in an arbitrary set
 `honest`. Any other process may acknowledge any message sent to it at any time, and any process may withhold control
-messages. Forged permits and flags are not modelled. Labels such as i2 are steps of the pseudo-code in models/README.md.
+messages. Forged permits and flags are not modelled. Labels such as i2 are steps of the pseudo-code in pseudocode.md.
 `pasts` defines the shared symbols (`hb`, `dest`).
 """
 
@@ -104,7 +104,7 @@ def invariant(s: Isolated) -> NamedFormulas:
 
 INDUCTION = SmallInduction("isolated buffers", S, NUMBERING_AXIOMS, initial, invariant, actions)
 THEOREMS = (
-    Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/README.md",
+    Theorem("C-IB-ORDER", "Patel, Kshemkalyani 2026, in the form of models/pseudocode.md",
             "isolated buffers enforce permission to send, and so causal order at every process that acknowledges only "
             "what it has delivered", (INDUCTION, permission.INDUCTION), partial(obeys_both_rules, INDUCTION),
             assumptions=(UNICAST,

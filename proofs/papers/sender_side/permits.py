@@ -1,6 +1,6 @@
 """Proof that hybrid buffering and Cykas obey the two rules of `permission`, and so preserve causal order.
 
-The number of processes is arbitrary. Both follow the pseudo-code in models/README.md, and differ here only in the
+The number of processes is arbitrary. Both follow the pseudo-code in models/pseudocode.md, and differ here only in the
 permits that a transmission waits for. A packet may be received at any later time, any number of times, or never. This
 covers reordering, loss, duplication, retransmission and forgotten permits.
 
@@ -156,7 +156,7 @@ def _make_theorem(id: str, source: str, name: str, algorithm: Algorithm, reading
     induction = SmallInduction(name, S, NUMBERING_AXIOMS, initial, invariant, algorithm.actions)
     return Theorem(
         id,
-        f"{source}, in the form of models/README.md",
+        f"{source}, in the form of models/pseudocode.md",
         f"{name} enforces permission to send and FIFO delivery, and so causal order; no message is delivered twice",
         (induction, permission.INDUCTION),
         partial(obeys_both_rules, induction),

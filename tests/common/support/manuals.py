@@ -16,7 +16,8 @@ import pytest
 from precede.checker.cli import run
 
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.DOTALL | re.MULTILINE)
-FILE_HEADER = re.compile(r"# (\S+\.(?:py|txt))\n")
+FILE_HEADER = re.compile(r"(?:#|//|\\\*) ([\w.-]+\.[a-z]\w*)\n")
+r"""The first line of a block that is a file: `# a.py`, `// a.js` or `\* A.tla`. It is not written to the file."""
 VOLATILE = re.compile(r"\d[\d,]*(\.\d+)? (?:s|x|MiB|GiB)\b| +")
 OUTPUT_OPTIONS = ("--trace", "--out", "-o")
 """Options whose value is a file or folder that a command writes."""
@@ -56,7 +57,7 @@ def parse_commands(block: str) -> Iterator[Command]:
 
 def extract_files(text: str) -> dict[str, str]:
     """The files that a manual shows: blocks whose first line is a comment with a name."""
-    blocks = (content for kind, content in BLOCK.findall(text) if kind in ("python", "text"))
+    blocks = (content for kind, content in BLOCK.findall(text) if kind != "console")
     return {named[1]: content[named.end() :] for content in blocks if (named := FILE_HEADER.match(content))}
 
 
