@@ -29,7 +29,7 @@ from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
 from .problem_options import PROBLEM_FIELDS, PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import Checked, Report, save_trace
-from .validation import Duration, Integer, Rule, build_options, changed_fields, flag_of, validate
+from .validation import SEED, Duration, Integer, Rule, build_options, changed_fields, flag_of, validate
 
 if TYPE_CHECKING:
     from precede.checker.core.programs import Program
@@ -67,7 +67,7 @@ RULES: dict[str, Rule] = {
     **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
     "steps": Integer(1, MAX_STEPS),
-    "seed": Integer(0, 2**63 - 1),
+    "seed": SEED,
     "time_limit": Duration(),
     "answer_limit": Duration(),
     "engine": get_args(Engine),

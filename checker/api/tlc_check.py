@@ -14,7 +14,7 @@ from precede.checker.support.stop_reason import raise_if_interrupted
 from .jobs import library_call
 from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import save_trace
-from .validation import Duration, Integer, Rule, build_options, validate
+from .validation import SEED, Duration, Integer, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check import CrossCheck
@@ -28,7 +28,7 @@ RULES: dict[str, Rule] = {
     **PROBLEM_RULES,
     **dict.fromkeys(("workers", "simulate", "memory_limit"), Integer(1)),
     "depth": Integer(1, MAX_DEPTH),
-    "seed": Integer(0, 2**63 - 1),
+    "seed": SEED,
     "time_limit": Duration(),
 }
 

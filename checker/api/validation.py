@@ -39,6 +39,7 @@ class Duration:
 
 Rule = Integer | Number | Duration | tuple[str, ...]
 """The values that a field accepts; a tuple of strings lists them."""
+SEED = Integer(0, 2**63 - 1)
 
 
 def flag_of(field: str) -> str:

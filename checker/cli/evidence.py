@@ -13,6 +13,7 @@ from typing import Any
 
 import click
 
+from precede.checker.api.minimality_check import MinimalityOptions
 from precede.checker.api.model_check import CheckOptions
 from precede.checker.papers.engine_tasks import (
     BehaviourTask,
@@ -30,7 +31,7 @@ from precede.checker.papers.tasks import Task
 from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
 from .compare import build_comparison_problem, compare
-from .minimal import build_minimal_problem, minimal
+from .minimal import minimal
 
 PACKAGE = Path(__file__).parents[2]
 """The folder above `checker`. Relative paths in the registry start here."""
@@ -54,7 +55,9 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
 
 
 def _parse(command: click.Command, words: list[str]) -> dict[str, Any]:
-    return dict(command.make_context(command.name, list(words)).params)
+    """Return the values of the command's parameters, without those that name its output files."""
+    values = command.make_context(command.name, list(words)).params
+    return {name: value for name, value in values.items() if not name.endswith("_target")}
 
 
 def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
@@ -79,8 +82,7 @@ def _build_behaviour(evidence: Evidence) -> Task:
 
 
 def _build_compare(evidence: Evidence) -> Task:
-    values = {name: value for name, value in _parse(compare, evidence.arguments).items() if "_target" not in name}
-    return CompareTask(*build_comparison_problem(**values))
+    return CompareTask(*build_comparison_problem(**_parse(compare, evidence.arguments)))
 
 
 def _build_prove(evidence: Evidence) -> Task:
@@ -89,10 +91,9 @@ def _build_prove(evidence: Evidence) -> Task:
 
 
 def _build_minimal(evidence: Evidence) -> Task:
-    values = _parse(minimal, evidence.arguments)
-    names = ("model", "processes", "sends", "dests", "settings", "readings")
-    problem = build_minimal_problem(**{name: values[name] for name in names})
-    return MinimalityTask(problem.calls, problem.bounds, values["more"], values["sample"], values["seed"])
+    options = MinimalityOptions(**_parse(minimal, evidence.arguments))
+    problem = options.build_problem()
+    return MinimalityTask(problem.calls, problem.bounds, options.more, options.sample, options.seed)
 
 
 def _build_tlc(evidence: Evidence) -> Task:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.api.shrinking import ShrinkOptions, run_shrink
 from precede.checker.core.problem import Problem, build_problem
 from precede.checker.core.programs import Program
 from precede.checker.support.errors import EnvironmentProblem, UsageError
@@ -32,8 +33,6 @@ if TYPE_CHECKING:
     from precede.checker.core.loading import LoadedModel
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.replay import ModelSource
-
-EXPLORE_SECONDS = 20.0
 
 
 @click.group()
@@ -129,21 +128,12 @@ def validate(file: Path, time_limit: float | None, json_target: str | None) -> i
 @click.option("--property", "property", metavar="NAME",
               help="The property to keep violated, or path.py:name for your own.  "
                    "[default: that of the trace]")  # fmt: skip
-@click.option("--explore-limit", type=Seconds(), default=EXPLORE_SECONDS, show_default=True, metavar="SECONDS",
-              help="The time limit for each exploration of a smaller bound.")  # fmt: skip
+@click.option("--explore-limit", type=Seconds(), default=ShrinkOptions.explore_limit, show_default=True,
+              metavar="SECONDS", help="The time limit for each exploration of a smaller bound.")  # fmt: skip
 @click.option("--local", is_flag=True, help="Only shrink this run; do not explore smaller bounds.")
 @time_limit_option
 @json_option
-def shrink(
-    file: Path,
-    output: str,
-    model: str | Program | None,
-    property: str | None,
-    explore_limit: float,
-    local: bool,
-    time_limit: float | None,
-    json_target: str | None,
-) -> int:
+def shrink(output: str, json_target: str | None, **values: Any) -> int:
     """Make a violating run smaller, and keep it violating the same property.
 
     First, processes, sends, destinations and other events are removed or merged as long as the violation remains. Then
@@ -151,17 +141,10 @@ def shrink(
     minimal" if that search did not finish. Fewer processes count first, then fewer sends, then fewer steps; so the
     result may have more steps than the original.
     """
+    options = ShrinkOptions(**values)
     probe_targets(json_target, output)
-    from precede.checker.core.trace import read_trace
-    from precede.checker.core.trace.replay import load_trace_model
-    from precede.checker.search.directed.minimization import select_violated_property, shrink_trace
-
-    trace = read_trace(file)
-    loaded = load_trace_model(trace, model)
-    item = select_violated_property(trace, loaded, property)
     with ProgressLine() as progress:
-        result = shrink_trace(loaded, trace, item, explore_seconds=None if local else explore_limit, seconds=time_limit,
-                              on_text=progress.update, on_progress=progress)  # fmt: skip
+        result = run_shrink(options, progress)
     return report(result, output, json_target)
 
 

@@ -1,0 +1,41 @@
+"""The job of `precede trace shrink`: `ShrinkOptions` and the dispatcher `run_shrink`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+
+from precede.checker.core.programs import Program
+from precede.checker.support.progress import ProgressLine, text_callback
+from .results import Report
+from .validation import Duration, validate
+
+
+@dataclass(frozen=True, kw_only=True)
+class ShrinkOptions:
+    """The options of `precede trace shrink`, with limits in seconds. Raises UsageError for a value out of range."""
+
+    file: Path
+    model: str | Program | None = None
+    property: str | None = None
+    explore_limit: float = 20.0
+    local: bool = False
+    time_limit: float | None = None
+
+    def __post_init__(self) -> None:
+        validate(self, {"explore_limit": Duration(), "time_limit": Duration()})
+
+
+def run_shrink(options: ShrinkOptions, progress: ProgressLine | None = None) -> Report:
+    """Find a smaller run that violates the same property as the trace. Raises a PrecedeError for a mistake."""
+    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace.replay import load_trace_model
+    from precede.checker.search.directed.minimization import select_violated_property, shrink_trace
+
+    trace = read_trace(options.file)
+    loaded = load_trace_model(trace, options.model)
+    return shrink_trace(
+        loaded, trace, select_violated_property(trace, loaded, options.property),
+        explore_seconds=None if options.local else options.explore_limit, seconds=options.time_limit,
+        on_text=text_callback(progress), on_progress=progress,
+    )  # fmt: skip
