@@ -35,10 +35,10 @@ PROBLEM_CODES = {
     "sent-twice": "ids are sent twice; if they count for each sender or topic, give --field sender=NAME or "
     "--field channel=NAME, or groups with these names in --parser",
     "two-spellings": "names of processes differ only in case; spell each process in one way",
-    "delivered-twice": "messages are delivered again; only the first delivery was judged",
+    "delivered-twice": "messages are delivered again; only the first delivery was checked",
     "not-addressed": "messages are delivered where they were not sent to; if the destinations are topics, give "
     "--field channel=NAME",
-    "received-twice": "messages arrive again; only the first arrival was judged",
+    "received-twice": "messages arrive again; only the first arrival was checked",
     "cycle": "deliveries come before their sends; put the lines of each process in their order",
     "too-large": "too many processes, or messages in transit at once; audit a part of the log",
     "bad-clock": "clocks could not be read; mend them, or give --parser",
@@ -130,7 +130,7 @@ def analyse_execution(
         return analysis
     analysis.execution = execution
     if len(execution.processes) > MAX_PROCESSES:
-        text = f"{len(execution.processes):,} processes, of which at most {MAX_PROCESSES:,} are judged"
+        text = f"{len(execution.processes):,} processes, of which at most {MAX_PROCESSES:,} can be checked"
         analysis.report_at(execution, 0, "too-large", text)
         return analysis
     _classify(analysis, execution)
@@ -233,7 +233,7 @@ def _classify(analysis: Analysis, execution: Execution) -> None:
     _report_cycle(analysis, execution, paired, order)
     held = analysis.held = find_early_deliveries(execution, paired, order)
     if held is None:
-        analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be judged")
+        analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be checked")
         return
     is_early, is_early_fifo = held.causal >= 0, held.fifo >= 0
     used = paired.send[paired.message_of] >= 0
@@ -287,6 +287,6 @@ def _report_cycle(analysis: Analysis, execution: Execution, paired: Pairing, ord
     more = ", ..." if len(events) > 5 else ""
     text = (
         f"the deliveries of {', '.join(parts)}{more} wait for each other's sends: {left_out:,} events on or behind "
-        "this cycle are not judged"
+        "this cycle are not checked"
     )
     analysis.report_at(execution, events[0], "cycle", text)

@@ -182,7 +182,7 @@ def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]
     lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
     if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
         names = ", ".join(log.path.name for log in lone_logs[:3]) + ", ..." * (len(lone_logs) > 3)
-        yield f"files that hold one process each were judged apart ({names}); if they are one run, give --together NAME"
+        yield f"single-process files were checked separately ({names}); if they are one run, give --together NAME"
 
 
 @dataclass

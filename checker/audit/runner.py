@@ -41,7 +41,7 @@ MAX_BATCH_EXECUTIONS = 1000
 MAX_TRACES = 101
 """The most trace excerpts on an HTML page: the violations that a document lists, plus one crown."""
 NO_MESSAGE_HINT = (
-    "no message has both a send and a delivery, so nothing was judged; add the other processes' logs with "
+    "no message has both a send and a delivery, so nothing was checked; add the other processes' logs with "
     "--together NAME, or say how to read the log with --field, --send and --deliver, or --parser"
 )
 MAX_DOCUMENTS = 1000

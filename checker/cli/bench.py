@@ -101,7 +101,7 @@ def _print_rows(
         for row in rows:
             if row.note is not None:
                 out.print(f"  {row.engine}, {row.verdict} with {counted(row.sends, 'send')}: {row.note}", markup=False)
-        time = "of the whole process" if rounds == 1 else f"of the whole process, the median of {rounds} in turns"
+        time = "of the whole process" if rounds == 1 else f"of the whole process, the median of {rounds} rounds"
         out.print(f"  objects: local states of histories, global states of the others; time: {time}")
         if any(row.engine == "states" for row in rows):
             out.print("  factor: how many times as fast as the state engine")

@@ -61,7 +61,8 @@ def prove(
     """Prove an algorithm, or claims of the papers, for any number of processes and messages.
 
     MODEL is a built-in name or path/to/file.py:Class; precede finds the invariant by itself. The result is proved (exit
-    code 0), violated (11, 12 or 13), open (3), or outside the supported subset of Python (150).
+    code 0), violated (11, 12 or 13), open (3), or unsupported, if the model uses Python that the prover
+    cannot translate (150).
 
     CLAIM is an id such as C-KS-T4, whose proof was written by hand. All claims are decided when nothing is named. The
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.

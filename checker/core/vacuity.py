@@ -51,7 +51,7 @@ def _downgrade(result: PropertyResult, item: str | UserProperty, counts: EventCo
         event_kind = "deliveries"
     if result.verdict != "holds" or getattr(counts, event_kind):
         return result
-    note = f"nothing was judged: {explain_vacuity(counts, model)}"
+    note = f"nothing was checked: {explain_vacuity(counts, model)}"
     return replace(result, verdict="incomplete", note=note, empty=True)
 
 

@@ -66,7 +66,7 @@ class BoundedResult:
         needed = REQUIRED_EVENTS[finding.name]
         if finding.is_violated or finding.steps < self.steps or needed in finding.happens:
             return None
-        return f"nothing was judged: there are no {needed} in runs of at most {counted(self.steps, 'step')}"
+        return f"nothing was checked: there are no {needed} in runs of at most {counted(self.steps, 'step')}"
 
     @property
     def verdict(self) -> str:

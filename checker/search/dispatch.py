@@ -288,7 +288,7 @@ def _merge_results(histories: Result, states: Result) -> Result:
         properties=properties,
         complete=all(p.verdict != "incomplete" or p.empty for p in properties),
         stopped=states.stopped if any(p.verdict == "incomplete" for p in properties) else None,
-        notes=(*histories.notes, f"{', '.join(by_name)}: judged on global states (engine states)"),
+        notes=(*histories.notes, f"{', '.join(by_name)}: checked on global states (engine states)"),
         **{name: getattr(states, name) for name in counts},
     )
 

@@ -23,7 +23,7 @@ from precede.checker.core.semantics.violations import LoopMonitor
 MERGED_STATES_NOTE = (
     'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
 )
-OWN_MESSAGES_NOTE = "the deliveries of a process's own messages were left out; --self network judges them too"
+OWN_MESSAGES_NOTE = "the deliveries of a process's own messages were left out; --self network checks them too"
 INCOMPLETE_STATE_ERROR = (
     'the program\'s "state" is incomplete: with --merge-states a run violates {}, but the program does not make that '
     "run. Put all that it remembers into the state, or omit --merge-states"

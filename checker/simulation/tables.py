@@ -37,7 +37,7 @@ COLUMNS: dict[str, tuple[pa.DataType, str]] = {
         pa.float64(),
         "share of sends that depend on the latest event of their process; null: no such order",
     ),
-    "truth": (pa.string(), "the order against which waits are judged false: none, causal or semantic"),
+    "truth": (pa.string(), "the order against which waits count as false: none, causal or semantic"),
     "thresholds": (pa.list_(pa.int64()), "of SA, K of all processes or of each"),
     "readings": (pa.list_(pa.string()), "readings of the model that are not its default"),
     "copies": (pa.int64(), "copies measured"),

@@ -101,7 +101,7 @@ def run_tlc(
         stopped = f"all {simulate.walks:,} random walks are taken: evidence, not proof"
     judges_nothing = stopped is None and violated is None and (output.generated or 0) <= 1
     if judges_nothing:
-        stopped = "nothing was judged: the specification allows no step"
+        stopped = "nothing was checked: the specification allows no step"
     counts_steps = LIVENESS_FORMULA not in temporal
     actions = sum_action_counts(output.coverage, counts_states=simulate is None, counts_steps=counts_steps)
     return TlcResult(

@@ -97,7 +97,7 @@ def test_what_user_code_prints_is_never_part_of_the_json(capsys, mine):
 
 def test_a_model_that_never_sends_is_incomplete(capsys, mine):
     assert run(["check", f"{mine}:Forgetful", "--sends", "1"]) == 3
-    assert "incomplete: nothing was judged: no message was ever sent" in capsys.readouterr().out
+    assert "incomplete: nothing was checked: no message was ever sent" in capsys.readouterr().out
 
 
 def test_more_sends_than_the_engine_can_number_are_refused(capsys):

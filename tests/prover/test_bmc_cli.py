@@ -72,4 +72,4 @@ def test_a_vacuously_true_property_is_incomplete(capsys):
         "CausalOrder": "incomplete",
         "NoNeedlessDelay": "holds",
     }
-    assert properties["CausalOrder"]["note"] == "nothing was judged: there are no deliveries in runs of at most 1 step"
+    assert properties["CausalOrder"]["note"] == "nothing was checked: there are no deliveries in runs of at most 1 step"

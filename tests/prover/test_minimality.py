@@ -125,7 +125,7 @@ def test_a_model_that_never_sends_is_incomplete(tmp_path):
     (tmp_path / "mute.py").write_text(MUTE)
     mute = check_minimality(calls(f"{tmp_path}/mute.py:Mute"), TWO_SENDS)
     assert (mute.verdict, mute.exit_code) == ("incomplete", 3)
-    assert mute.stopped.startswith("nothing was judged: no message was ever sent")
+    assert mute.stopped.startswith("nothing was checked: no message was ever sent")
 
 
 MUTE = """

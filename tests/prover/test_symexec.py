@@ -153,7 +153,7 @@ REFUSED = {
     "return tuple(D)": "varying length is stored",
     "return frozenset(zip(D, V))": "paired by their positions",
     "return frozenset({t: k for k, t in S}.items())": "not determined by its key",
-    "L = list(V)\nfor k, t, x in list((k, t, L[k - 1]) for k, t in S): L[k - 1] = max(x, t)\nreturn L": "another turn",
+    "L = list(V)\nfor k, t, x in list((k, t, L[k - 1]) for k, t in S): L[k - 1] = max(x, t)\nreturn L": "another one",
     "L = [[0] * n] * n\nL[i - 1][j - 1] = 1\nreturn L": "another name may refer",
     "r = [0] * n\nL = [r for _ in V]\nL[i - 1][j - 1] = 1\nreturn L": "another name may refer",
     "L = list(V)\nK = L\nL[i - 1] = 9\nreturn K": "another name may refer",

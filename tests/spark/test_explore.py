@@ -238,7 +238,7 @@ def test_a_folder_of_version_0_1_resumes_with_its_own_default_properties(tmp_pat
     values = describe_problem(problem.calls, problem.bounds, claimed, None, False)
     (tmp_path / "exploration.json").write_text(json.dumps(EXPLORATION.document(**values)))
     stored_problem, notes = with_stored_properties(problem, tmp_path)
-    assert list(stored_problem.properties) == claimed and notes[0].startswith("Integrity: not judged")
+    assert list(stored_problem.properties) == claimed and notes[0].startswith("Integrity: not checked")
     other = build_problem("ks", sends=2, duplicates=1, properties=["Integrity"])
     assert with_stored_properties(other, tmp_path) == (other, ())
 

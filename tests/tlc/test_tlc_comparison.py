@@ -96,7 +96,7 @@ def test_of_two_violations_the_lengths_are_compared_and_not_the_counts():
 
 def test_a_vacuous_check_makes_the_tlc_verdict_incomplete_too():
     nothing = PropertyResult(
-        "CausalOrder", "incomplete", note="nothing was judged: no message was ever sent", empty=True
+        "CausalOrder", "incomplete", note="nothing was checked: no message was ever sent", empty=True
     )
     aligned = align_vacuity(precede_result(properties=(nothing,)), tlc_result())
     assert (aligned.verdict, aligned.exit_code, aligned.stopped) == ("incomplete", 3, nothing.note)

@@ -179,7 +179,7 @@ def _build_result(trace: Trace, state: _ReplayState, violation: str, is_changed:
         text += {
             "there": f"; {property} is still violated",
             "gone": f"; {property} is not violated in this run",
-            "not judged": f"; {property} could not be judged on this run",
+            "not judged": f"; {property} could not be evaluated on this run",
         }[violation]
     code = HOLDS if is_same and violation != "gone" else VIOLATED
     return ReplayResult(is_same, len(trace.steps), state.step, state.difference, violation, text, code)

@@ -157,7 +157,7 @@ class _LoopTranslator:
         for _ in range(MAX_WIDENINGS):
             with suppress(_Widened):
                 return self._translate(call)
-        raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
+        raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
 
     def _translate(
         self, call: Callable[[Callable[[MethodPath, Loop], None]], MethodPath]
@@ -265,7 +265,7 @@ class _LoopTranslator:
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
         unknown: dict[PartPath, Value] = {}
-        unknown |= {(n,): Unsupported(f"{n} is carried from turn to turn", STATE_ADVICE) for n in dead}
+        unknown |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
         start = {at: recast(self.fields[home], initial[at]) for at, home in self.homes.items()}
         any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.lists | flags
@@ -298,7 +298,7 @@ class _LoopTranslator:
                 iteration.results[call.queue], iteration.get_slice(queue, smt.ONE, None)
             ):
                 what = "the result depends on where the loop stops"
-                raise Unsupported(what, "remove the head of the queue in each turn")
+                raise Unsupported(what, "remove the head of the queue in each iteration")
             return iteration
 
         self.iterations = list(explore_paths(take))

@@ -31,7 +31,7 @@ from .shapes import Cell
 from .statements import Flow, Statements, guard_exits
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
-ORDER_ADVICE = "let each turn read and change only its own items, or use a comprehension with max, any or all"
+ORDER_ADVICE = "let each iteration read and change only its own items, or use a comprehension with max, any or all"
 _serial = count()
 
 
@@ -132,7 +132,7 @@ class Interpreter(Statements):
                 break
             carried, owned = wider, new_owned
         else:
-            raise Unsupported("a value grows deeper in each turn of the loop", shapes.STORABLE_ADVICE)
+            raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
         if (stops is not smt.FALSE and appended) or (returns and (stops is not smt.FALSE or YIELDED in appended)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
         after = {n: self.look_up_name(n) for n in (*carried, *appended)}
@@ -257,7 +257,7 @@ class LoopSummary:
     def in_iteration(self, term: Term) -> Term:
         """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
         if not self._reads_own(term, self.iteration.bound):
-            raise Unsupported("a turn of this loop reads what another turn changes", ORDER_ADVICE)
+            raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
         return smt.expand(term, self.first)
 
     def _is_unchanged(self, cell: Cell, case: Term) -> bool:

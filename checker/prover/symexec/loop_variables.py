@@ -27,7 +27,7 @@ from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 PartPath = tuple[str | int, ...]
 """The name of a variable, followed by the indexes that lead to one of its parts."""
-OPAQUE_ITEM = sym.Opaque("a result of an earlier turn")
+OPAQUE_ITEM = sym.Opaque("a result of an earlier iteration")
 """An item that no operation accepts."""
 
 
@@ -161,7 +161,9 @@ def appended_items(before: SymCollection, after: Value) -> list[Branch]:
         return list(sym.branches(after))
     keep_test, added = diff_sequence(before, after)
     if not is_valid(smt.eq(keep_test, before.branches[0].test)):
-        raise Unsupported("the loop removes or reorders results of earlier turns", "only append to the list of results")
+        raise Unsupported(
+            "the loop removes or reorders results of earlier iterations", "only append to the list of results"
+        )
     return added
 
 
@@ -218,7 +220,7 @@ class ResultLists:
             hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
             for read in (read for term in sym.terms_of(rest) for read in smt.find_applications(term, hidden)):
                 if not mark or read.data not in self._definitions or read.args[:1] != mark.args:
-                    what = "what the step transmits or delivers depends on several turns of the loop"
+                    what = "what the step transmits or delivers depends on several iterations of the loop"
                     raise Unsupported(what, RESULT_ADVICE)
             path = int(mark.data.name.removeprefix(RESULT_PREFIX)) if mark else -1
             order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not mark else -2]

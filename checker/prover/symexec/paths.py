@@ -81,7 +81,7 @@ def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
             raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
 
 
-ONE_ENTRY_ADVICE = "handle one entry in each turn, and leave the inner loop with `break`"
+ONE_ENTRY_ADVICE = "handle one entry in each iteration, and leave the inner loop with `break`"
 
 
 class Iteration(PathInterpreter):
@@ -223,7 +223,7 @@ class Iteration(PathInterpreter):
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
         everywhere, here = ([*scopes.assigned_names(nodes), *mutated_names(*nodes)] for nodes in (self.body, node.body))
         if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
-            raise Unsupported("a turn has several loops over entries", ONE_ENTRY_ADVICE)
+            raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
         for name in self.persistent:
             if everywhere.count(name) != here.count(name):
                 raise Unsupported(f"{name} changes both in this loop and around it", ONE_ENTRY_ADVICE)

@@ -76,7 +76,7 @@ class ScanInterpreter(MethodInterpreter):
 
 def _require(holds: bool) -> None:
     if not holds:
-        raise Unsupported("a turn of this loop reads what another turn changes", ORDER_ADVICE)
+        raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
 
 
 class _Scan:

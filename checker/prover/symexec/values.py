@@ -35,7 +35,7 @@ class Unsupported(SpecificationError):
 
     def __str__(self) -> str:
         where = "{}, line {}: ".format(*self.place) if self.place else ""
-        return f"outside the subset: {where}{self.what}; {self.instead}"
+        return f"unsupported: {where}{self.what}; {self.instead}"
 
 
 class EnumWord(str):

@@ -147,7 +147,7 @@ def format_report(result: SeekResult) -> Iterator[str]:
     if result.violations:
         yield f"violated: {', '.join(name for name in result.properties if name in result.violations)}; in {runs}"
     elif not is_exercised and (why := explain_vacuity(counts, result.loaded.model)):
-        yield f"incomplete: nothing was judged in {runs}: {why}"
+        yield f"incomplete: nothing was checked in {runs}: {why}"
     else:
         yield f"incomplete: nothing violated in {runs}: evidence, not proof"
     yield ""

@@ -40,7 +40,7 @@ LazyValues = dict[str, Callable[[], Any]]
 Arguments = tuple[LazyValues, dict[str, Any]]
 
 MORE_PROCESSES_HINT = "that takes --processes 4, or --self network to make senders deliver their own messages too"
-NO_PAIR_NOTE = "nothing was judged: no two processes ever delivered the same two messages"
+NO_PAIR_NOTE = "nothing was checked: no two processes ever delivered the same two messages"
 ONE_SENDER_NOTE = (
     "only messages of the same sender were compared, since no two processes shared messages of two senders"
 )

@@ -92,7 +92,7 @@ class StateSpace(Storage):
         if not self.calls.model.semantic:
             self.model.no_dependency = local_steps.IN_ORDER
         elif not self.calls.model.direct:
-            raise UsageError("the order of deliveries cannot be judged for a model that is semantic and not direct")
+            raise UsageError("the order of deliveries cannot be checked for a model that is semantic and not direct")
         else:
             self._orders_by_events = True
 
@@ -203,7 +203,7 @@ class StateSpace(Storage):
         steps = self.calls.send(self.model.states[model], self._build_message(owner, number, choice))
         if self._orders_by_events and self.rules.takes_own and any(p.to == p.sender for s in steps for p in s.packets):
             raise UsageError(
-                "--self at-send: the order of deliveries cannot be judged for a semantic model whose own copy waits; "
+                "--self at-send: the order of deliveries cannot be checked for a semantic model whose own copy waits; "
                 "choose --self network"
             )
         return steps

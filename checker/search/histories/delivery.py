@@ -82,5 +82,5 @@ def _check_by_deadlock_search(closure: TransmissionClosure) -> PropertyResult:
 
 
 def _undecided_result(reason: str) -> PropertyResult:
-    note = f"{reason}, so this must be judged on global states (`--engine states`)"
+    note = f"{reason}, so this must be checked on global states (`--engine states`)"
     return PropertyResult("Delivery", "incomplete", note=note)

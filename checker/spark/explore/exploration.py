@@ -93,7 +93,7 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
         return problem, ()
     omitted = [name for name in names if name not in stored]
     kept = tuple(item for item, name in zip(problem.properties, names, strict=True) if name in stored)
-    note = f"{' and '.join(omitted)}: not judged, since the exploration in this folder was begun with fewer properties"
+    note = f"{' and '.join(omitted)}: not checked, since the exploration in this folder was begun with fewer properties"
     return replace(problem, properties=kept), (note,) if omitted else ()
 
 

@@ -60,7 +60,7 @@ def run_search(
 @pytest.mark.parametrize(
     ("name", "property", "said"),
     [
-        ("Deaf", "CausalOrder", "nothing was judged in 5 runs"),
+        ("Deaf", "CausalOrder", "nothing was checked in 5 runs"),
         ("Deaf", "NoNeedlessDelay", "nothing violated in 5 runs"),
         ("Anywhere", "Integrity", "nothing violated in 5 runs"),
     ],

@@ -74,7 +74,7 @@ def test_histories_alone_leave_delivery_open_where_it_does_not_follow() -> None:
     assert [(p.verdict, p.note) for p in result.properties] == [
         (
             "incomplete",
-            "a message waits needlessly or is relayed, so this must be judged on global states (`--engine states`)",
+            "a message waits needlessly or is relayed, so this must be checked on global states (`--engine states`)",
         )
     ]
     assert result.exit_code == INCOMPLETE

@@ -150,4 +150,4 @@ def minimality_conjuncts(model: Model, algorithm: SymbolicAlgorithm | SymbolicPr
 
 def _require_no_relays(algorithm: SymbolicAlgorithm | SymbolicProtocol) -> None:
     if isinstance(algorithm, SymbolicProtocol) and algorithm.relays:
-        raise Unsupported("a property is about packets, and the model relays them", "judge it with `precede check`")
+        raise Unsupported("a property is about packets, and the model relays them", "check it with `precede check`")

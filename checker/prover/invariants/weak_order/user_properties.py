@@ -46,7 +46,7 @@ class WeakPropertyInterpreter(PropertyInterpreter):
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
         if sym.is_a(owner, Sent) and name == "depends_on" and self._depends_on:
-            raise Unsupported("depends_on of a message is read", "judge this property with `precede check`")
+            raise Unsupported("depends_on of a message is read", "use `precede check` for this property")
         if not sym.is_a(owner, Past):
             return super().attribute(owner, name)
         counts, delivered, _ = owner.items
