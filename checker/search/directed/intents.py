@@ -1,8 +1,10 @@
 """Intents: descriptions of events that stay valid when shrinking or mutation removes other events from a run.
 
-An event identifies a message by its sequence number, and a packet by its position on a channel. Both change when an
-earlier send is removed. An intent refers to the send itself. A sequence of intents is called a *script*. A *signal* is
-a control packet without an application message; a *lasso* is a run whose last part repeats for ever.
+Take the run "P sends a, P sends b, Q receives P's message 2". Without the first send, b is message 1, and the receipt
+names a message that does not exist. Its intent says "Q receives the packet of that send" instead, and still works.
+
+A sequence of intents is a *script*. A *signal* is a control packet without an application message; a *lasso* is a run
+whose last part repeats for ever.
 """
 
 from __future__ import annotations

@@ -1,11 +1,12 @@
-"""Kernels that batch model calls: they list the calls still needed, cache the results, and prepare the local steps.
+"""Kernels that make sure that the slow Python model is called only once for the same arguments.
 
-A *local step* is one process's reaction to a send or a packet. A *local state* is a model state with its causal past; a
-*copy* is a packet as the model sees it, without that past. All are given as indices into tables (see `tables`).
+The model sees no causal pasts. A *local state* is a model state plus a past, and a packet is the model's *copy* plus a
+past. So a thousand (local state, packet) pairs that differ only in their pasts need one call. A batch has three stages:
+1. `list_new_*` writes the arguments of the calls that are not cached into `wanted`. Python makes these calls.
+2. `cache_*_results` stores in the cache `answered` where each result begins; negative if the model refuses.
+3. `prepare_*` fills `work`, from which `local_steps` builds the step of every local state, now with its past.
 
-`answered` is the cache: it maps a call's arguments to the first of the alternative steps that it returned. `wanted`
-lists the calls or local states to process. `work` is the batch of steps to build, and `work.hand` the send event of
-each received message. `choices` lists the destination sets that each process may choose.
+`choices[p]` lists the destination sets that process p may choose. Objects are given as indices into `tables`.
 """
 
 from __future__ import annotations

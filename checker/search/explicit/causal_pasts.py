@@ -1,12 +1,12 @@
-"""Kernels that update and intern causal pasts after a send, a delivery or an internal event, and test delivery order.
+"""Kernels that keep each process's causal past, from which the checker knows whether a delivery comes too early.
 
-A set of messages is a mask of 64-bit words. A message's bit (its *slot*) is sender * (sends per process) + number - 1.
-A *timeline* lists the events of one process, for models that declare their own (semantic) dependencies. The tables are
-defined in `tables`:
-- `pasts`: `newest` is each process's latest known send, `own` the owner's deliveries, `known` the messages sent to each
-  destination, and `cover` those of them that precede another message to the same destination.
-- `timelines`: `earlier` is the timeline without its last event, and `behind` the messages that this event depends on.
-- `sends`: `before` masks the messages that a send depends on; `earlier` counts the sends before the last restart.
+If P sends a to R and then b to Q, and Q delivers b, then Q's past has a among the messages `known` to be sent to R. So
+does the past of Q's next message c, and R may deliver c only once a is among its `own` deliveries (`is_deliverable`).
+Pasts never change: `past_after_*` returns the number of the extended past, and equal pasts get equal numbers.
+
+Under *semantic* order a message need only follow those that the model declares it to depend on. A past then also has a
+*timeline*, the list of its owner's events, and a dependency is a position in that list. A set of messages is a mask of
+64-bit words, in which a message's bit (*slot*) is sender * (sends per process) + number - 1. See `tables` for fields.
 """
 
 # mypy: disable-error-code="no-untyped-def"

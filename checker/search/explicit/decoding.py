@@ -1,9 +1,12 @@
-"""Decodes the search's integers into Python values: causal pasts, local states, packets, global states and events.
+"""Decodes the search's integers into Python values, for counterexamples and for properties written in Python.
 
-A `row` is a state vector (see `state_vectors`). An *action* number is place * MAX_ALTERNATIVES + alternative. For n
-processes the places are, in order: n * width sends, n internal steps, one joint step, n crashes, n restarts, and three
-for each packet in transit (`PACKET_ACTIONS`). A *slot* is a message's bit in a mask, a *timeline* is the list of one
-process's events, and a *signal* is a control packet without an application message.
+A `row` is a state vector (see `state_vectors`). A transition is an *action*: place * MAX_ALTERNATIVES + alternative.
+The *place* says what happens, and the *alternative* which of the model's possible reactions is taken. With n processes
+that each choose among `width` destination sets, the places are, in order: n * width sends, n internal steps, one joint
+step, n crashes, n restarts, and three for each packet in transit (`PACKET_ACTIONS`). So with n = 2 and width = 1, place
+1 is the send of process 2, and place 9 the receipt of the first packet.
+
+A *slot* is a message's bit in a mask, a *timeline* the list of one process's events, and a *signal* a control packet.
 """
 
 from __future__ import annotations

@@ -26,63 +26,47 @@ UNKNOWN_STEP = -9
 
 
 class SystemConfig(NamedTuple):
-    """Bounds and channel rules, as numbers for the kernels.
-
-    `queued`: channels keep packets in order. `width`: the largest number of destination sets of any process. `head`:
-    the index of the first packet in a state vector. `duplicates` to `restarts`: the allowed faults of each kind.
-    """
+    """Bounds and channel rules, as numbers for the kernels."""
 
     processes: int
-    channel: int
-    queued: bool
-    most_sends: int
-    most_sends_each: int
-    width: int
-    head: int
-    duplicates: int
+    channel: int  # UNORDERED, FIFO, FIFO_DELIVERY or RENDEZVOUS
+    queued: bool  # channels keep packets in order
+    most_sends: int  # in a whole run
+    most_sends_each: int  # by one process
+    width: int  # the most destination sets among which a process chooses
+    head: int  # index of the first packet in a state vector
+    duplicates: int  # this and the next three: the most faults of that kind in a run
     losses: int
     crashes: int
     restarts: int
-    direct: bool
+    direct: bool  # no buffers, relays, signals or faults
     has_internal: bool
     has_joint: bool
 
 
 class ScenarioMasks(NamedTuple):
-    """A scripted scenario as masks; `on` is empty when there is none.
+    """A scenario, which prescribes the sends and some orders of arrival, as arrays."""
 
-    `choice` (n, s): the destination set of each process's sends, -1 beyond its last; `after` (n, s, w): what the sender
-    must have delivered before; `arrived` (n, slots, w): what must have arrived at a process before it may receive a
-    message.
-    """
-
-    on: Array
-    choice: Array
-    after: Array
-    arrived: Array
+    on: Array  # empty if there is no scenario
+    choice: Array  # [p, k]: the destination set that p chooses for its send k (from 0); -1 beyond its last
+    after: Array  # [p, k]: mask of the messages that p must have delivered before that send
+    arrived: Array  # [p, slot]: mask of the messages that must have arrived at p before it may receive this one
 
 
 class MissingSteps(NamedTuple):
-    """Local steps that a kernel needed but that are not computed yet. The lists may contain duplicates.
+    """Lists of the local steps that Python must still compute, each with its count. Duplicates may occur."""
 
-    - `pairs`: (local state, packet) pairs whose receipt is missing.
-    - `locals`, `others`: local states whose sends, or whose internal steps and faults, are missing.
-    - `joints`: combinations of local states whose joint steps are missing.
-    - `rows`: the states to expand again afterwards.
-    - `length`: the required length of state vectors, if one was too short; else 0.
-    """
-
-    pairs: Array
+    pairs: Array  # (local state, packet) pairs whose receipt is missing
     pair_count: Array
-    locals: Array
+    locals: Array  # local states whose sends are missing
     local_count: Array
-    others: Array
+    others: Array  # local states whose internal steps and faults are missing
     other_count: Array
-    joints: Array
+    joints: Array  # combinations of local states whose joint steps are missing
     joint_count: Array
-    rows: Array
+    rows: Array  # the states to expand again afterwards
     row_count: Array
-    length: Array
+    length: Array  # the required length of state vectors, if one was too short; else 0
 
 
 @kernel

@@ -1,13 +1,15 @@
-"""Finds liveness violations: fair cycles in the state graph that never deliver a message, or that block a sender.
+"""Finds liveness violations: runs that go round a cycle for ever, and never deliver a message or always block a sender.
 
-A cycle changes no causal past and uses no fault, so all its states lack the same deliveries. Weak fairness is assumed
-for each *obligation* (`duty`): the receipt of a packet, the internal steps of a process, the joint steps, a send of the
-scenario. A strongly connected component has a fair cycle exactly when each obligation is disabled in one of its states
-or taken inside it. A *livelock* is a terminal component of the graph of progress steps (all steps but faults and
-unscripted sends) that refuses one send throughout.
+Only *fair* cycles count. If P ticks for ever while Q could receive a packet all the time, the scheduler is at fault,
+not the model. So an *obligation* (`duty`) that stays enabled must be taken: the receipt of a packet, the internal steps
+of a process, the joint steps of all, or a send that the scenario (`script`) prescribes. A strongly connected component
+has a fair cycle exactly when each obligation is disabled in one of its states or taken inside it.
 
-A *lasso* is a path followed by a cycle. States are integer vectors (`row`), stored in two `halves`, `even` and `odd`. A
-*joint step* changes all processes at once. A *scenario* (`script`) prescribes the sends; other sends are optional.
+`find_lasso` looks for such a cycle with an undelivered message. A cycle changes no causal past and uses no fault, so
+all its states lack the same deliveries. `find_livelock` looks for a component that refuses one send throughout, and
+that no *progress step* (any but a fault or an unscripted send) leaves.
+
+States are integer vectors (`row`) in two stores, the `halves`: state 2 i is entry i of `even`, 2 i + 1 that of `odd`.
 """
 
 from __future__ import annotations
@@ -171,7 +173,11 @@ def new_edges(capacity: int) -> Edges:
 
 
 def _find_fair_components(component: Array, sources: Array, inside: Array, duty: Array) -> list[int]:
-    """Return the components with a cycle in which every obligation is taken, or disabled in some state."""
+    """Return the components with a cycle in which every obligation is taken, or disabled in some state.
+
+    `component` has an entry for each node. The other arrays have one for each edge: its source node, whether it stays
+    inside its component, and its obligation.
+    """
     cyclic = np.unique(component[sources[inside]])
     if not len(cyclic):
         return []

@@ -1,9 +1,13 @@
-"""Kernels that build local steps: they combine the result of a model call with the causal past of the process.
+"""Kernels that turn the model's reaction to an event into a checked *local step*, which all global states then reuse.
 
-A *local step* is one process's reaction to a send, a packet or an internal event. The built-in local properties are
-checked here, once for each local step, local state or packet. A violation sets a bit in `flags`. The arguments are
-tables of interned objects (see `tables`). `answers` holds the steps that the model returned, `copies` its packets, and
-`held` the messages received but not delivered. A *signal* is a packet without an application message.
+The model knows nothing of causality. It says, for example, "on this packet I go to state s and deliver m". `build_step`
+adds the process's causal past: it sets the bit CAUSAL_ORDER in `flags` if a message that must precede m is undelivered,
+extends the past by the delivery, and stores the new local state and the transmitted packets.
+
+The arguments are tables (see `tables`). The model's side: `answers` has one entry for each *alternative* (possible
+reaction), which points into `delivered` for its `messages` and into `copied` for its packets (`copies`). The engine's
+side: `steps`, `locals`, `packets`, `pasts`, `sends`, and `held`, the messages received but not delivered. A *signal* is
+a packet without an application message.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -61,19 +65,14 @@ NOT_ADDRESSED = 4
 
 
 class StepRules(NamedTuple):
-    """The settings needed to build a local step.
+    """The settings needed to build a local step."""
 
-    `dest_bits`: each destination set as a bit mask. `per_process`: the most messages of one sender. `judge_facts`:
-    check Minimality. `takes_own`: a sender receives its own copy within the send. `error`: the code and the process of
-    a model error, if any.
-    """
-
-    dest_bits: Array
-    per_process: int
-    judge_facts: bool
+    dest_bits: Array  # each destination set as a bit mask
+    per_process: int  # the most messages of one sender
+    judge_facts: bool  # whether to check Minimality
     has_internal: bool
-    takes_own: bool
-    error: Array
+    takes_own: bool  # a sender receives its own copy within the send
+    error: Array  # the code and the process of a model error; code 0 for none
 
 
 class Copies(NamedTuple):
@@ -92,19 +91,14 @@ def is_addressed(rules, sends, event, process):
 
 
 class StepBatch(NamedTuple):
-    """A batch of local steps to build, one entry for each call of the model.
+    """A batch of local steps to build, one entry for each call of the model."""
 
-    `hand`: the send event of the received message, or 0. `kind`: SENDING, RECEIVING or INTERNAL. `dests`: the
-    destination set of a send. `answer`: the call's first alternative in `CallResults`, or -1. `result` receives the
-    first step, WAITS or WAITS_NEEDLESSLY.
-    """
-
-    local: Array
-    hand: Array
-    kind: Array
-    dests: Array
-    answer: Array
-    result: Array
+    local: Array  # the local state before the step
+    hand: Array  # the send event of the received message, or 0
+    kind: Array  # SENDING, RECEIVING or INTERNAL
+    dests: Array  # the destination set of a send
+    answer: Array  # the call's first alternative in `CallResults`, or -1
+    result: Array  # output: the first step built, WAITS or WAITS_NEEDLESSLY
 
 
 @inlined

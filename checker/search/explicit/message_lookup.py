@@ -1,8 +1,8 @@
-"""Kernels that resolve a message returned by the model to its send event; `core.semantics` has the same rule.
+"""Kernels that find which send the model means when it delivers or relays a message, as `core.semantics` does.
 
-A restarted process numbers its messages from 1 again, so several sends can match. A send's *incarnation* (`earlier`) is
-the number of sends before its sender's last restart. A message's `tag` is its incarnation, or negative if it has none;
-NAME_ONLY means that the model gave no destinations either. `tables` describes the arrays.
+Sender and number usually tell. But a restarted process counts from 1 again, so "message 1 of P" may be its send before
+the crash or the one after. A send's *incarnation* (`earlier`) is the number of sends before its sender's last restart.
+A message's `tag` is its incarnation, or negative if it has none; NAME_ONLY means that it has no destinations either.
 """
 
 # mypy: disable-error-code="no-untyped-def, assignment"
@@ -34,10 +34,11 @@ def matches_id(sends, event, messages, message):
 
 @kernel
 def find_best_event(pasts, sends, held, items, past, in_step, messages, message, rules, delivers):
-    """Return the best match for `find_event` among the current message, the arrivals and both causal pasts.
+    """Choose among the sends that match `message`; the arguments and the result are those of `find_event`.
 
-    `mine` walks the sender's sends in `past`, and `carried` those in the past of the current message. The lowest rank
-    wins, then the newest send. For a delivery, undelivered messages get a lower rank, and the oldest of them wins.
+    Prefer the message of this step, then a held one, then one in the past of the process (`mine`) or of this step's
+    message (`carried`); among equals, the newest. If `delivers`, the order is instead: the oldest undelivered one that
+    is held or this step's; this step's; the oldest undelivered one in a past; the newest of the rest.
     """
     sender = messages.sender[message]
     if not 0 <= sender < pasts.newest.shape[1]:

@@ -1,11 +1,20 @@
-"""Kernels (compiled functions) that compute the successors of a state vector (`row`, see `state_vectors`).
+"""Computes the successors of a global state in compiled code, without calling the model. Start at `expand_state`.
 
-An action is the number index * MAX_ALTERNATIVES + alternative. The send of process p to its c-th destination set has
-the index p * width + c (see `SystemConfig`). Then follow n indices for internal steps, one for joint steps, n for
-crashes and n for restarts. Last come three indices for each packet in transit: receive, duplicate, lose.
+A state (`row`) lists the local state of each process, then the packets in transit. A successor applies one cached
+*local step*, the reaction of one process: if Q in local state b receives packet x, goes to c and transmits y, then [a,
+b, x] becomes [a, c, y]. Where the model may react in several ways, each way is an *alternative*.
 
-`script` is the scenario, if any; `missing` collects the steps of single processes that are not computed yet, and
-`found` the violations. A *rendezvous* is a send and its receipts as one step. `tables` describes the other arguments.
+A transition is recorded as an *action*: index * MAX_ALTERNATIVES + alternative. With n processes that each choose among
+at most `width` destination sets, the indices are, in order: n * width sends, n internal steps, one joint step of all
+processes, n crashes, n restarts, and three for each packet in transit (receive, duplicate, lose).
+
+Kernels cannot share an object, so each takes the tables that it needs as arguments:
+- the state: `row`, its `number` in the search, its `count` of packets, and its hash `base`;
+- the problem: `system` (bounds and channel rule) and `script` (the scenario, if any);
+- what numbers stand for: `locals`, `packets`, causal `pasts`, `sends`, `held` (undelivered) messages, `joints`;
+- the cached steps: `steps`, found through `known_steps` (receipts) and `send_steps`, with their packets in
+  `local_packets`; and `joint_steps`;
+- the output: `successors`, the violations `found`, and the steps `missing` from the cache, which Python then computes.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -106,9 +115,10 @@ def count_alternatives(steps, first):
 def add_rendezvous(
     row, number, place, first, system, locals, packets, steps, known_steps, local_packets, missing, found, successors
 ):  # fmt: skip
-    """Add every combination of an alternative of the send `first` with alternatives of the receipts of its packets.
+    """Add the successors by a rendezvous: a send and the receipts of its packets, taken as one step.
 
-    Combinations are numbered as in `core.semantics`. Returns False if a receipt is not computed yet.
+    `first` is the send's first alternative, and `place` its action index. A send with 2 alternatives and a receipt with
+    3 give 6 successors, numbered as in `core.semantics`. Returns False if a receipt is not computed yet.
     """
     complete = True
     ways = count_alternatives(steps, first)
@@ -338,8 +348,10 @@ def expand_states(
     even, odd, numbers, begin, end, pasts, sends, held, locals, packets, steps, known_steps, send_steps, local_packets,
     joints, joint_steps, system, script, missing, found, scratch, successors,
 ):  # fmt: skip
-    """Expand the states `numbers[begin:end]` of a level in two halves: state 2 i is even[i], and 2 i + 1 is odd[i].
-    List the states with missing local steps in `missing.rows`."""
+    """Expand the states `numbers[begin:end]`; list in `missing.rows` those that need steps not computed yet.
+
+    The states lie in two arrays, so that two threads can store them: state 2 i is even[i], and 2 i + 1 is odd[i].
+    """
     for place in range(begin, end):
         later = numbers[min(place + 12, end - 1)]
         prefetch(even if later & 1 == 0 else odd, later >> 1)

@@ -49,11 +49,11 @@ class Pasts(NamedTuple):
 class Timelines(NamedTuple):
     """For semantic order: the events of one process as a linked list, newest first. Entry 0 is the empty list."""
 
-    earlier: Array
+    earlier: Array  # the list without its newest event, which the other fields describe
     event: Array  # the send event sent or delivered, 0 for an internal event
-    delivery: Array
+    delivery: Array  # 1 if the event is a delivery, else 0
     depends: Array  # number of the event it depends on
-    length: Array
+    length: Array  # number of events in the list
     behind: Array  # (w): the messages whose send it depends on, its own included
     hash: Array
     table: Array
@@ -92,16 +92,16 @@ class HeldLists(NamedTuple):
 class LocalStates(NamedTuple):
     """Local states: a model state with a past, the messages held, and how many were sent before the last restart."""
 
-    model: Array
+    model: Array  # number of the model's own state
     past: Array
-    held: Array
-    earlier: Array
+    held: Array  # messages received and not delivered, in `HeldLists`
+    earlier: Array  # how many messages it had sent at its last restart
     sent: Array  # how many messages this process has sent
     sends: Array  # first of its send steps, one for each destination set; negative while not computed
     internal: Array  # its first internal step, NONE, or UNKNOWN
     fault: Array  # the step in which it crashes or restarts; NONE, or UNKNOWN
     flags: Array  # properties that this local state violates
-    reached: Array
+    reached: Array  # whether the search entered it, rather than only computed a step to it
     hash: Array
     table: Array
     size: Array
@@ -113,10 +113,10 @@ class Packets(NamedTuple):
     event: Array
     copy: Array
     to: Array
-    slot: Array  # -1 for a signal
-    channel: Array
-    flags: Array
-    reached: Array
+    slot: Array  # its message's bit in a mask; -1 for a signal
+    channel: Array  # sender * n + receiver
+    flags: Array  # properties that this packet violates
+    reached: Array  # whether the search put it in transit
     hash: Array
     table: Array
     size: Array
@@ -174,9 +174,9 @@ class CallResults(NamedTuple):
     state: Array
     more: Array  # whether another alternative follows
     depends: Array  # number of the event it depends on; -1 where the order is causal
-    first: Array
+    first: Array  # with `length`: the slice of transmitted copies
     length: Array
-    first_delivered: Array
+    first_delivered: Array  # with `delivered` as length: the slice of delivered messages
     delivered: Array
     size: Array
 

@@ -1,11 +1,13 @@
-"""Computes the closure: all local states and packets that sends and compatible receipts reach from the initial states.
+"""Computes the *closure*: every local state and packet that can occur, without ever building a global state.
 
-A local state and a packet are *compatible* if their causal pasts can occur in one run. A *frontier* is a process with
-the newest send that it knows of each process; the index (`tables`) groups local states by frontier. An *orbit* is a set
-of frontiers that differ only by a permutation of the processes.
+A *local state* is one process's model state with its causal past. Each one makes all its sends, and receives every
+*compatible* packet: one whose past can occur in the same run as its own. That yields new local states and packets,
+until nothing is new. Independent steps of P and Q are thus computed once each, not in both orders.
 
-A *local state* is a model state with its causal past. `space` stores these states and packets, `monitor` evaluates
-properties in Python, and `watch` enforces the limits. *Full* pasts keep the past of each send; *light* ones do not.
+To find compatible pairs fast, `index` groups local states by *frontier*: a process with the newest send that it knows
+of each process. An *orbit* is a set of frontiers that differ only by a permutation of the processes (see `symmetry`).
+`space` stores states and packets, `monitor` evaluates properties in Python, and `watch` enforces the limits. *Full*
+pasts keep the past of each send; *light* ones do not.
 """
 
 from __future__ import annotations

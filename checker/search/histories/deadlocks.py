@@ -44,7 +44,10 @@ def may_stay_buffered(pasts, sends, held, locals, steps):
 
 @kernel
 def has_idle_cycle(locals, steps, ends):
-    """Return whether internal steps that transmit nothing form a cycle. `ends` is zeroed scratch space."""
+    """Return whether internal steps that transmit nothing form a cycle.
+
+    `ends` starts as zeros, and marks the local states from which all such steps end. Any left unmarked reach a cycle.
+    """
     left, before = len(ends), -1
     while left != before:
         before = left
@@ -116,9 +119,10 @@ def lowest_unchosen(net, chosen, count):
 
 @kernel
 def extends_to_deadlock(net, chosen, cells, quiescent, known_steps, max_sends):
-    """Return whether quiescent nodes of all other processes complete the first two chosen ones, by backtracking.
+    """Return whether the two nodes in `chosen[:2]` can be completed to a deadlock, with one node for each process.
 
-    The candidates come from the shorter of the two lists of coexisting frontiers. `cells` has each level's cursor.
+    Backtracks over the other processes. Their candidates must coexist with both nodes, so the shorter of the two lists
+    of coexisting frontiers is searched. `cells[level]` is where to go on in that list if `chosen[level]` leads nowhere.
     """
     frontiers, nodes = net.frontiers, net.parts
     one, other = nodes.frontier[chosen[0]], nodes.frontier[chosen[1]]

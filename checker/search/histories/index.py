@@ -1,11 +1,13 @@
-"""Kernels that index local states and packets by frontier, and link the frontiers that can coexist in a global state.
+"""Kernels that index local states and packets, so that `pairing` need not try every packet on every local state.
 
-A *frontier* is a process with the newest send that it knows of each process. Lists are linked through `cells`; `told`
-lists the frontiers that know an event. Sends that abstracted pasts cannot tell apart share one *representative*
-(`known_as`). `tables` describes the arrays.
+A *frontier* is a process with the newest send that it knows of each process. Two frontiers are *partners* if they can
+coexist in one global state. If Q knows that P's first message went to Q, and R knows that it went only to R, they
+belong to different runs, and Q is never offered what R sends from there. Each frontier lists its local states, the
+packets sent from it, and its partners (`coexisting`). The lists are linked through `cells`; see `tables`.
 
-A *local state* is a model state with its causal past. Frontiers that can coexist are *partners*. `numbers` gives each
-send event's position among those of its process, and `max_sends` is the bound on the sends of a run.
+`numbers[e]` is the position of event e among those of its process, and `sent[e]` counts the sends up to it. They differ
+only where other steps transmit too (`transmission_pairing`). Partners know at most `max_sends` sends together. Sends
+that abstracted pasts cannot tell apart share one *representative* (`known_as`).
 """
 
 # mypy: disable-error-code="no-untyped-def"

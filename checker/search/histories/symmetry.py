@@ -1,17 +1,16 @@
-"""Kernels for symmetry reduction in the histories engine, and for testing that the model treats all processes alike.
+"""Kernels that save work in the histories engine by skipping local states that differ only in the names of processes.
 
-A *frontier* is a process (its owner) with the newest send that it knows of each process. An *orbit* is a set of
-frontiers that differ only by a permutation (`renaming`; its index is `which`) of processes. Each send event gets a hash
-(`codes`) under each permutation. The representative of an orbit belongs to process 1 and has the other processes sorted
-by the number of their known sends; the smallest hash breaks ties. This makes representatives similar to each other, so
-they share many model calls.
+A *frontier* is a process (its owner) with the newest send that it knows of each process. "2 knows that 3 wrote to 2"
+and "1 knows that 2 wrote to 1" are frontiers that a permutation (`renaming`) turns into each other: they are in one
+*orbit*. If the model treats all processes alike, one *representative* of the orbit is enough. Only frontiers that know
+as many sends as the bound allows are reduced: they cannot send, so no other state depends on them.
 
-Only frontiers that know as many sends as the bound allows are reduced. They cannot send, and can receive only messages
-that they know of, so no other frontier needs them as partners.
+The first half of the file picks representatives. They belong to process 1, and have the other processes sorted by their
+number of known sends, with a hash to break ties. So they resemble each other, and share many model calls.
 
-Some orbits stay unreduced for the test. It has one checksum for each of three permutations that generate all others:
-the identity, a swap and a rotation. Each local step in these orbits adds a hash of the permuted call and its outcome to
-each checksum. If permuted calls have the same outcomes, the checksums are equal.
+The second half (from `Checksums`) tests that the model does treat processes alike, on orbits left unreduced. Each step
+adds a hash of its call and outcome to three sums: as it is, with two processes swapped, and with all rotated. A
+symmetric model adds the same terms to each, so the sums are equal. Swap and rotation generate all permutations.
 """
 
 from __future__ import annotations
@@ -34,20 +33,13 @@ MAX_PROCESSES = 6
 
 
 class Symmetry(NamedTuple):
-    """The tables for symmetry reduction.
+    """The tables for symmetry reduction. The kernels call the index of a permutation `which`."""
 
-    - `names[r, k]`: the image of process k under permutation r. The identity is first; empty without symmetry.
-    - `codes[r, e]`: the hash of send event e under permutation r.
-    - `alike[e]`: a hash that all permutations of e share.
-    - `most_sends`: the bound on sends.
-    - `one_in`: one orbit in this many stays unreduced.
-    """
-
-    names: Array
-    codes: Array
-    alike: Array
-    most_sends: int
-    one_in: int
+    names: Array  # [which, p]: the new name of process p. The identity is first; empty without symmetry
+    codes: Array  # [which, e]: the hash of send event e after that permutation
+    alike: Array  # [e]: a hash that all permutations of e share
+    most_sends: int  # the bound on sends
+    one_in: int  # one orbit in this many stays unreduced for the test; 0 without symmetry
 
 
 def new_symmetry(processes: int, max_sends: int, one_in: int) -> Symmetry:
@@ -262,16 +254,13 @@ SAMPLING_FACTOR = 8
 
 
 class Checksums(NamedTuple):
-    """The checksums for the permutations `which`: `every` over all orbits, `sampled` over one orbit in `one_in`.
+    """The sums of the symmetry test, one for each of the three permutations."""
 
-    `codes` and `newest` are scratch space.
-    """
-
-    which: Array
-    every: Array
-    sampled: Array
-    codes: Array
-    newest: Array
+    which: Array  # the indices of the identity, the swap and the rotation
+    every: Array  # sums over all orbits
+    sampled: Array  # sums over one orbit in `one_in`
+    codes: Array  # scratch space
+    newest: Array  # scratch space
     one_in: int
 
 

@@ -50,17 +50,12 @@ class Cells(NamedTuple):
 
 
 class LocalEntries(NamedTuple):
-    """The index entry of each local state.
+    """The index entry of each local state. `origin` and `received` narrow the search for coexisting frontiers."""
 
-    `frontier` is its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it. `origin` is the frontier before the
-    step that first led to it, and `received` the event received in that step (0: none). `rest` links the local states
-    of one frontier.
-    """
-
-    frontier: Array
-    origin: Array
-    received: Array
-    rest: Array
+    frontier: Array  # its frontier, SATURATED, CHECK_ONLY, or 0 if symmetry drops it
+    origin: Array  # the frontier before the step that first led to it
+    received: Array  # the send event received in that step, 0 for none
+    rest: Array  # the next local state of the same frontier
     size: Array
 
 
@@ -74,19 +69,15 @@ class PacketEntries(NamedTuple):
 
 
 class EventEntries(NamedTuple):
-    """The index entry of each send event: the sender's `previous` send, and the list of its `packets`.
+    """The index entry of each send event. Abstracted pasts let one *representative* stand for similar events."""
 
-    A representative also lists the events that it represents (`alike`, linked by `rest_alike`), the frontiers that know
-    it (`told`, `length` cells), and the packets indexed in later rounds (`late`, newest first).
-    """
-
-    previous: Array
-    packets: Array
-    alike: Array
-    rest_alike: Array
-    told: Array
-    length: Array
-    late: Array  # (n): one list for each destination
+    previous: Array  # the sender's previous send
+    packets: Array  # list of its packets
+    alike: Array  # of a representative: list of the events that it stands for
+    rest_alike: Array  # the next event in that list
+    told: Array  # of a representative: list of the frontiers that know it
+    length: Array  # length of that list
+    late: Array  # (n): of a representative: its packets to each process that were indexed in later rounds
     size: Array
 
 

@@ -1,10 +1,12 @@
 """Computes all reachable local states and packets (the *closure*) of models with buffers, protocol packets or faults.
 
-The explicit-state engine computes and checks the local steps. This module also tracks which transmitting steps
-(*transmissions*) each process knows of, so that it pairs only states and packets that meet in a real run (see
-docs/internals/histories.md). A *node* (`parts`) is a local state with that knowledge; a *parcel* is a packet with its
-transmission. A *frontier* is a process with the newest transmission that it knows of each process; two frontiers are
-*linked* if they can coexist in a run. `net` holds these tables.
+`Closure` tells from causal pasts whether a packet can meet a local state. That fails here: an acknowledgement is in no
+causal past, so a past does not show whether it was sent or received. This closure therefore tracks every
+*transmission*, a step that sends any packet (docs/internals/histories.md). Its tables are in `net`:
+- a *node* (`net.parts`) is a local state plus the transmissions that it knows of and the packets that it has received;
+- a *parcel* is a packet plus the transmission (`net.events`) that produced it;
+- a *frontier* is a process with the newest transmission that it knows of each process. Two frontiers are *linked* if
+  they can coexist in a run. A node is offered the parcels that it knows of, and those sent from linked frontiers.
 """
 
 from __future__ import annotations

@@ -83,27 +83,20 @@ class Parcels(NamedTuple):
 
 
 class TransmissionTables(NamedTuple):
-    """All tables of the closure, and three flags of one element each.
-
-    - `endless`: a process repeats a transmitting step in one run, more than `most_repeats` times.
-    - `passes_on`: a send transmits no packet to one of its destinations, so the message must be relayed.
-    - `has_others`: a step other than a send transmits a packet.
-
-    `channel` is the channel rule, as in `SystemConfig`. `most_faults` is the sum of all faults allowed in a run.
-    """
+    """All tables of the closure (`net` in the kernels), and three flags of one element each."""
 
     knowledge: Knowledge
     events: Transmissions
     parts: Nodes
     parcels: Parcels
-    received: HeldLists
+    received: HeldLists  # the lists to which `Knowledge.received` points; their items are parcels
     frontiers: Frontiers
     cells: Cells
-    endless: Array
-    passes_on: Array
-    has_others: Array
-    channel: int
-    most_faults: int
+    endless: Array  # flag: a process repeats a transmitting step in one run, more than `most_repeats` times
+    passes_on: Array  # flag: a send transmits nothing to one of its destinations, so the message must be relayed
+    has_others: Array  # flag: a step other than a send transmits a packet
+    channel: int  # the channel rule, as in `SystemConfig`
+    most_faults: int  # the faults allowed in a run, as a sum of DUPLICATE, LOSS, CRASH and RESTART
     most_repeats: int
 
 

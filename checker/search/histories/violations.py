@@ -31,15 +31,14 @@ INTERNAL_STEP = -2
 
 
 class ViolationLog(NamedTuple):
-    """For each property bit: the number of violating steps (`met`) and the `kept` cheapest ones, with their cost, local
-    state, packet (or SEND_STEP, INTERNAL_STEP) and resulting local state (-1: the packet waits)."""
+    """For each property bit, the cheapest violating steps: `confirmation` looks for real runs that take them."""
 
-    met: Array
-    kept: Array
+    met: Array  # number of violating steps found
+    kept: Array  # number of them stored in the arrays below, cheapest first
     cost: Array  # (MAX_CANDIDATES)
-    local: Array
-    packet: Array
-    after: Array
+    local: Array  # the local state before the step
+    packet: Array  # the packet received, SEND_STEP or INTERNAL_STEP
+    after: Array  # the local state after the step; -1 if the packet waits
 
 
 def new_violation_log() -> ViolationLog:
