@@ -38,15 +38,14 @@ class Messages(Protocol):
 
 @dataclass(frozen=True)
 class Event:
-    """A symbolic send or receipt. Each mapping gives a condition per candidate: `at` for the acting process, `sender`,
-    `dests` and `message` (its slot) for the message, `depends_on` for the step that a send semantically depends on."""
+    """A send or receipt whose details the solver chooses. `at` = {1: x, 2: y} means: process 1 acts if x, 2 if y."""
 
     step: int
     at: Mapping[int, Bit]
-    sender: Mapping[int, Bit]
-    dests: Mapping[int, Bit]
-    message: Mapping[int, Bit]
-    depends_on: Mapping[int, Bit] = field(default_factory=dict)
+    sender: Mapping[int, Bit]  # [p]: the message is from p
+    dests: Mapping[int, Bit]  # [d]: it is addressed to d
+    message: Mapping[int, Bit]  # [slot]: it was sent in that step
+    depends_on: Mapping[int, Bit] = field(default_factory=dict)  # [slot]: a send semantically depends on that step
 
 
 Emitted = Mapping[int, tuple[Bit, Bits]]
@@ -74,8 +73,8 @@ class Algorithm:
     """The supported letters of each reading. Readings that are not listed do not affect the encoding."""
     parameters: ClassVar[frozenset[str]] = frozenset()
     """The names of the supported parameters."""
-    semantic: ClassVar[bool] = False
-    has_facts: ClassVar[bool] = False
+    semantic: ClassVar[bool] = False  # a message waits only for those on which its send depends
+    has_facts: ClassVar[bool] = False  # implements `state_fact` and `copy_fact`, for the property Minimality
     has_signals: ClassVar[bool] = False
 
     def __post_init__(self) -> None:

@@ -1,11 +1,13 @@
 """Boolean encoding of the Gambhire-Kshemkalyani (GK) algorithm of `models/gk.py` for bounded model checking.
 
-The counters PREV, CONC, SP, SC and DELIV are unary. The vector clocks MCV and ECV are sets of steps that hold a prefix
-of each process's steps, so their maximum is the union. E1 to E7 and R1 to R8 are the paper's step labels. PREV counts,
-per channel, the messages that a send's receivers must wait for, and CONC the rest of the causal past. SP and SC are
-their values on a copy (a message to one destination), and DELIV counts deliveries. ECV covers the causal past, and MCV
-a prefix with all that an event depends on. GK-1 and the like are ambiguous steps; a letter selects a reading (see
-models/papers/).
+In GK a message waits only for part of its causal past. The names and step labels (E1 to E7, R1 to R8) are the paper's:
+
+- PREV counts, per channel, the messages that receivers must wait for, and CONC the rest of the causal past. A message
+  carries them as SP and SC. DELIV counts deliveries. All are unary numbers.
+- The vector clock ECV covers the causal past, and MCV the part that sends depend on. When a send depends on an event
+  beyond MCV, MCV advances to ECV and CONC moves into PREV. A clock is a set of steps, so a maximum is a union.
+
+`readings["GK-1"]` is the letter of the interpretation chosen for the ambiguous step GK-1 (see models/papers/).
 """
 
 from __future__ import annotations
@@ -62,7 +64,7 @@ class GK(Algorithm):
         MCV, ECV = self.vectors_after_send(messages, event, before, precedes)
         PREV = {cell: ite_count(precedes, add(n, CONC[cell]), n) for cell, n in PREV.items()}
         CONC = {cell: or_zero(n, neg(precedes)) for cell, n in CONC.items()}
-        in_PREV = precedes if self.readings["GK-1"] in "cd" else False
+        in_PREV = precedes if self.readings["GK-1"] in "cd" else False  # count M itself in PREV
         after_PREV = increment(PREV, {k: both(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         after_CONC = increment(CONC, {k: and_not(bit, in_PREV) for k, bit in event.sender.items()}, event.dests)
         sent = (after_PREV, after_CONC) if self.readings["GK-8"] == "c" else (PREV, CONC)
@@ -75,7 +77,7 @@ class GK(Algorithm):
 
     def should_semantically_precede(self, event: Event, before: Bits) -> Bit:
         """Return whether the event depends on an event of its process after MCV[i] (Definition 5.2)."""
-        if self.readings["GK-12"] == "b":
+        if self.readings["GK-12"] == "b":  # every send depends on its whole past
             return True
         return disj(and_not(bit, before.get(("MCV", u), False)) for u, bit in event.depends_on.items())
 
@@ -85,17 +87,17 @@ class GK(Algorithm):
         """Return MCV and ECV of a send event."""
         MCV, old = load_vector(messages, before, "MCV"), load_vector(messages, before, "ECV")
         ECV = {**old, event.step: True}
-        reached = old if self.readings["GK-1"] == "b" else ECV
+        reached = old if self.readings["GK-1"] == "b" else ECV  # whether MCV includes the send itself
         return {u: either(MCV.get(u, False), both(precedes, reached.get(u, False))) for u in ECV}, ECV
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition R1."""
-        tested = state if self.readings["GK-19"] == "a" else copy
+        tested = state if self.readings["GK-19"] == "a" else copy  # whose PREV R1 compares with DELIV
         conditions = []
         for k in messages.processes:
             SP, delivered = load_count(tested, "PREV", k, at), load_count(state, "DELIV", k)
             holds = is_at_most(SP, delivered)
-            if self.readings["GK-2"] == "b":
+            if self.readings["GK-2"] == "b":  # also wait for all earlier messages of the sender
                 own = add(load_count(copy, "PREV", k, at), load_count(copy, "CONC", k, at))
                 holds = ite(sender[k], is_at_most(own, delivered), holds)
             conditions.append(holds)
@@ -106,7 +108,7 @@ class GK(Algorithm):
         PREV, CONC = load_matrix(messages, before, "PREV"), load_matrix(messages, before, "CONC")
         SP, SC = load_matrix(messages, copy, "PREV"), load_matrix(messages, copy, "CONC")
         sent_MCV, sent_ECV = load_vector(messages, copy, "MCV"), load_vector(messages, copy, "ECV")
-        dests = event.dests if self.readings["GK-3"] == "b" else event.at
+        dests = event.dests if self.readings["GK-3"] == "b" else event.at  # count all copies, or only this one
         if self.readings["GK-8"] == "d":
             CONC = increment(CONC, event.sender, dests)
         else:

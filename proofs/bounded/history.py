@@ -1,7 +1,9 @@
-"""Boolean encoding of the causal past of every process and every send: the reference for checking properties.
+"""The true causal past of every process and every send, as Boolean formulas, against which an algorithm is checked.
 
-A slot is the number of a step, and identifies the message that the step sends. A copy is a message on its way to one
-destination. A `Bit` is a bool or a Z3 formula. The parameter `taken` holds the variables of the step being added.
+It is computed from the steps alone, whatever the algorithm stores. A past is a set of named `Bit`s (bools or Z3
+formulas), and a message is named by its *slot*, the number of the step that sends it. Example: step 1 sends a message,
+and P2 receives it in step 2. The past of P2 then has ("sent", 1) and ("got", 1, 2): message 1 is delivered at P2. A
+copy is a message on its way to one destination. The parameter `taken` holds the variables of the step being added.
 """
 
 from __future__ import annotations
@@ -23,8 +25,8 @@ class History:
         self.pasts: dict[int, Bits] = {p: {} for p in runs.processes}
         self.before_send: dict[int, Bits] = {}
         """For each step, the past of the acting process just before it."""
-        self._ancestors: dict[int, dict[int, Bit]] = {}
-        self._predecessors: dict[int, dict[int, Bit]] = {}
+        self._ancestors: dict[int, dict[int, Bit]] = {}  # [step][m]: it depends on message m, sends or receives it
+        self._predecessors: dict[int, dict[int, Bit]] = {}  # [step][m]: its message must wait for message m
         self.too_early: Bit = False
         """Whether the last step delivers a message before one that must precede it there."""
 

@@ -48,7 +48,7 @@ class Jang(Algorithm):
         for (q, D), bit in CI.items():
             found = disj(event.dests[j] for j in D)
             for E in subsets(D):
-                if self.readings["J-1"] == "a":
+                if self.readings["J-1"] == "a":  # strike the destinations from D; otherwise the sender
                     becomes = conj(event.dests[j] if j not in E else neg(event.dests[j]) for j in D)
                 else:
                     becomes = conj(both(found, event.sender[j]) if j not in E else neg(both(found, event.sender[j]))
@@ -58,7 +58,7 @@ class Jang(Algorithm):
         with_own = dict(CI)
         for D in subsets(messages.processes):
             with_own[event.step, D] = equals_set(event.dests, D)
-        sent = store_tuples(CI if self.readings["J-2"] == "a" else with_own)
+        sent = store_tuples(CI if self.readings["J-2"] == "a" else with_own)  # without or with its own tuple
         copies = {}
         for j in messages.processes:
             carried = {
@@ -83,7 +83,7 @@ class Jang(Algorithm):
         CI_m = self.inserted(load_tuples(messages, copy), event)
         CI, CI_m = self.drop_outdated(messages, CI, CI_m)
         old = CI
-        if self.readings["J-9"] in "ac":
+        if self.readings["J-9"] in "ac":  # the readings that have step R6
             CI, CI_m = intersect(messages, CI, CI_m)
         union = {qD: either(bit, CI_m[qD]) for qD, bit in CI.items()}
         in_either = {qD: either(bit, CI_m[qD]) for qD, bit in old.items()}
@@ -94,7 +94,7 @@ class Jang(Algorithm):
 
     def inserted(self, CI_m: Tuples, event: Event) -> Tuples:
         """Return CI_m with the tuple of the received message inserted (R4)."""
-        letter = self.readings["J-10"]
+        letter = self.readings["J-10"]  # D (a) omits the receiver, (b) must also be non-empty, (c) keeps it
         D = event.dests if letter == "c" else {d: and_not(bit, event.at[d]) for d, bit in event.dests.items()}
         after = {}
         for (q, E), bit in CI_m.items():
@@ -106,7 +106,7 @@ class Jang(Algorithm):
 
     def drop_outdated(self, messages: Messages, CI: Tuples, CI_m: Tuples) -> tuple[Tuples, Tuples]:
         """Drop a tuple if the other side has a later one of its sender and none of its message (R5)."""
-        if self.readings["J-9"] in "cd":
+        if self.readings["J-9"] in "cd":  # the readings that omit this step
             return CI, CI_m
         in_CI, in_CI_m = present(messages, CI), present(messages, CI_m)
         gone_CI, gone_CI_m = {}, {}
@@ -121,7 +121,7 @@ class Jang(Algorithm):
 
     def prune(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
         """Drop the older tuples whose D is empty (S3 and R9)."""
-        letter = self.readings["J-7"]
+        letter = self.readings["J-7"]  # keep (a) each sender's latest, (b) none, (c) all, (d) also those already empty
         if letter == "c":
             return CI
         after, there = dict(CI), present(messages, CI)
@@ -144,7 +144,7 @@ class Jang(Algorithm):
                 "a": ite(disj(of_sender.values()), now, old),
                 "b": either(now, old),
                 "c": either(of_sender.get(q, False), old),
-            }[self.readings["J-5"]]
+            }[self.readings["J-5"]]  # a: overwrite the timestamp; b: take the maximum; c: keep a set of messages
         return DLV
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:

@@ -55,7 +55,7 @@ class KS(Algorithm):
         O_M = LOG
         for d in messages.processes:
             following = self.entries_for_copy(messages, O_M if self.readings["KS-6"] == "c" else LOG, event, d)
-            if self.readings["KS-6"] == "c":
+            if self.readings["KS-6"] == "c":  # one O_M, reduced further for each destination
                 O_M = Entries(
                     {q: ite(event.dests[d], following.has[q], bit) for q, bit in O_M.has.items()},
                     {qd: ite(event.dests[d], following.D[qd], bit) for qd, bit in O_M.D.items()},
@@ -87,11 +87,11 @@ class KS(Algorithm):
         """Encode the delivery, steps RCV(2) to RCV(5)."""
         LOG, O_M = load_entries(messages, before), load_entries(messages, copy)
         O_M = insert_entry(O_M, event, event.dests)
-        if self.readings["KS-34"] == "a":
+        if self.readings["KS-34"] == "a":  # the receiver is struck from O_M before the merge
             O_M = remove_dests(O_M, event.at)
         deleted = self.find_outdated(messages, LOG, O_M)
         LOG = self.merge(messages, LOG, O_M, deleted)
-        if self.readings["KS-34"] == "b":
+        if self.readings["KS-34"] == "b":  # or from LOG after it
             LOG = remove_dests(LOG, event.at)
         LOG = self.purged(messages, LOG, event.step)
         return StepResult({**self.record_delivery(messages, event, before), **LOG.as_bits()})
@@ -130,7 +130,7 @@ class KS(Algorithm):
 
     def purged(self, messages: Messages, L: Entries, step: int) -> Entries:
         """Return L after PURGE_NULL_ENTRIES, which drops empty entries. `step` may be the newest message."""
-        letter = self.readings["KS-10"]
+        letter = self.readings["KS-10"]  # b: drop all empty entries; c: none; otherwise all but each sender's newest
         if letter == "c":
             return L
         has = {}

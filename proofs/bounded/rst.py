@@ -36,7 +36,7 @@ class RST(Algorithm):
         copies = {}
         for d in messages.processes:
             copies[d] = ST
-            if self.readings["RST-5"] == "b":
+            if self.readings["RST-5"] == "b":  # each copy counts the copies before it
                 SENT = increment(SENT, event.sender, {d: event.dests[d]})
                 ST = store_matrix(SENT)
         if self.readings["RST-5"] == "a":
@@ -45,7 +45,7 @@ class RST(Algorithm):
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition d1."""
-        tested = state if self.readings["GK-19"] == "a" else copy
+        tested = state if self.readings["GK-19"] == "a" else copy  # whose matrix is compared with DELIV
         return conj(
             is_at_most(load_count(tested, "M", k, at), load_count(state, "DELIV", k)) for k in messages.processes
         )
@@ -54,7 +54,7 @@ class RST(Algorithm):
         """Encode the delivery, steps d3 to d5."""
         SENT, ST = load_matrix(messages, before), load_matrix(messages, copy)
         counted = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
-        order = self.readings["RST-2"]
+        order = self.readings["RST-2"]  # count the message (a) in ST, (b) in SENT, or (c) after their maximum
         if order == "a":
             ST = increment(ST, event.sender, counted)
         if order == "b":

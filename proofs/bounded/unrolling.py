@@ -65,16 +65,14 @@ class Copy:
 
 @dataclass
 class SymbolicStep:
-    """The variables of one step. at[p]: process p takes it. sends: it sends a message. dests[d]: that message goes to
-    d. receives[slot], takes_signal[slot]: it receives the copy, or the signal, that step `slot` transmitted.
-    depends_on[slot]: it semantically depends on that step."""
+    """The variables of one step."""
 
-    at: dict[int, Bit]
-    sends: Bit
-    dests: dict[int, Bit]
-    receives: dict[int, Bit]
-    takes_signal: dict[int, Bit]
-    depends_on: dict[int, Bit] = field(default_factory=dict)
+    at: dict[int, Bit]  # [p]: process p takes it
+    sends: Bit  # it sends a message
+    dests: dict[int, Bit]  # [d]: that message goes to d
+    receives: dict[int, Bit]  # [slot]: it receives the copy that step `slot` transmitted
+    takes_signal: dict[int, Bit]  # [slot]: it receives the signal that step `slot` transmitted
+    depends_on: dict[int, Bit] = field(default_factory=dict)  # [slot]: it semantically depends on that step
 
     def receives_from(self, slot: int) -> Bit:
         """Return whether this step receives a packet that step `slot` transmitted."""

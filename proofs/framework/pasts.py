@@ -1,13 +1,10 @@
-"""The first-order theory of causal pasts, shared by the proofs of all algorithms, and delivery conditions stated in it.
+"""What each process causally knows, in first-order logic: the vocabulary in which the proofs state causal order.
 
-`symbols` defines the sorts and variables. A message has a fixed sender, destinations and position among its sender's
-messages. `Pasts` records the past of each process. `hb` and the `_before` symbols record the past of a message's send.
-They never change and are unconstrained for unsent messages, so a send picks a message for which they fit.
+Example: P1 sends a to P3, and then b to P2. Then hb(a, b) holds, and once P2 delivers b, so does past(P2, a). If P2 now
+sends c to P3, then a is *covered* for P3: c waits for a, so whoever waits for c need not remember a.
 
-A message m is *covered* for process d once a causally later message is sent to d: whoever waits for that message also
-waits for m. Two ghost functions (state that exists only in the proof) avoid reasoning about finite sets, since the
-steps compute them. newest(p, q) is the newest message of q in the past of p, and latest(p, m, d) an uncovered message
-to d in that past that equals or follows m.
+`Pasts` changes with each step. `hb` and the `_before` symbols describe the past of a send and never change: they are
+unconstrained for unsent messages, so a send picks a message for which they fit. `symbols` defines the variables.
 """
 
 from __future__ import annotations
@@ -48,16 +45,18 @@ MESSAGE_AXIOMS = (
 
 @dataclass(frozen=True)
 class Pasts:
-    """The causal pasts of all processes. sent(m): m has been sent. The past of p contains: Send(m) if past(p, m); the
-    delivery of m at d if delivered(p, m, d); a send to d after Send(m) if covered(p, m, d). So delivered(d, m, d) means
-    that d has delivered m."""
+    """The causal pasts of all processes.
 
-    sent: Relation
-    past: Relation
-    delivered: Relation
-    covered: Relation
-    newest: Callable[..., z3.ExprRef]
-    latest: Callable[..., z3.ExprRef]
+    `newest` and `latest` are ghosts (state that exists only in the proof). First-order logic cannot say that a finite
+    set has a last element, so each step computes that element.
+    """
+
+    sent: Relation  # (m): m has been sent
+    past: Relation  # (p, m): the send of m is in the past of p
+    delivered: Relation  # (p, m, d): so is the delivery of m at d; delivered(d, m, d) means that d has delivered m
+    covered: Relation  # (p, m, d): so is a send to d that follows the send of m
+    newest: Callable[..., z3.ExprRef]  # (p, q): the newest message of q in the past of p
+    latest: Callable[..., z3.ExprRef]  # (p, m, d): an uncovered message to d in that past, equal to or after m
 
     def required(self, p: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
         """Return the formula that p must remember that m has yet to reach d (the Propagation Constraints of

@@ -81,27 +81,20 @@ class Refutation:
 
 @dataclass(frozen=True)
 class Theorem:
-    """A statement of a paper or about precede, with its proof for any number of processes and messages.
-
-    `statement` paraphrases the source; `formula` describes what is proved, if that differs. `rests_on` lists the
-    inductions that must be proved too, and `conditions` yields the theorem's own verification conditions. `witness`
-    yields formulas that must be satisfiable. `on_paper` names the arguments that are not mechanised (see `catalog`).
-    Omitting any step in `steps` must break the proof. With a `refutation`, the statement is false as printed, and
-    `repaired` is proved instead.
-    """
+    """A statement of a paper or about precede, with its proof for any number of processes and messages."""
 
     id: str
-    source: str
-    statement: str
-    rests_on: tuple[Induction[Any], ...] = ()
-    conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: ()
+    source: str  # the paper, and the place in it
+    statement: str  # a paraphrase of the source
+    rests_on: tuple[Induction[Any], ...] = ()  # the invariants that must be proved too
+    conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: ()  # its own verification conditions
     witness: Callable[[], Iterable[tuple[str, tuple[z3.BoolRef, ...]]]] = lambda: ()
     assumptions: tuple[str, ...] = ()
-    on_paper: tuple[str, ...] = ()
-    steps: tuple[str, ...] = ()
-    formula: str = ""
-    refutation: Refutation | None = None
-    repaired: str = ""
+    on_paper: tuple[str, ...] = ()  # the arguments that Z3 does not check: keys of `catalog.NOT_MECHANISED`
+    steps: tuple[str, ...] = ()  # labels of the algorithm's steps; omitting any one must break the proof
+    formula: str = ""  # what is proved, in words, if that differs from `statement`
+    refutation: Refutation | None = None  # given if the statement is false as printed
+    repaired: str = ""  # the statement that is proved in its place
 
     def all_conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return the verification conditions of the inductions, followed by the theorem's own."""

@@ -1,13 +1,13 @@
-"""Boolean encoding of all continuations of a cut, to find one that violates causal order when facts are missing.
+"""Ask Z3 how a run can go on to violate causal order when one process or message, the *holder*, lacks some facts.
 
-A fact says "message m must still reach d". The *holder* is the process state or copy (a message in transit to one
-destination) whose facts are under test. A *cut* is its causal past (see `minimal_cut`), and a *continuation* is a
-sequence of further sends and receipts. The unknowns are these steps and the holder's facts.
+A *fact* (m, d) says "message m must still reach d". The run so far is a `Cut`, and a *continuation* is a sequence of
+further sends and receipts. This module encodes the steps of `minimal_cut.Observer` as Boolean formulas. Example: P1 has
+sent a to P2 and P3, and lacks the fact (a, P2). Z3 finds "P1 sends b to P2; P2 receives b", which overtakes a.
 
-A *twin* supports an indistinguishability argument. It is a second run with the same events, in which some messages have
-fewer destinations. Every acting process and received copy has the same facts and messages in both runs, the holder's
-facts are exactly those required in the twin, and there the last delivery is correct. No algorithm that sees only facts
-can then be right in both runs: delivering is wrong in one, and in the other there is nothing to wait for.
+On request Z3 also finds a *twin*: the same run with fewer destinations for some messages (here, a goes to P3 alone).
+The holder's facts are exactly those required in the twin, all that act have the same facts in both runs, and in the
+twin the last delivery is correct. An algorithm that sees only facts must then be wrong in one of the two runs: it
+delivers too early in the first, or waits for nothing in the twin.
 """
 
 from __future__ import annotations
@@ -35,14 +35,13 @@ class Continuation(NamedTuple):
 
 @dataclass
 class SymbolicState:
-    """The state after some steps, as Boolean formulas. known[p, m]: process p knows of message m. facts[p, f]: it holds
-    the fact f. delivered[m, d]: d has delivered m. is_sent[m]: the new message m is sent. dests[m, d]: m goes to d."""
+    """The state after some steps, as Boolean formulas."""
 
-    known: dict[tuple[int, MessageId], Bit]
-    facts: dict[tuple[int, Fact], Bit]
-    delivered: dict[Fact, Bit]
-    is_sent: dict[MessageId, Bit]
-    dests: dict[Fact, Bit]
+    known: dict[tuple[int, MessageId], Bit]  # [p, m]: process p knows of message m
+    facts: dict[tuple[int, Fact], Bit]  # [p, f]: process p holds the fact f
+    delivered: dict[Fact, Bit]  # [m, d]: d has delivered m
+    is_sent: dict[MessageId, Bit]  # [m]: the new message m is sent
+    dests: dict[Fact, Bit]  # [m, d]: m goes to d
     carried_known: dict[tuple[MessageId, MessageId], Bit]
     """For each (message, earlier message): whether the earlier one is in the past of the send."""
     carried: dict[tuple[Copy, Fact], Bit]
@@ -60,11 +59,11 @@ class Continuations:
         """Placeholders for the future messages, in the order of their sends."""
         self.messages: list[MessageId] = [*sorted(cut.sent), *self.new]
         self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._addressable(m)]
-        self.held: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}
+        self.held: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}  # the holder has it
         self.steps = sends + len(cut.in_transit) + sends * (cut.processes - 1)
-        self.acts: list[dict[Move, Bit]] = []
-        self.violated: list[Bit] = []
-        self.twin = z3.Bool("twin")
+        self.acts: list[dict[Move, Bit]] = []  # per step: which move it makes
+        self.violated: list[Bit] = []  # per step: whether it violates causal order
+        self.twin = z3.Bool("twin")  # whether a twin is requested
         self.twin_dests = {(m, d): z3.Bool(f"to{m}{d}") for m in cut.sent for d in cut.sent[m].dests}
         """For each (message, destination): whether the twin run addresses it."""
         self._moves = [*self._sends(), *self._receipts()]

@@ -1,10 +1,12 @@
-"""Cuts of a run, and a reference algorithm that uses only the facts of Kshemkalyani and Singhal (for their Theorem 2).
+"""The starting point (`Cut`) and the reference algorithm (`Observer`) for testing which facts causal order needs.
 
-A fact (m, d) says that m must still reach d. A cut is the causal past of one process state or copy, its holder. The
-observer is the algorithm that stores and sends only facts and the ids of known messages. It delivers a copy at d once
-every m with a fact (m, d) on the copy is delivered at d. If both sides of a receipt know a message, a fact about it
-survives only if both have it (Section 4.2). If all states and copies hold exactly the facts that the Propagation
-Constraints require, every step keeps it so.
+A *fact* (m, d) says that message m must still reach process d. Kshemkalyani and Singhal *require* it (their Propagation
+Constraints) where m is known, until its delivery at d or a later message to d is known too. Example: after P1 sends a
+and then b to P2, only (b, P2) is required of P1, since b itself waits for a.
+
+`minimal_facts` takes facts away from one process or one copy (a message to one destination), the *holder*. A `Cut` is
+the holder's causal past. `Observer` runs on from there, to show whether causal order survives. It keeps only facts and
+the ids of known messages, and delivers a copy at d once d has delivered each m with a fact (m, d) on the copy.
 """
 
 from __future__ import annotations
@@ -33,14 +35,13 @@ class SentMessage:
 
 @dataclass(frozen=True)
 class Cut:
-    """The causal past of one state or copy, which is itself a run: its messages `sends` and its deliveries `delivered`.
-    The holder is the copy `copy` if given, whose message is in `sends`, and otherwise the process `at`."""
+    """The causal past of the holder, which is itself a run."""
 
     processes: int
-    at: int
+    at: int  # the holder, unless `copy` is given
     sends: frozenset[tuple[MessageId, SentMessage]]
     delivered: frozenset[Fact]
-    copy: Copy | None = None
+    copy: Copy | None = None  # the holder, if it is a copy; its message is in `sends`
 
     @cached_property
     def sent(self) -> Mapping[MessageId, SentMessage]:
@@ -160,7 +161,7 @@ class Observer:
         return all((m, d) in self.delivered for m in self.copies[copy].known if d in self.dests[m])
 
     def receive(self, copy: Copy) -> None:
-        """Deliver a copy that is ready (RCV)."""
+        """Deliver a copy that is ready. A fact about a message that both sides know survives only if both have it."""
         (name, at), carried, here = copy, self.copies.pop(copy), self.states[copy[1]]
         known, own = carried.known | {name}, {(name, d) for d in self.dests[name]}
         there = {f for f in carried.facts | own if f[1] != at}

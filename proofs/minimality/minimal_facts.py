@@ -1,19 +1,18 @@
-"""Find a smallest set of facts that preserves causal order, to test Theorem 2 of Kshemkalyani and Singhal (KS-33).
+"""Test by search that a process needs every fact that Kshemkalyani and Singhal make it keep (their Theorem 2).
 
-A fact says "message m must still reach d". The holder is the process state or copy under test, and a cut is its causal
-past. All others hold what the paper's Propagation Constraints require. The observer is a reference algorithm that uses
-only facts (see `minimal_cut`).
+A *fact* (m, d) says "message m must still reach process d". Example: P1 has sent a to P2 and P3. If P1 forgets the fact
+(a, P2), its next message to P2 does not wait for a, and can overtake it. So that fact is necessary.
 
-- A set of facts is sufficient if, given to the holder, no continuation within the bound violates causal order.
-- `z3.Optimize` finds a smallest sufficient set, and whether it is unique.
-- For each fact in it, Z3 finds a shortest continuation that violates causal order without that fact.
-- A fact is indistinguishable if such a continuation has a twin, a run that looks the same but in which the delivery is
-  correct: then no algorithm that sees only the other facts is correct. Otherwise the copy's receiver has the fact
-  itself, and could stay safe by keeping facts that are not required.
+The search tests one process state or one message in transit, the *holder*. It starts from the holder's causal past, the
+*cut*, in which all others have the facts that the paper requires. A set of facts is *sufficient* if, given to the
+holder, no *continuation* (further sends and receipts, up to a bound) violates causal order.
 
-More facts never enable more deliveries, so a set is sufficient exactly if, for each violating continuation, it has a
-fact that alone blocks it. The search is counterexample-guided: it tests the smallest set not yet refuted. The observer
-re-executes every continuation that Z3 finds.
+1. Take a smallest set that is not yet ruled out, and ask Z3 for a violating continuation. If there is none, stop.
+2. Otherwise replay it in `Observer`, an algorithm that uses only facts, to see which missing facts would block it.
+3. Rule out the sets that have none of these, and repeat. No sufficient set is lost: more facts only block more.
+
+Could a cleverer algorithm do without a fact? Not if there is a *twin*: a run that looks the same to the acting
+processes, but in which the same delivery is correct. In the example, it is the run in which a went to P3 alone.
 """
 
 from __future__ import annotations
@@ -30,20 +29,20 @@ from .minimal_cut import Cut, Fact, Facts, Move, Observer
 
 @dataclass(frozen=True)
 class NecessaryFact:
-    """A fact with a shortest violation that follows without it. `indistinguishable`: one has a twin run."""
+    """A fact that the holder cannot do without, and the evidence."""
 
     fact: Fact
-    continuation: tuple[Move, ...]
-    indistinguishable: bool
+    continuation: tuple[Move, ...]  # a shortest one that violates causal order without the fact
+    indistinguishable: bool  # some violation has a twin, so no algorithm that sees only the other facts avoids it
 
 
 @dataclass(frozen=True)
 class Optimum:
-    """A smallest sufficient set of facts, whether it is unique, and the violation without each fact."""
+    """A smallest sufficient set of facts."""
 
     facts: Facts
-    is_unique: bool
-    dropped: tuple[NecessaryFact, ...]
+    is_unique: bool  # no other set of this size is sufficient
+    dropped: tuple[NecessaryFact, ...]  # for each of `facts`, what goes wrong if it is dropped
     questions: int
     """The number of Z3 searches for a continuation."""
 

@@ -1,21 +1,15 @@
-"""Proof that the histories engine is sound: a property that holds throughout its closure holds in every run.
+"""Proof that the histories engine misses no violation, for any number of processes and steps.
 
-The engine (docs/internals/histories.md) computes a closure, a set of process states and copies annotated with
-their causal pasts, instead of exploring interleavings. The number of processes and steps and the bound on sends are
-arbitrary.
+The engine (docs/internals/histories.md) never builds global states. It collects a *closure*: single process states and
+*copies* (packets to one process), each with its causal past. A state may receive any copy that is *compatible* with it,
+that is, whose past agrees with its own. For example, P1 before its first send is not compatible with a reply to that
+send. The proof is an induction over real runs: each state and copy that occurs is in the closure, and a copy in transit
+is compatible with its receiver's state, so the closure also has the result of the receipt.
 
-Here a `Message` stands for an event, that is, any step that transmits packets. The model is an arbitrary relation in
-which a step depends on one process state and at most one copy. The closure is any relation closed under
-`closure_rules`. The data recorded about an event is fixed when it occurs; the engine's *light* pasts, which omit the
-past of each known message, record less and only enlarge the closure.
-
-The network is arbitrary too: `blocks` says which copies hold back later ones in their channel, and `lost` and
-`repeated` say which copies suffer faults. A crash or restart is an internal step. The argument `steps` lets mutation
-tests disable a rule by its label.
-
-A copy is a packet to one process. A state and a copy are *compatible* if their pasts agree; the closure then lets the
-state receive the copy. The proof is an induction over runs: each state and copy that occurs is in the closure, and a
-copy in transit is compatible with its receiver's state, so the closure also has the result of the receipt.
+Here the sort `Message` stands for an *event*: any step that transmits packets. The algorithm is arbitrary (`starts` to
+`answers`), and so is the network (`blocks`, `lost`, `repeated`). A crash or restart is an internal step. The engine's
+light pasts, which omit the past of each known message, record less and only enlarge the closure. The argument `steps`
+lets mutation tests disable a rule of `closure_rules` by its label.
 """
 
 from __future__ import annotations
@@ -86,8 +80,8 @@ ahead = Function("ahead", Copy, Copy, Bool)
 blocks = Function("blocks", Local, Copy, Bool)
 """blocks(L, e): no copy may overtake e when the receiver is in state L. This holds never on unordered channels, always
 under fifo-delivery, and under fifo if L accepts e."""
-lost = Function("lost", Copy, Bool)
-repeated = Function("repeated", Copy, Bool)
+lost = Function("lost", Copy, Bool)  # the network loses the copy
+repeated = Function("repeated", Copy, Bool)  # the network duplicates the copy
 
 CHANNEL_AXIOMS = (
     ("a copy ahead has the same receiver, and its event is the same or lies in the past",
@@ -189,18 +183,16 @@ def closure_rules(steps: Steps) -> NamedFormulas:
 
 @dataclass(frozen=True)
 class GlobalState:
-    """A global state. made(m): event m has occurred. past(p, m): p knows of m. local(p), known(p), received(p): the
-    state, known events and received copies of p. known_before(m): the past of event m. content(c): the content of copy
-    c. happened: the set of events so far."""
+    """The state of a real run, which the closure must cover."""
 
-    made: Relation
-    past: Relation
-    local: Relation
-    known: Relation
-    received: Relation
-    known_before: Relation
-    content: Relation
-    happened: z3.ExprRef
+    made: Relation  # (m): event m has occurred
+    past: Relation  # (p, m): p knows of event m
+    local: Relation  # (p): the local state of p
+    known: Relation  # (p): the events that p knows of, as a set
+    received: Relation  # (p): the set of copies that p has received
+    known_before: Relation  # (m): the set of events in the past of m
+    content: Relation  # (c): the control information on copy c
+    happened: z3.ExprRef  # the set of all events so far
 
 
 def some_global_state() -> GlobalState:

@@ -1,15 +1,15 @@
-"""Proof that the histories engine is exact with full pasts: every compatible state and copy occur together in a run.
+"""Proof that the histories engine reports no false violation if it records full pasts.
 
-The engine computes a closure: a set of process states and copies (packets to one process) with their causal pasts. A
-*full* past also records the past of each event in it. A state and a copy are compatible if their pasts agree. A
-`Message` stands for an event, a step that transmits packets.
+The engine collects a *closure*: process states and copies (packets to one process), each with its causal past. A *full*
+past also records the past of each event in it. The engine lets a state receive any copy whose past agrees with its own
+(is *compatible*), although it may have found the two in different runs. So we must build one run that has both.
 
-See "When it is exact" in docs/internals/histories.md; `histories` defines the symbols. Unlike there, two events
-may be the same send in different runs, so the events of a process are ordered only within one past.
+Take such a state `HERE` and copy `C`. First, the closure keeps all pasts `well_formed`. Second, the events of both
+pasts, their `union`, can be replayed one by one, each with exactly its own past. Then the receiver has the past of
+`HERE`, and `C` is in transit. For example, if `HERE` knows only event a and `C` stems from b, the run performs a and b.
 
-The proof has two parts. First, the closure rules keep all pasts `well_formed`. Second, for a compatible state `HERE`
-and copy `C`, the union of their events can be replayed in sequence, each with exactly its own past. Then the receiver
-has the past of `HERE`, and `C` is in transit. The numbers of processes and events are arbitrary.
+`histories` defines the symbols: a `Message` is an event (a step that transmits packets), of(c) is the event of copy c,
+and to(c) its receiver. Two events may be the same send in different runs, so only a single past orders them.
 """
 
 from __future__ import annotations

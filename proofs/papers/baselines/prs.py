@@ -46,14 +46,13 @@ LABELS = ("s1", "s2", "s3", "d1", "d2 count", "d3", "d4", "d5", "d6")
 
 @dataclass(frozen=True)
 class PRS:
-    """The state. senders.count(p) is the variable `sent` of p. DELIV(p, k, l): the last message of k that p knows to be
-    delivered at l. CB(p, d, k): the causal barrier of p. CBM(x, d, k): the one that x carries."""
+    """The state. A message is identified by its number at its sender."""
 
     pasts: Pasts
-    senders: SenderCounts
-    DELIV: Number
-    CB: Number
-    CBM: Number
+    senders: SenderCounts  # count(p) is the paper's variable `sent` of p
+    DELIV: Number  # (p, k, l): the last message of k that p knows to be delivered at l
+    CB: Number  # (p, d, k): the causal barrier: the message of k that p's next message to d must wait for
+    CBM: Number  # (x, d, k): the barrier that message x carries
 
 
 def some_state() -> PRS:

@@ -35,14 +35,13 @@ ln_ = Const("ln_", Message)
 
 @dataclass(frozen=True)
 class Psync:
-    """The state. G(p, m): m is in the view of p. edge(p, n, m): in that view, n names m as a predecessor. names(x, m):
-    x carries the id of m. above(p, m): a leaf of p's view that equals or follows m."""
+    """The state."""
 
     pasts: Pasts
-    G: Relation
-    edge: Relation
-    names: Relation
-    above: Relation
+    G: Relation  # (p, m): m is in the view of p
+    edge: Relation  # (p, n, m): in that view, n names m as a predecessor
+    names: Relation  # (x, m): x carries the id of m
+    above: Relation  # (p, m): a leaf of p's view that equals or follows m
 
 
 def some_state() -> Psync:

@@ -34,17 +34,16 @@ LABELS = ("s1", "s2", "s3", "d1", "d3", "d4", "d5")
 
 @dataclass(frozen=True)
 class SES:
-    """The state. T(p, a): the vector clock of p. has(p, d): V of p has a pair for d. V(p, d, a): that pair's vector.
-    tm(x, a), has_M(x, d), VM(x, d, a): the clock and pairs that x carries."""
+    """The state. A process keeps, per destination d, the vector time that d must reach before its next message."""
 
     pasts: Pasts
     senders: SenderCounts
-    T: Number
-    has: Relation
-    V: Number
-    tm: Number
-    has_M: Relation
-    VM: Number
+    T: Number  # (p, a): the vector clock of p
+    has: Relation  # (p, d): p has such a vector for d
+    V: Number  # (p, d, a): that vector
+    tm: Number  # (x, a): the clock that message x carries
+    has_M: Relation  # (x, d): x carries a vector for d
+    VM: Number  # (x, d, a): that vector
 
 
 def some_state() -> SES:

@@ -1,18 +1,14 @@
 """The Gambhire-Kshemkalyani (GK) algorithm for semantic causal order (HiPC 2000, Figure 3) as a Z3 transition system.
 
-E1 to E7 (send) and R1 to R8 (receive) are the figure's steps; `semantic_pasts` defines events and the vector clocks ECV
-and MCV. The number of processes is arbitrary. A `Variant` selects the channel and these readings of the figure:
-- GK-1: if E1 is true, E7 and R3 count the message in CONC and SC, or (d) in PREV and SP.
-- GK-2: R1 compares PREV only, or (b) also waits for all earlier messages of the sender.
-- GK-5: E1 uses the own component of MCV as known without vectors on copies, or (c) MCV itself.
-- GK-7: an internal event does nothing, or (b) runs E1 to E5.
-- GK-12: E1 follows Definition 5, or (b) is true at every send.
+A message need only wait for the messages on which its send *depends*, as the application declares. So each process
+splits its counts of known messages in two: receivers must wait for those in PREV, but not for those in CONC. Example:
+P1 sends a, which CONC counts. If its next send b depends on a, the test E1 is true: CONC moves into PREV, and b waits
+for a wherever both go. The vector clock MCV is meant to mark how far PREV reaches; ECV counts the whole causal past
+(see `semantic_pasts`).
 
-Multicasts follow GK-3b, deliveries may have any dependencies (GK-9b), and no process sends to itself (GK-13a). PREV
-counts, per channel, the messages that the receivers of a send must wait for, and CONC the rest of the causal past. SP
-and SC are their values on a copy (a message to one destination). ECV covers the causal past, and MCV a prefix MC with
-all that an event depends on. When the test E1 is true, MCV advances and CONC moves into PREV. A reading is one
-interpretation of an ambiguous step (see models/papers/).
+E1 to E7 (send) and R1 to R8 (receive) are the figure's steps. Ids such as GK-1d name a *reading*, one interpretation of
+an ambiguous step (see models/papers/); `Variant` selects them. The number of processes is arbitrary. A multicast counts
+for all its destinations, a delivery may depend on any event of its process, and no process sends to itself.
 """
 
 from __future__ import annotations
@@ -60,14 +56,14 @@ y = z3.Const("y", Event)
 
 @dataclass(frozen=True)
 class Variant:
-    """The letters of GK-1, 2, 5, 7 and 12, and the channel: fifo (X-4c), fifo-delivery (X-4d) or unordered."""
+    """The channel, and the letter of each reading."""
 
-    own_message: str = "a"
-    tested: str = "a"
-    vectors: str = "a"
-    internal: str = "a"
-    precedence: str = "a"
-    channel: str = "fifo"
+    own_message: str = "a"  # GK-1: if E1 is true, the new message counts in (a) CONC, or (d) PREV
+    tested: str = "a"  # GK-2: R1 waits for (a) SP only, or (b) also all earlier messages of the sender
+    vectors: str = "a"  # GK-5: E1 tests (a) `GK.known`, or (c) MCV, for which copies carry the vector clocks
+    internal: str = "a"  # GK-7: an internal event (a) does nothing, or (b) runs E1 to E5
+    precedence: str = "a"  # GK-12: E1 (a) follows Definition 5, or (b) is true at every send
+    channel: str = "fifo"  # fifo (the oldest ready message is next), fifo-delivery (the oldest), or unordered
 
 
 FIGURE_3 = Variant()
@@ -76,16 +72,15 @@ REPAIRED = Variant(own_message="d", vectors="c", internal="b")
 
 @dataclass(frozen=True)
 class GK:
-    """The state. PREV(p, k, d), CONC(p, k, d), DELIV(p, k): the counters of p. known(p): the own component of MCV, as p
-    knows it without vectors on copies. SP(x, k, d), SC(x, k, d): the matrices that send event x attaches."""
+    """The state of all processes and messages. A message is identified by its send event."""
 
     pasts: SemanticPasts
-    PREV: Number
-    CONC: Number
-    DELIV: Number
-    known: Number
-    SP: Number
-    SC: Number
+    PREV: Number  # (p, k, d): the number of messages from k to d that p's next message must wait for
+    CONC: Number  # (p, k, d): the number of further messages from k to d in the past of p
+    DELIV: Number  # (p, k): the number of messages of k that p has delivered
+    known: Number  # (p): the number of p's last event at which E1 was true
+    SP: Number  # (x, k, d): PREV as attached to message x
+    SC: Number  # (x, k, d): CONC as attached to message x
 
 
 def some_state() -> GK:

@@ -1,18 +1,17 @@
-"""Proof that `models/gk_ks.py` implements semantic order on the logs of Kshemkalyani and Singhal (KS).
+"""Proof that `models/gk_ks.py` implements semantic order with the logs of Kshemkalyani and Singhal (KS).
 
-The module also proves what a copy must wait for under that order in any protocol. Both theorems are ours. They answer
-the suggestion in Section 3.2 of Gambhire and Kshemkalyani.
+Semantic order delivers a message only after those on which its send *depends*, not after its whole causal past. A log
+lists, for each known message, the destinations that it must still reach. Each process has two: LOG for its causal past,
+and PREV for the part that receivers must wait for. Example: P1 sends a to P2, which enters LOG. If its next send b
+depends on a (the test g1), PREV becomes LOG, and b tells its receiver that a must come first at P2.
 
-Semantic order requires a message to be delivered only after the messages on which its send depends. Each process has
-two logs: LOG for its causal past, and PREV for the part that receivers must wait for. A copy (a message to one
-destination) carries them as SL and SP. The test g1 says whether a send depends on an event outside PREV; if so, PREV
-becomes LOG. MCV is the last send at which that happened.
+The second theorem says what a copy (a message to one destination) must wait for under semantic order in any protocol.
+Both theorems are ours; they answer a suggestion in Section 3.2 of Gambhire and Kshemkalyani.
 
-A log is modelled by the messages that it knows (those up to their sender's newest entry) and the destinations that it
-lists for them. A comparison with the delivery counter SR becomes a test whether a message is delivered, since each
-channel delivers in order. The number of processes and the outcome of the test g1 are arbitrary. Labels such as g1 are
-steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`). `S` is an arbitrary
-state, and `HYPOTHESES` is the invariant in that state.
+The number of processes and the outcome of g1 are arbitrary. Each channel delivers in order, so a comparison with the
+model's delivery counter becomes a test whether a message is delivered. Labels such as g1 are steps in pseudocode.md,
+and MCV is the last send at which g1 was true. `pasts` defines `hb` and `dest`. `S` is an arbitrary state, and
+`HYPOTHESES` is the invariant in that state.
 """
 
 from __future__ import annotations
@@ -49,17 +48,16 @@ class Log(NamedTuple):
 
 @dataclass(frozen=True)
 class GKKS:
-    """The state: the logs PREV and LOG of each process, and their copies SP and SL on each message. Each log is a pair
-    of relations, such as PREV and PREV_D, for the two fields of `Log`."""
+    """The state. Each log is a pair of relations, such as PREV and PREV_D, for the two fields of `Log`."""
 
     pasts: Pasts
-    PREV: Relation
+    PREV: Relation  # of a process: what its receivers must wait for
     PREV_D: Relation
-    LOG: Relation
+    LOG: Relation  # of a process: its causal past
     LOG_D: Relation
-    SP: Relation
+    SP: Relation  # of a message: PREV of its sender
     SP_D: Relation
-    SL: Relation
+    SL: Relation  # of a message: LOG of its sender
     SL_D: Relation
 
     def log(self, name: str, owner: z3.ExprRef) -> Log:

@@ -1,15 +1,18 @@
 """Proofs and refutations for Gambhire-Kshemkalyani (GK): Theorem 1, Lemmas 2 to 4, Property 2, reduction to RST.
 
-PREV counts, per channel, the messages that the receivers of a send must wait for, and CONC the rest of the causal past;
-SP and SC are their values on a copy (a message to one destination). The vector clock ECV covers the causal past, and
-MCV a prefix with all that an event depends on. Ids such as GK-2b name readings (interpretations) of ambiguous steps,
-and C-GK-T1 a claim; models/papers/ lists both. RST is the algorithm of Raynal, Schiper and Toueg.
+Theorem 1 says that the algorithm (`gk`) delivers a message only after those on which it semantically depends. A process
+counts in PREV the messages that receivers must wait for, and in CONC the rest of its causal past; a message carries
+them as SP and SC. When a send depends on an event beyond the vector clock MCV (the test E1), MCV advances to the
+ordinary vector clock ECV, and CONC moves into PREV.
 
-Theorem 1 says that the algorithm (Figure 3) delivers a message only after those on which it semantically depends. As
-printed, it holds only if each channel delivers in order (X-4c, X-4d). There are two reasons: the send step E7 leaves a
-message in CONC although it lies within MCV (GK-1a), and the delivery condition R1 compares only counts (GK-2a). The
-first also makes Lemmas 3 and 4 false. The test E1 decides whether MCV advances, which moves CONC into PREV. `gk`
-defines the transition system and its variants.
+As printed, the theorem holds only if each channel delivers in order, for two reasons:
+
+- Step E7 counts the new message in CONC even when MCV has advanced past it. A later send that depends on it then does
+  not wait for it (the run `OWN`). This also makes Lemmas 3 and 4 false, which say what PREV and CONC count.
+- The delivery condition R1 compares only counts, so one message can be counted in place of another (`OVERTAKEN`).
+
+Ids such as GK-2b name interpretations of ambiguous steps, which `gk.Variant` explains; C-GK-T1 is the claim "Theorem 1"
+in models/papers/. RST is the algorithm of Raynal, Schiper and Toueg.
 """
 
 from __future__ import annotations

@@ -1,15 +1,13 @@
-"""The first-order theory of events and semantic dependencies of Gambhire and Kshemkalyani (HiPC 2000).
+"""Events and their semantic dependencies in first-order logic, for the proofs on Gambhire and Kshemkalyani (HiPC 2000).
 
-An event is a send, a delivery or an internal event. `dep(f, g)` is the application's choice that f depends on the event
-g of its own process. `sem(e, f)` is the semantic order e ->s f (f depends on e, directly or through a chain), and
-`via(e, f)` the last event before f on a chain from e. These never change and are unconstrained for future events, so a
-step picks an event for which they fit.
+An event is a send, a delivery or an internal event. The application says on which earlier events of its process each
+one *depends*; a delivery also depends on its send. Example: P1 sends a and then b. Then a happened before b, but b must
+wait for a only if it depends on a.
 
-ECV is the usual vector clock, which counts the causal past. MCV (Definition 5; readings GK-10a, GK-9b) is a vector
-clock that bounds a prefix MC of that past with all events on which an event depends; deliveries may depend on any
-events of their process. The ghost `source(p, q)` is an event within MCV of p whose ECV attains component q. A reading
-is one interpretation of an ambiguous step (see models/papers/). Ghost state exists only in the proof. The argument
-`steps` lets mutation tests disable a labelled step.
+ECV is the usual vector clock, which counts the causal past. The vector clock MCV (Definition 5) counts a prefix of that
+past, called MC, which has all that a send depends on. Functions of events, such as `dep`, never change and are
+unconstrained for future events, so a step picks an event for which they fit. The argument `steps` lets mutation tests
+disable a labelled step.
 """
 
 from __future__ import annotations
@@ -39,9 +37,9 @@ is_delivery = Function("is_delivery", Event, Bool)
 of = Function("of", Event, Event)
 """of(f): the send event of the message that f delivers."""
 happens_before = Function("happens_before", Event, Event, Bool)
-dep = Function("dep", Event, Event, Bool)
-sem = Function("sem", Event, Event, Bool)
-via = Function("via", Event, Event, Event)
+dep = Function("dep", Event, Event, Bool)  # dep(f, g): f depends directly on the event g of its own process
+sem = Function("sem", Event, Event, Bool)  # sem(e, f): f depends on e, directly or through a chain (e ->s f)
+via = Function("via", Event, Event, Event)  # via(e, f): the last event before f on such a chain from e
 latest = Function("latest", Event, Event)
 latest_number = Function("latest_number", Event, Int)
 """The latest local event on which f depends, and its number (0 if there is none)."""
@@ -55,18 +53,16 @@ index = Function("index", Event, Process, Int)
 
 @dataclass(frozen=True)
 class SemanticPasts:
-    """The pasts of all processes. happened(e): e has occurred. past(p, e): e is in the past of p. ECV, MCV and source
-    are those of p's last event. delivered(d, x): d has delivered the message of x. count(a, d): the number of messages
-    from a to d. nth(a, d, v): the send of the v-th of them."""
+    """The pasts of all processes."""
 
-    happened: Relation
-    past: Relation
-    ECV: Number
-    MCV: Number
-    source: Callable[..., z3.ExprRef]
-    delivered: Relation
-    count: Number
-    nth: Callable[..., z3.ExprRef]
+    happened: Relation  # (e): event e has occurred
+    past: Relation  # (p, e): e is in the past of p
+    ECV: Number  # (p, q): the number of events of q in the past of p
+    MCV: Number  # (p, q): the number of those that lie in MC
+    source: Callable[..., z3.ExprRef]  # (p, q): an event in MC whose ECV attains MCV(p, q); only for the proof
+    delivered: Relation  # (d, x): d has delivered the message of send event x
+    count: Number  # (a, d): the number of messages from a to d
+    nth: Callable[..., z3.ExprRef]  # (a, d, v): the send of the v-th of them
 
 
 def some_pasts() -> SemanticPasts:

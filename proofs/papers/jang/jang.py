@@ -33,18 +33,16 @@ later, newer, other, named = Consts("later newer other named", Message)
 
 @dataclass(frozen=True)
 class Jang:
-    """The state. tuple(p, m): CI of p has a tuple for m. D(p, m, d): the tuple lists d. CI_m(x, m), D_m(x, m, d): the
-    same for the CI carried by all copies of x. DC(x, e, m): the copy of x to e waits for m. DLV(p, k): the last message
-    of k delivered at p, if heard(p, k)."""
+    """The state of all processes and messages."""
 
     pasts: Pasts
-    tuple: Relation
-    D: Relation
-    CI_m: Relation
-    D_m: Relation
-    DC: Relation
-    heard: Relation
-    DLV: Relation
+    tuple: Relation  # (p, m): CI of p has a tuple for m
+    D: Relation  # (p, m, d): that tuple lists d
+    CI_m: Relation  # (x, m): the CI that all copies of x carry has a tuple for m
+    D_m: Relation  # (x, m, d): that tuple lists d
+    DC: Relation  # (x, e, m): the copy of x to e waits for m
+    heard: Relation  # (p, k): p has delivered some message of k
+    DLV: Relation  # (p, k): the last of them
 
 
 def some_state() -> Jang:

@@ -46,15 +46,13 @@ CLUSTER_AXIOMS = (
 
 @dataclass(frozen=True)
 class Hierarchical:
-    """The state. passed(m): the representative of m's sender has forwarded m. taken(r, m): r has delivered m from
-    another representative. zone_past(r, m): m is in r's past among the representatives. ahead(r, m, n): r sent m down
-    before n."""
+    """The state. The *zone* is the run among the representatives alone."""
 
     pasts: Pasts
-    passed: Relation
-    taken: Relation
-    zone_past: Relation
-    ahead: Relation
+    passed: Relation  # (m): the representative of m's sender has forwarded m
+    taken: Relation  # (r, m): representative r has delivered m from another representative
+    zone_past: Relation  # (r, m): m is in the past of r in the zone
+    ahead: Relation  # (r, m, n): r sent m down to its cluster before n
 
     def down(self, r: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: r has sent m down to its destinations in r's cluster."""

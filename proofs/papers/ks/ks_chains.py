@@ -1,15 +1,18 @@
 """Theorem 8 and Corollary 2 of Kshemkalyani-Singhal (KS): messages and logs need a quadratic number of bits.
 
-The proof considers a family of runs of an arbitrary protocol, with two fixed processes x and y. Every participating
-process p first sends one message, `first(p)`, to x and any others. When all are sent, x alone delivers them and sends
-`link` to y, which delivers it if no first message goes to y. A later message from y to a process d then ends a causal
-chain of three messages: first(p), `link` and that message.
+The proof is a counting argument about one family of runs, with two fixed processes x and y (`X` and `Y` in formulas):
 
-The participants and destinations are unconstrained, so the proofs cover every choice, and any set of facts "first(p)
-must reach d" can be required at once. Different sets of facts force different control information on `link`. The module
-also bounds how many facts can be required at once. A copy is a message on its way to one destination, and LOG is the
-stored control information of KS. Theorem 2 (`ks_constraints`) says that omitting a required fact allows a violation of
-causal order (CO). As in the paper, m often names a process here.
+1. Each participant p sends one message, `first(p)`, to x and to any other processes d. Only x delivers them.
+2. Process x sends the message `link` to y, which delivers it.
+3. Process y sends to some d. That message must not overtake any first(p) that goes to d.
+
+So y must know each *fact* "first(p) must still reach d": Theorem 2 (`ks_constraints`) shows that omitting one allows a
+violation of causal order (CO). Any set of the (n-2)(n-3) pairs (p, d) can occur, and y learns the set from `link`
+alone, so `link` needs a bit per pair. With n = 4 and the other processes p and q, that is two bits: whether first(p)
+goes to q, and whether first(q) goes to p.
+
+The last part (id KS-22) bounds how many facts can be required at once. A copy is a message to one destination, and LOG
+is the stored control information of KS. As in the paper, m often names a process in the comments.
 """
 
 from __future__ import annotations
@@ -48,7 +51,7 @@ X, Y = Consts("X Y", Process)
 i, q = Consts("i q", Process)
 link = Const("link", Message)
 first = Function("first", Process, Message)
-takes_part = Function("takes_part", Process, Bool)
+takes_part = Function("takes_part", Process, Bool)  # takes_part(p): p is a participant
 
 S = Protocol(some_pasts())
 
@@ -163,7 +166,7 @@ def are_distinct(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
     return And(m != X, m != Y, d != X, d != Y, m != d)
 
 
-fact = Function("fact", Process, Process, Bool)
+fact = Function("fact", Process, Process, Bool)  # fact(p, d): the free choice whether first(p) goes to d
 goes = And(m == first(sender(m)), Or(And(d == X, sender(m) != X), And(are_distinct(sender(m), d), fact(sender(m), d))))
 """The formula that the message m is a first message that goes to d: d is the collector x, or `fact` selects it."""
 ANY_FACTS = (

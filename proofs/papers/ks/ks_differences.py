@@ -44,19 +44,17 @@ Fields = Callable[..., z3.BoolRef]
 
 @dataclass(frozen=True)
 class Differences:
-    """The state. told(p, e, m), told_D(p, e, m, d): O_M of the last copy from p to e. last(e, p): the number of copies
-    from p that have arrived at e. heard(e, p, m), heard_D(e, p, m, d): O_M of the last of them. new(x, e, m): the copy
-    of x to e carries the entry of m. removed(x, e, m): it says that this entry is removed."""
+    """The state. Both ends of a channel remember its last O_M, so that a copy need carry only the difference."""
 
     sent: Relation
     channels: ChannelCounts
-    told: Relation
-    told_D: Relation
-    last: Number
-    heard: Relation
-    heard_D: Relation
-    new: Relation
-    removed: Relation
+    told: Relation  # (p, e, m): the last O_M that p sent to e has an entry for m
+    told_D: Relation  # (p, e, m, d): that entry lists d
+    last: Number  # (e, p): the number of copies from p that have arrived at e
+    heard: Relation  # (e, p, m): the O_M of the last of them has an entry for m
+    heard_D: Relation  # (e, p, m, d): that entry lists d
+    new: Relation  # (x, e, m): the copy of x to e carries the entry of m
+    removed: Relation  # (x, e, m): it says that this entry is removed
 
 
 def some_state() -> Differences:

@@ -1,14 +1,15 @@
-"""Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): how facts travel along paths.
+"""Lemmas 3, 5 and 6, Theorems 3 and 6, and Section 4.2 of Kshemkalyani-Singhal (KS): facts travel just far enough.
 
-A fact says "message m must still reach process d". A process stores facts in its LOG, and a copy (a message to one
-destination) carries them in O_M, both with one entry per message. A later send to d *covers* m. A fact stops travelling
-at its *fixed points*: the delivery of m at d, and the first covering sends (FP2 in the paper).
+A *fact* says "message m must still reach process d". A process stores facts in its LOG, and a copy (a message to one
+destination) carries them in O_M. Example: P1 sends a to P3 and then b to P2, so b tells P2 the fact about a. When P2
+sends c to P3, c carries the fact and waits for a. P2 can now forget it: c *covers* a. A fact thus stops at its *fixed
+points*: the delivery of m at d, and the first covering sends (FP2 in the paper).
 
-The computation graph has the events as nodes. A local edge joins consecutive events of a process and is labelled with
-LOG. A message edge joins a send to a delivery and is labelled with O_M and, on arrival, the message's own entry. Each
-statement about paths is proved for the edges into and out of one event, in which process j sends (SND) or delivers
-(RCV) the message M. `S` is an arbitrary state of the system in `ks`. The paper writes (i,a) for event a of process i,
-and TS for the timestamp of a sender's newest entry.
+The paper states this for paths in the graph of events, where an edge between consecutive events of a process carries
+LOG, and an edge from a send to a delivery carries O_M and the message's own entry. We prove each statement for the
+edges into and out of one event, in which process j sends (SND) or delivers (RCV) the message M. `S` is an arbitrary
+state of the system in `ks`. The paper writes (i,a) for event a of process i, and TS for the timestamp of a sender's
+newest entry.
 """
 
 from __future__ import annotations

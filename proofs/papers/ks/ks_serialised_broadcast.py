@@ -32,15 +32,14 @@ LABELS = ("s1", "s2", "s4", "d1", "d2", "m1")
 
 @dataclass(frozen=True)
 class Serialised:
-    """The state. last(p, m): the token at p records m as the last broadcast. SR(p, a): the time of the latest broadcast
-    of a that counts as delivered at p. own(p, m): p's own copy of m is waiting. names(x, m): x names m."""
+    """The state. The time of a broadcast is its position among all broadcasts."""
 
     pasts: Pasts
     token: Token
-    last: Relation
-    SR: Number
-    own: Relation
-    names: Relation
+    last: Relation  # (p, m): the token at p records m as the last broadcast
+    SR: Number  # (p, a): the time of the latest broadcast of a that counts as delivered at p
+    own: Relation  # (p, m): p's own copy of m is waiting
+    names: Relation  # (x, m): x carries the id of m, and so waits for it
 
     def counts(self, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: m is delivered at p, or p is its sender and counts it as delivered."""

@@ -34,17 +34,15 @@ latest_to_before = Function("latest_to_before", Message, Process, Message)
 
 @dataclass(frozen=True)
 class Serialised:
-    """The state. last(p, d, m): the token at p records m as the latest message to d. SR(p, a): the number of the latest
-    message of a delivered at p. names(x, d, m): x names m for d. latest_to(d): a ghost, the latest message to d, if
-    any."""
+    """The state."""
 
     pasts: Pasts
     senders: SenderCounts
     token: Token
-    last: Relation
-    SR: Number
-    names: Relation
-    latest_to: Callable[..., z3.ExprRef]
+    last: Relation  # (p, d, m): the token at p records m as the latest message to d
+    SR: Number  # (p, a): the number of the latest message of a delivered at p
+    names: Relation  # (x, d, m): x carries m as the message that d must deliver first
+    latest_to: Callable[..., z3.ExprRef]  # (d): the latest message to d, if any; only for the proof
 
 
 def some_state() -> Serialised:

@@ -1,14 +1,12 @@
 """Lemma 8 of Kshemkalyani and Singhal (Section 7.1): 2n message ids per packet suffice for short causal chains.
 
-A copy (a message to one destination) carries two lists: (1) the sender's latest message to each process, and (2) each
-process's latest known message to the receiver. That enforces causal order along chains of at most two messages: from
-Send(m) to the delivery of x if the sender of x had sent m, or had delivered m or a later message of m's sender. The
-proof covers any number of processes, with the default readings (interpretations of ambiguous steps) KS-23a, KS-23sendb
-and KS-23owna of models/papers/. Two other readings, and the extension to longer chains, are refuted.
+Example of a chain of two: P1 sends a to P2 and P3; P2 delivers a and sends b to P3, where b must wait for a. Each copy
+(a message to one destination) carries two lists. List (1) has the sender's latest message to each process: on a, it
+tells P2 that a also goes to P3. List (2) has each process's latest known message to the receiver: on b, it makes P3
+wait for a. Nobody passes list (1) on, so a chain of three can be overtaken.
 
-`known` and `known_before` are causal pasts cut off at that length. A matrix entry is modelled as the message that it
-numbers, and a `has_` relation says that it is not 0. Labels such as d1 are steps of the pseudo-code in
-models/pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
+The proof covers any number of processes. `Reading` has the points that the paper leaves open; two of the choices are
+refuted. Labels such as d1 are steps in models/pseudocode.md. `pasts` defines the shared symbols (`before`, `dest`).
 """
 
 from __future__ import annotations
@@ -43,13 +41,11 @@ had = Function("had", Message, Message, Bool)
 
 @dataclass(frozen=True)
 class Reading:
-    """A choice of readings of the lemma's proof. `counts_itself` (KS-23send): list (1) includes the message that
-    carries it. `names_own` (KS-23own): list (2) includes the sender's messages. `records_column` (KS-23): the receiver
-    also stores list (2)."""
+    """One interpretation of the lemma's proof. The ids are those of models/papers/."""
 
-    counts_itself: bool = True
-    names_own: bool = True
-    records_column: bool = False
+    counts_itself: bool = True  # list (1) includes the message that carries it (KS-23send)
+    names_own: bool = True  # list (2) includes the sender's messages (KS-23own)
+    records_column: bool = False  # the receiver also stores list (2) (KS-23)
 
 
 DEFAULT = Reading()
@@ -57,20 +53,18 @@ DEFAULT = Reading()
 
 @dataclass(frozen=True)
 class Chains:
-    """The state. got(p, m): m is delivered at p. latest(p, a, d): the latest message from a to d that p knows of. SR(p,
-    a): the last message of a delivered at p. row(x, d), column(x, e, a): the paper's lists (1) and (2) on the copy of x
-    to e."""
+    """The state. An entry is modelled as the message that it numbers, and its `has_` relation says that it is not 0."""
 
     sent: Relation
-    got: Relation
-    known: Relation
-    latest: Choice
+    got: Relation  # (p, m): m is delivered at p
+    known: Relation  # (p, m): p has sent m, or delivered m or a later message of m's sender
+    latest: Choice  # (p, a, d): the latest message from a to d that p knows of
     has_latest: Relation
-    SR: Choice
+    SR: Choice  # (p, a): the last message of a delivered at p
     has_SR: Relation
-    row: Choice
+    row: Choice  # (x, d): the entry for d in list (1) of message x
     has_row: Relation
-    column: Choice
+    column: Choice  # (x, e, a): the entry for a in list (2) of the copy of x to e
     has_column: Relation
 
 

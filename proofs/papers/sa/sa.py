@@ -1,15 +1,13 @@
 """The Sanchez-Alvarez (SA) algorithm (DISC 2000, Section 3) as a Z3 transition system for any number of processes.
 
-It uses letter a of the readings SA-1, 6, 7, 8, 9 and 13. An extra message is a control message that lets its sender
-reset a column of its matrix M. Here a process may send one for any other column at any time, so the proofs hold for
-every threshold, choice of column and time of the check (SA-2 to SA-5, SA-11). `sa_size` treats the threshold (x1).
-Labels such as d1 are steps of the pseudo-code in pseudocode.md. `pasts` defines the shared symbols (`hb`, `dest`).
+Each message carries a matrix M, where M[a][b] is the number of messages from a that b must deliver first. To keep M
+sparse, a process sends b an *extra message*, a control message that waits for all of column b. The column then shrinks
+to one entry, "wait for my extra message". The application's messages are called *user messages*.
 
-User and extra messages share one sort, and `index(m, d)` is the position of m in its channel to d. An extra message is
-in its sender's past, but its delivery adds nothing to the receiver's past (SA-12a). The ghost `holder` maps a known,
-possibly undelivered message m to d to a message that equals or follows m and that column d counts. M[a][b] is the
-number of messages from a that b must deliver first. A reading is one interpretation of an ambiguous step (see
-models/papers/). The argument `steps` lets mutation tests disable a labelled step.
+Here a process may send an extra message to any other at any time, so the proofs hold for every threshold and choice of
+column; `sa_size` treats the threshold. An extra message is in its sender's past, but its delivery adds nothing to the
+receiver's. Ambiguous steps SA-1, 6, 7, 8, 9, 12 and 13 follow interpretation a of models/papers/. Labels such as d1 are
+steps in pseudocode.md, which mutation tests disable through `steps`. `pasts` defines `hb` and `dest`.
 """
 
 from __future__ import annotations
@@ -39,18 +37,17 @@ holder_before = Function("holder_before", Message, Message, Process, Message)
 
 @dataclass(frozen=True)
 class SA:
-    """The state. Ghosts: sent, past, delivered(d, m), holder, and count(a, d) and nth(a, d, v) for the channel from a
-    to d. M(p, a, b), DELIV(p, a): the matrix and delivery counts of p. Mm(x, a, b): the matrix that x carries."""
+    """The state. Only the last three fields belong to the algorithm; the others exist for the proof."""
 
     sent: Relation
-    past: Relation
-    delivered: Relation
-    count: Number
-    nth: Callable[..., z3.ExprRef]
-    holder: Callable[..., z3.ExprRef]
-    M: Number
-    DELIV: Number
-    Mm: Number
+    past: Relation  # (p, m): the send of m is in the past of p
+    delivered: Relation  # (d, m): d has delivered m
+    count: Number  # (a, d): the number of messages from a to d
+    nth: Callable[..., z3.ExprRef]  # (a, d, v): the v-th of them
+    holder: Callable[..., z3.ExprRef]  # (p, m, d): m or a later message that column d counts, so that m is waited for
+    M: Number  # (p, a, b): the matrix of p
+    DELIV: Number  # (p, a): the number of messages of a that p has delivered
+    Mm: Number  # (x, a, b): the matrix that x carries
 
 
 def some_state(name: str = "") -> SA:

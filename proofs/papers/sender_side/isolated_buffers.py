@@ -34,15 +34,14 @@ LABELS = ("i2", "i5", "i8")
 
 @dataclass(frozen=True)
 class Isolated(SenderState):
-    """The state. ld(p, s), lp(p, s): the last message of s that p has delivered, and has a permit for. dv(m, s): ld at
-    the send of m. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m): its permit is sent."""
+    """The state. A message is identified by its number at its sender."""
 
-    ld: Number
-    lp: Number
-    dv: Number
-    needs: Relation
-    acked: Relation
-    granted: Relation
+    ld: Number  # (p, s): the last message of s that p has delivered
+    lp: Number  # (p, s): the last message of s for which p has a permit, or needs none
+    dv: Number  # (m, s): ld of m's sender at the send of m; m leaves once lp has caught up with it
+    needs: Relation  # (m): m is flagged as needing a permit
+    acked: Relation  # (m): m is acknowledged
+    granted: Relation  # (m): the permit for m is sent
 
 
 S = Isolated(

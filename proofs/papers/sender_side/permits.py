@@ -38,17 +38,15 @@ NUMBERING_AXIOMS = (
 
 @dataclass(frozen=True)
 class Permits(SenderState):
-    """The state. ls(p, d), ld(p, s): the last number that p sent to d, and delivered from s. predecessor(m): ls at m's
-    send. needs(m): m needs a permit. acked(m): m is acknowledged. granted(m), permitted(m): its permit is sent, and
-    received."""
+    """The state. A message is identified by its number at its sender."""
 
-    ls: Number
-    ld: Number
-    predecessor: Number
-    needs: Relation
-    acked: Relation
-    granted: Relation
-    permitted: Relation
+    ls: Number  # (p, d): the last message that p sent to d
+    ld: Number  # (p, s): the last message of s that p has delivered
+    predecessor: Number  # (m): the message before m in its channel
+    needs: Relation  # (m): m is flagged as needing a permit
+    acked: Relation  # (m): m is acknowledged
+    granted: Relation  # (m): the permit for m is sent
+    permitted: Relation  # (m): that permit has arrived
 
 
 S = Permits(
