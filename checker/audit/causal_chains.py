@@ -1,9 +1,9 @@
-"""Find shortest causal chains between events, and the smallest pair of messages that violates causal or FIFO order.
+"""Explain a violation of causal or FIFO order by its simplest example: the pair of messages with the shortest chain.
 
-A *chain* is a sequence of messages, each sent after its sender delivered the previous one. The compiled searches scan
-only the part of the event order between the two ends, because every event of a chain lies there. A *copy* is a message
-on its way to one destination; an event's *rank* is its index in `EventOrder.events`. The kernels' array arguments are
-the fields of `Execution` and `Pairing` with the same names.
+A *chain* is a sequence of messages, each sent after its sender delivered the previous one. Example: p sends a to r and
+b to q, q delivers b and sends c to r, and r delivers c first. Then c is *early*, a is *late* (overtaken), and the chain
+(b) shows that a precedes c. A *copy* is a message on its way to one destination; an event's *rank* is its index in
+`EventOrder.events`. The kernels' array arguments are the fields of `Execution` and `Pairing` with the same names.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
 """Infer the messages of a log without message ids from its vector clocks or event texts, and detect faulty clocks.
 
-If an event at p raises the clock entry of q to k, it received a message from event k of q, unless another of its
-sources already knew that event. This finds every receipt that brought new information, even several in one event.
+If the clock of p goes from {p: 1} to {p: 2, q: 5}, then p received a message from event 5 of q, the *source* of that
+receipt. If several entries grow, an event that another of them already knew is no source. A *host* is a process.
+
 Clocks cannot show the following, which the audit reports rather than guesses: a message that brought nothing new (this
 includes every overtaken message, so clocks alone never show a violation of causal order); which of several sends since
 the last tick was received; and anything before the start of the log or in missing events.
@@ -277,7 +278,7 @@ def _build_execution(table: pa.Table, inference: Inference) -> Execution:
         receivers[row] = sorted(set(names))
     numbers = {name: i for i, name in enumerate(sorted(hosts))}
     ids = {row: i for i, row in enumerate(sorted(receivers))}
-    atoms: list[tuple[int, int, int, int]] = []  # row, process, kind, message
+    split_events: list[tuple[int, int, int, int]] = []  # row, process, kind, message
     delivered: set[tuple[int, int]] = set()
     for event in _in_host_order(hosts):
         row, parts = event.row, []
@@ -286,8 +287,10 @@ def _build_execution(table: pa.Table, inference: Inference) -> Execution:
                 delivered.add((source.row, numbers[event.host]))
                 parts.append((DELIVER, ids[source.row]))
         parts += [(SEND, ids[row])] if row in ids else []
-        atoms += [(row, numbers[event.host], kind, message) for kind, message in parts or [(OTHER, -1)]]
-    return _pack_execution(table, atoms, numbers, [f"{e.host}:{e.own}" for _, e in sorted(sent.items())], receivers)
+        split_events += [(row, numbers[event.host], kind, message) for kind, message in parts or [(OTHER, -1)]]
+    return _pack_execution(
+        table, split_events, numbers, [f"{e.host}:{e.own}" for _, e in sorted(sent.items())], receivers
+    )
 
 
 def _in_host_order(hosts: dict[str, list[ClockEvent]]) -> Iterable[ClockEvent]:

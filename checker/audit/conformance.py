@@ -89,13 +89,13 @@ class _Replay:
         self.execution, self.paired, self.model = execution, paired, model
         names = execution.processes.to_pylist()
         by_name = sorted(range(len(names)), key=lambda p: (len(names[p]), names[p]))
-        self.number = {p: number for number, p in enumerate(by_name, 1)}
+        self.number = {p: number for number, p in enumerate(by_name, 1)}  # the model's number of each process
         self.calls = ModelCalls(model, Bounds(processes=len(names)))
         self.states = {p: self.calls.start(number) for p, number in self.number.items()}
         self.sent: Counter[int] = Counter()
-        self.packets: dict[tuple[int, int], Packet] = {}
-        self.channels: dict[tuple[int, int], deque[int]] = {}
-        self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}
+        self.packets: dict[tuple[int, int], Packet] = {}  # in transit, by (message, destination's number)
+        self.channels: dict[tuple[int, int], deque[int]] = {}  # their messages in order, for FIFO models
+        self.arrived: dict[int, dict[int, int]] = {p: {} for p in by_name}  # [p][m]: the event of the arrival
         self.ready: dict[int, dict[int, int]] = {p: {} for p in by_name}
         """For each process and message, the event since which the model would deliver the message."""
 

@@ -1,15 +1,17 @@
-"""Decide whether an execution is realisable with synchronous communication, and find a smallest crown if it is not.
+"""Decide whether an execution could have run with synchronous messages, and if not, find a smallest crown as evidence.
 
-A *crown* is a cycle of messages M1 .. Mk in which each send causally precedes a delivery of the next message. An
-execution is realisable exactly if it has no crown, that is, if "some event of M precedes some event of M' at the same
-process" is acyclic (Charron-Bost, Mattern and Tel: Synchronous, asynchronous, and causally ordered communication,
-Distributed Computing 9, 1996). Here a multicast and all its deliveries form one instant, and undelivered messages are
-ignored.
+If p sends a to q, q sends b to p, and only then both deliver, a and b cross: they cannot both be instantaneous. A
+*crown* generalises this: a cycle of messages in which each send causally precedes a delivery of the next. An execution
+is realisable with synchronous communication exactly if it has no crown (Charron-Bost, Mattern and Tel: Synchronous,
+asynchronous, and causally ordered communication, Distributed Computing 9, 1996). Here a multicast and all its
+deliveries form one instant, and undelivered messages are ignored.
 
-The test removes each message once all its events are next at their processes; those that remain lie on or behind
-cycles. Crowns of two, the minimum, are sought in windows of the event order, each of which contains all causality among
-its events. Otherwise a bounded search looks for a shortest cycle, and the result says whether it is minimal. The
-kernels' array arguments are mostly the fields of `Execution`, `Pairing` and `EventOrder` with the same names.
+1. `remove_synchronous_messages` decides whether there is a crown. Only then do the searches below run.
+2. `_find_crown_of_two` looks for the smallest possible size.
+3. `_find_longer_crown` looks for a shortest cycle among a limited number of messages.
+4. `_find_any_crown` always finds one, which may not be the smallest.
+
+The kernels' array arguments are mostly the fields of `Execution`, `Pairing` and `EventOrder` with the same names.
 """
 
 from __future__ import annotations
@@ -26,7 +28,8 @@ from .tables import DELIVER, SEND
 
 
 def remove_synchronous_messages(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[Array, Array]:
-    """Run the removal test. Return the event at which each process is stuck (or -1), and a mask of removed messages."""
+    """Replay the execution synchronously: remove a message once its send and deliveries are all next at their
+    processes. Return the event at which each process is stuck (all -1: no crown), and a mask of removed messages."""
     n, messages = len(execution.processes), len(paired.send)
     start, lines = group_by_process(execution.process, n)
     stuck_at, removed = np.full(n, -1), np.zeros(messages, np.uint8)
@@ -155,7 +158,7 @@ def _chain_to_delivery(
 
 
 def _find_crown_of_two(execution: Execution, paired: Pairing, order: EventOrder) -> tuple[int, ...]:
-    """Return the first two messages in a window that form a crown, or an empty tuple."""
+    """Return two messages that form a crown, or (). Searches overlapping windows of events, to bound the memory."""
     n = len(execution.processes)
     window = int(max(64, min(MAX_WINDOW, MAX_WINDOW_CELLS // n)))
     length = len(order.events)
@@ -173,13 +176,12 @@ def _find_crown_of_two(execution: Execution, paired: Pairing, order: EventOrder)
 
 
 class SendPrecedence(NamedTuple):
-    """The messages sent in a set of events, numbered from 1 for each sender. `known[i, q]` is the number of sends of
-    process q that causally precede some delivery of message i."""
+    """Which sends precede which deliveries. j may follow i in a crown if `known[j, sender[i]] >= number[i]`."""
 
-    ids: Array
+    ids: Array  # [i]: the number in the execution of the i-th message considered
     sender: Array
-    number: Array
-    known: Array
+    number: Array  # [i]: its number among the sends of its sender, from 1
+    known: Array  # [i, q]: how many sends of process q causally precede some delivery of i
 
 
 def _compute_precedence(execution: Execution, paired: Pairing, events: Array) -> SendPrecedence:

@@ -1,9 +1,11 @@
 """Find the deliveries that came too early for causal or FIFO order, and the delivery that each should have waited for.
 
-A copy of M' to d is too early if d later delivers a message that was sent in the causal past of M'. Each process keeps
-a vector: for each d, the latest delivery position at d of any message to d in its past. Messages carry this vector. So
-a copy costs one comparison, a send or delivery one vector operation, and no causal past is ever stored. A *copy* is a
-message on its way to one destination. Its *position* is the index of its delivery among the events there.
+A *copy* is a message on its way to one destination d. Its *position* is the index of its delivery among the events of
+d, which the log tells in advance. Example: p sends a and then b to d, and d delivers b at position 3 and a at position
+5. When p sends b, its past has a copy with position 5 > 3, so b is early and should have waited for position 5.
+
+So causal pasts need not be stored. Each process keeps a vector with, for each d, the largest position of a copy to d in
+its past. Messages carry the vector, and deliveries merge it, as with vector clocks.
 """
 
 from __future__ import annotations

@@ -14,28 +14,22 @@ Array = np.ndarray[Any, Any]
 
 @dataclass(frozen=True)
 class Execution:
-    """The events of one execution, each process's in program order. `processes` and `messages` map numbers to names.
-
-    `process`, `kind` (see `tables`), `message` (-1: none), `file`, `line` and `time` (NaN: unknown) have one entry per
-    event. If `known[e]`, send e has the destinations `dest[dest_start[e]:dest_start[e + 1]]`; otherwise the log omits
-    them, and they are the processes that deliver the message. `source` maps an event to its log row, which indexes
-    `text`.
-    """
+    """The events of one execution, each process's in program order. Arrays have one entry per event unless noted."""
 
     name: str
-    processes: pa.Array
-    messages: pa.Array
+    processes: pa.Array  # the name of each process number
+    messages: pa.Array  # the log's id of each message number
     process: Array
-    kind: Array
-    message: Array
-    dest_start: Array
-    dest: Array
-    known: Array
-    time: Array
+    kind: Array  # send, deliver, receive or other; see `tables`
+    message: Array  # -1: none
+    dest_start: Array  # send e goes to dest[dest_start[e]:dest_start[e + 1]]
+    dest: Array  # the destinations of all sends, concatenated
+    known: Array  # whether the log names a send's destinations; if not, they are the processes that deliver it
+    time: Array  # NaN: unknown
     file: Array
     line: Array
-    text: pa.ChunkedArray | None = None
-    source: Array | None = None
+    text: pa.ChunkedArray | None = None  # per log row
+    source: Array | None = None  # the event's log row; None if events and rows are the same
 
     @property
     def events(self) -> int:

@@ -67,12 +67,7 @@ MAX_LISTED = 100
 
 @dataclass
 class Analysis:
-    """All findings about one execution. `early` lists the copies that were delivered too early, in delivery order.
-
-    `early_fifo` lists those that also violate FIFO order, and `held` gives the delivery that each should have waited
-    for. `overtook_undelivered` counts the copies that overtook only messages that were never delivered. `paired` links
-    deliveries to sends. `by_clocks` says that the messages were inferred from vector clocks.
-    """
+    """All findings about one execution."""
 
     name: str
     verdict: str
@@ -82,16 +77,16 @@ class Analysis:
     ambiguities: Counter[str] = field(default_factory=Counter)
     """How often the vector clocks left messages unclear, by cause."""
     execution: Execution | None = None
-    paired: Pairing | None = None
+    paired: Pairing | None = None  # links deliveries to sends
     order: EventOrder | None = None
-    held: HoldBack | None = None
-    early: Array = field(default_factory=lambda: np.zeros(0, np.int64))
-    early_fifo: Array = field(default_factory=lambda: np.zeros(0, np.int64))
-    overtook_undelivered: int = 0
+    held: HoldBack | None = None  # for each copy, the delivery that it should have waited for
+    early: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # copies delivered too early, in order
+    early_fifo: Array = field(default_factory=lambda: np.zeros(0, np.int64))  # those that also violate FIFO
+    overtook_undelivered: int = 0  # copies that overtook only messages that were never delivered
     causal_pair: ViolatingPair | None = None
     fifo_pair: ViolatingPair | None = None
     crown: Crown | None = None
-    by_clocks: bool = False
+    by_clocks: bool = False  # the messages were inferred from vector clocks
     notes: list[str] = field(default_factory=list)
 
     def report(self, problems: list[LogProblem]) -> None:

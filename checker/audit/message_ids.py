@@ -1,6 +1,8 @@
 """Resolve ambiguous names in a log: which lines refer to the same message, and which processes a destination means.
 
-`EVENTS` is the table of parsed log lines (see `tables`), and `e` is an `Execution`: one recorded run of a system.
+The analysis needs one id and one send per message, but real logs reuse ids. The id 1 may be sent on two topics (it
+becomes "orders 1"), by two senders ("a#1"), or to two destinations: as two messages ("1 to b"), or as one multicast
+that is logged line by line. `EVENTS` is the table of parsed log lines (see `tables`), and `e` an `Execution`.
 """
 
 from __future__ import annotations
@@ -84,16 +86,16 @@ def _prefix_ids_with_channels(table: pa.Table) -> pa.Table:
     """Prefix ids with their topic ("orders 17"), unless the ids are unique and receivers name topics differently."""
     if table["channel"].null_count == table.num_rows:
         return table
-    is_send, bare = pc.equal(table["kind"], SEND), table["message"]
-    full = pc.coalesce(pc.binary_join_element_wise(table["channel"], bare, " "), bare)
-    matches = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (bare, full)]
-    distinct = [pc.count_distinct(ids.filter(is_send)).as_py() for ids in (bare, full)]
-    are_numbers = pc.all(pc.utf8_is_digit(bare)).as_py() and matches[1] > pc.sum(is_send).as_py()
-    if matches[1] != matches[0]:
-        all_have_topics = not table["channel"].filter(pc.is_valid(bare)).null_count
-        if not (all_have_topics and (distinct[1] > distinct[0] or are_numbers)):
+    is_send, plain = pc.equal(table["kind"], SEND), table["message"]
+    prefixed = pc.coalesce(pc.binary_join_element_wise(table["channel"], plain, " "), plain)
+    matched = [pc.sum(pc.is_in(ids, pc.unique(ids.filter(is_send)))).as_py() for ids in (plain, prefixed)]
+    distinct_sent = [pc.count_distinct(ids.filter(is_send)).as_py() for ids in (plain, prefixed)]
+    are_numbers = pc.all(pc.utf8_is_digit(plain)).as_py() and matched[1] > pc.sum(is_send).as_py()
+    if matched[1] != matched[0]:
+        all_have_topics = not table["channel"].filter(pc.is_valid(plain)).null_count
+        if not (all_have_topics and (distinct_sent[1] > distinct_sent[0] or are_numbers)):
             return table
-    return replace_column(table, "message", full)
+    return replace_column(table, "message", prefixed)
 
 
 def _qualify_ids(execution: Execution, form: str, process: Array) -> Execution:
@@ -135,11 +137,11 @@ def _split_ids_by_destination(e: Execution, notes: list[str]) -> Execution:
     are_numbers = pc.all(pc.match_substring_regex(e.messages, r"(^|#)\d+$")).as_py()
     if not are_numbers or (np.diff(e.dest_start)[sends] != 1).any():
         return e
-    in_turn = e.message[sends[np.argsort(e.process[sends], kind="stable")]]
+    by_sender = e.message[sends[np.argsort(e.process[sends], kind="stable")]]
     to = e.process.copy()
     to[sends] = e.dest[e.dest_start[sends]]
     copies = e.message[sends].astype(np.int64) * len(e.processes) + to[sends]
-    if 1 + np.count_nonzero(np.diff(in_turn)) == len(np.unique(in_turn)) or len(np.unique(copies)) < len(sends):
+    if 1 + np.count_nonzero(np.diff(by_sender)) == len(np.unique(by_sender)) or len(np.unique(copies)) < len(sends):
         return e
     notes.append("senders number their messages for each destination apart, so each line is a send of its own")
     return _qualify_ids(e, "to", to)
@@ -149,20 +151,20 @@ def _merge_multicast_lines(e: Execution, notes: list[str]) -> Execution:
     """Merge the lines in which one process sends the same id to several destinations into a single send."""
     sends = np.flatnonzero(e.kind == SEND)
     _, firsts, inverse = np.unique(e.message[sends], return_index=True, return_inverse=True)
-    first = np.arange(e.events)
+    first = np.arange(e.events)  # for each send, the first send of its id
     first[sends] = sends[firsts[inverse]]
-    owner = np.repeat(np.arange(e.events), np.diff(e.dest_start))
-    is_further = np.zeros(e.events, bool)
-    is_further[owner[np.unique(first[owner] * len(e.processes) + e.dest, return_index=True)[1]]] = True
-    is_further &= (first != np.arange(e.events)) & (e.process == e.process[first]) & (e.known[first] > 0)
-    if not is_further.any():
+    send_of = np.repeat(np.arange(e.events), np.diff(e.dest_start))  # for each entry of e.dest, its send event
+    is_merged = np.zeros(e.events, bool)  # the sends that only add a destination to the first one
+    is_merged[send_of[np.unique(first[send_of] * len(e.processes) + e.dest, return_index=True)[1]]] = True
+    is_merged &= (first != np.arange(e.events)) & (e.process == e.process[first]) & (e.known[first] > 0)
+    if not is_merged.any():
         return e
     notes.append("lines with which a process sends one id to several destinations were taken as one send")
-    owner = np.where(is_further[owner], first[owner], owner)
+    send_of = np.where(is_merged[send_of], first[send_of], send_of)
     return replace(
         e,
-        kind=np.where(is_further, OTHER, e.kind).astype(np.int8),
-        message=np.where(is_further, -1, e.message).astype(np.int32),
-        dest=e.dest[np.argsort(owner, kind="stable")],
-        dest_start=np.concatenate([[0], np.cumsum(np.bincount(owner, minlength=e.events))]),
+        kind=np.where(is_merged, OTHER, e.kind).astype(np.int8),
+        message=np.where(is_merged, -1, e.message).astype(np.int32),
+        dest=e.dest[np.argsort(send_of, kind="stable")],
+        dest_start=np.concatenate([[0], np.cumsum(np.bincount(send_of, minlength=e.events))]),
     )

@@ -20,25 +20,20 @@ ARRIVAL = RECEIVE
 
 
 class Pairing(NamedTuple):
-    """Links between events, messages and copies. A copy is (message, destination); m has `copy_start[m]:copy_end[m]`.
+    """Links between events e, messages m and copies c. A send to two processes is one message with two copies."""
 
-    Per event: `role` (other, send, deliver, arrival), `copy` (the one delivered, or -1), `fault` (why the event is
-    ignored, or 0), `position` (its index in its process). Per message: `send` (an event, or -1), `deliveries` (a
-    count). Per copy: `to` (its destination), `delivered` and `arrived` (events, or -1), `message_of`.
-    """
-
-    role: Array
-    copy: Array
-    fault: Array
-    position: Array
-    send: Array
-    copy_start: Array
+    role: Array  # [e]: how the audit counts the event: OTHER, SEND, DELIVER or ARRIVAL
+    copy: Array  # [e]: the copy that is delivered or arrives, or -1
+    fault: Array  # [e]: why the event is ignored, such as SENT_TWICE, or 0
+    position: Array  # [e]: its index among the events of its process
+    send: Array  # [m]: its send event, or -1
+    copy_start: Array  # [m]: its copies are range(copy_start[m], copy_end[m])
     copy_end: Array
-    deliveries: Array
-    to: Array
-    delivered: Array
-    arrived: Array
-    message_of: Array
+    deliveries: Array  # [m]: how many of its copies are delivered
+    to: Array  # [c]: its destination
+    delivered: Array  # [c]: its delivery event, or -1
+    arrived: Array  # [c]: its arrival event, if logged apart from the delivery, or -1
+    message_of: Array  # [c]: its message
 
     def copies(self, m: int) -> range:
         """Return the copies of message `m`."""

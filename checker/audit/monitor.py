@@ -1,7 +1,8 @@
 """An online monitor of causal order: it checks one event at a time and remembers a bounded number of messages.
 
-Each process keeps a vector clock that counts the sends in its causal past. If a send names its destinations, the
-monitor detects a violation when the early message is delivered; otherwise, when the overtaken message is delivered.
+Each process keeps a vector clock that counts the sends in its causal past. Suppose that p sends a and then b to q, and
+q delivers b first. If the send of a names q, the monitor reports the violation at once: a is in `Monitor.undelivered`
+and in the past of b. Otherwise it reports it when q delivers a, which is in the past of b in `_Process.newest`.
 """
 
 from __future__ import annotations
@@ -78,8 +79,8 @@ class Monitor:
         self.window, self.verb = window, verb
         self.deliveries = self.waiting = 0
         self.processes: dict[str, _Process] = {}
-        self.recent: deque[_SentMessage] = deque()
-        self.by_id: dict[str, list[_SentMessage]] = {}
+        self.recent: deque[_SentMessage] = deque()  # the remembered sends, oldest first
+        self.by_id: dict[str, list[_SentMessage]] = {}  # the same by id; senders and topics may share an id
         self.undelivered: dict[str, dict[int, OrderedDict[_SentMessage, None]]] = {}
         """The undelivered messages by destination and sender, oldest first."""
 
@@ -198,7 +199,7 @@ class Monitor:
             process.addressed_as.add(address)
             self._remove_undelivered(sent, address)
         queues = (self.undelivered.get(name, {}) for name in process.addressed_as)
-        oldest = ((q, next(iter(due))) for by_sender in queues for q, due in by_sender.items())
+        oldest = ((q, next(iter(queue))) for by_sender in queues for q, queue in by_sender.items())
         late = next((old for q, old in oldest if q < len(sent.past) and old.number <= sent.past[q]), None)
         if late:
             yield self._describe_violation(sent, late, event.process, event.line)

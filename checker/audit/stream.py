@@ -115,7 +115,11 @@ def _decode_lines(chunks: Iterable[bytes], name: str) -> Iterator[list[Line]]:
 
 
 class _Follower:
-    """Feeds the events of parsed lines to monitors. Until the log has a delivery, receipts count as deliveries."""
+    """Parses lines as they arrive, and feeds their events to monitors.
+
+    A log may record receipts, deliveries or both, which is not known in advance. So each execution has a monitor for
+    either kind. Receipts are checked until the log's first delivery, and only deliveries from then on.
+    """
 
     def __init__(self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None]) -> None:
         self.name, self.options, self.window, self.emit = name, options, window, emit
@@ -124,13 +128,13 @@ class _Follower:
             groups = "(?<kind>...) and (?<message>...)"
             raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
         self.stats = ReadStats(Log(Path(name), 0, self.form, name))
-        self.sample: list[Line] = []
-        self.pending: list[Line] = []
-        self.monitors: dict[str, dict[int, Monitor]] = {}
+        self.sample: list[Line] = []  # the first lines, from which the format is detected
+        self.pending: list[Line] = []  # lines not parsed yet
+        self.monitors: dict[str, dict[int, Monitor]] = {}  # by execution, then RECEIVE or DELIVER
         self.checked_kind = RECEIVE
         self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
         self.line = self.violations = self.problems = self.deliveries = 0
-        self.read_at: deque[tuple[float, int]] = deque()
+        self.read_at: deque[tuple[float, int]] = deque()  # (time, last line) of recent reads, for SEND_TIMEOUT
 
     def feed(self, lines: list[Line]) -> None:
         """Check new lines. With none, the input is idle: give up on deliveries that have waited `SEND_TIMEOUT`."""

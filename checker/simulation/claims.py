@@ -1,10 +1,10 @@
-"""Evaluate the claims of Jang et al. about their Figures 2 and 3 (registry ids C-J-F1 to F7, C-J-B3) on simulations.
+"""Test whether simulations confirm what Jang et al. claim in their Figures 2 and 3. Start at `CLAIMS`, at the end.
 
-Every criterion uses means over seeds with 95 % confidence intervals; comparisons are paired by seed. A claim holds if
-its criterion holds for every number of processes and every load that it covers. A single seed gives no interval, so it
-decides nothing. *Dependents* are the paper's unit of control information (the column `units`). Jang, RST and PRS are
-the algorithms that the paper compares. A *point* is one algorithm with one load (unicast or multicast) and n processes.
-A *copy* is a message on its way to one destination. `CLAIMS` states each claim.
+The paper compares the control information of three algorithms (Jang, RST, PRS), in bytes and in *dependents*, its word
+for entries (the column `units`). Each claim becomes a criterion on 95 % confidence intervals over seeds. For example,
+"Jang has fewer bytes than RST" holds if the interval of the ratio Jang / RST lies below 1 at every load and size. A
+single seed gives no interval, so it decides nothing. A *point* is one algorithm with one load (unicast or multicast)
+and n processes. A *copy* is a message on its way to one destination.
 """
 
 from __future__ import annotations
@@ -155,7 +155,7 @@ def _check_dependent_size(rows: ResultRows) -> tuple[str, str]:
 
 def _check_break_even(rows: ResultRows) -> tuple[str, str]:
     """Check that PRS's dependents, as a share of n^2, grow with n and end near `PRS_BREAK_EVEN`."""
-    texts, verdicts, alone = [], [], ""
+    texts, verdicts, seed_note = [], [], ""
     for load in _available_loads(rows):
         sizes = rows.values("processes")
         shares = [_select_point(rows, "prs", load, n).mean(lambda row, n=n: row["units"] / n**2) for n in sizes]  # type: ignore[misc]
@@ -164,9 +164,9 @@ def _check_break_even(rows: ResultRows) -> tuple[str, str]:
         verdicts.append(HOLDS if grows and near else VIOLATED)
         trend = "growing" if grows else "not growing"
         texts.append(f"{load}: {shares[0].format(3)} to {shares[-1].format(3)} of n^2, {trend}")
-        alone = alone or _single_seed_note(shares)
-    verdict = UNDECIDED if alone else HOLDS if set(verdicts) == {HOLDS} else VIOLATED
-    return verdict, "; ".join(texts) + alone
+        seed_note = seed_note or _single_seed_note(shares)
+    verdict = UNDECIDED if seed_note else HOLDS if set(verdicts) == {HOLDS} else VIOLATED
+    return verdict, "; ".join(texts) + seed_note
 
 
 def _check_prs_overtakes_rst(rows: ResultRows) -> tuple[str, str]:

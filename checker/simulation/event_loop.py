@@ -1,11 +1,11 @@
 """The compiled discrete-event loop: handle sends and arrivals in time order, and deliver as early as allowed.
 
-A process delivers the oldest deliverable packet in its buffer, and re-examines the buffer after every delivery. `a` is
-the algorithm's state (see `kernel_interface`), `q` the `Queues`, and `truth` the tracker of `ground_truth`. A *packet*
-is a *copy* (a message on its way to one destination) or a *signal* (a control message). A *slot* stores the control
-information of a message in transit. A packet's *blocker* is the sender whose next delivery may unblock it. A wait
-becomes *false* once all messages that must precede the copy are delivered. `m` is a message, `i` a sender, and `j` a
-receiver.
+A *packet* is a *copy* (a message on its way to one destination) or a *signal* (a control message). If a packet arrives
+at j before an earlier message from k, the algorithm names k as its *blocker*. The packet is buffered, and is tested
+again only after j accepts a packet from k. Its wait is *false* (needless) once all that must precede it is delivered.
+
+Kernels cannot allocate, so a message in transit borrows a *slot*: a row of the arrays of control information. `a` is
+the algorithm's state (`kernel_interface`), `truth` a `GroundTruth`, `m` a message, `i` a sender and `j` a receiver.
 """
 
 from __future__ import annotations
@@ -46,9 +46,7 @@ SIZE_COMPONENTS = 4
 
 
 class RunOutput(NamedTuple):
-    """The arrays that a run fills; see `outcome.Outcome`. Per copy: delivered (time, -1: never), buffered, free_since
-    (when its wait became false, -1: never), units, bytes, and optionally digest and order. parts: sums over measured
-    copies. Per signal: ends (sender, to), times (sent, received), sizes (units, bytes). signals[0]: their number."""
+    """The arrays that a run fills. `outcome.Outcome` describes those without a comment."""
 
     delivered: NDArray[np.float64]
     buffered: NDArray[np.bool_]
@@ -58,30 +56,27 @@ class RunOutput(NamedTuple):
     digest: NDArray[np.uint64]
     order: NDArray[np.int64]
     parts: NDArray[np.int64]
-    signal_ends: NDArray[np.int32]
+    signal_ends: NDArray[np.int32]  # per signal: (sender, destination)
     signal_times: NDArray[np.float64]
     signal_sizes: NDArray[np.int64]
-    signals: NDArray[np.int64]
+    signals: NDArray[np.int64]  # one element: the number of signals sent
 
 
 class Queues(NamedTuple):
-    """The loop's working state. A packet id is c for copy c, and copies + g for signal g. slot_of[m], signal_slot[g]:
-    slots. left[slot]: undelivered copies. free: a stack of slots. head[p], tail[p], after: p's buffer, a linked list in
-    arrival order. blocked: each packet's blocker. heap_time, heap_what: signals in transit. on_channel[i * n + j]:
-    signals sent. size: [free slots, heap length, 1 if signals overflowed, copies delivered]."""
+    """The loop's working state (argument `q`). Copy c is packet c, and signal g is packet g + the number of copies."""
 
-    slot_of: NDArray[np.int32]
-    left: NDArray[np.int32]
-    free: NDArray[np.int32]
-    size: NDArray[np.int64]
-    head: NDArray[np.int64]
-    tail: NDArray[np.int64]
-    after: NDArray[np.int64]
-    blocked: NDArray[np.int16]
-    heap_time: NDArray[np.float64]
-    heap_what: NDArray[np.int64]
-    signal_slot: NDArray[np.int32]
-    on_channel: NDArray[np.int64]
+    slot_of: NDArray[np.int32]  # [m]: the slot of a message
+    left: NDArray[np.int32]  # [slot]: its undelivered copies
+    free: NDArray[np.int32]  # a stack of unused slots
+    size: NDArray[np.int64]  # four counters: free slots, heap length, 1 if signals overflowed, copies delivered
+    head: NDArray[np.int64]  # [j]: the oldest packet in j's buffer, a linked list; -1: empty
+    tail: NDArray[np.int64]  # [j]: the newest
+    after: NDArray[np.int64]  # [packet]: the next in its buffer, or -1
+    blocked: NDArray[np.int16]  # [packet]: its blocker, ANY or STALE
+    heap_time: NDArray[np.float64]  # a min-heap of the arrival times of the signals in transit
+    heap_what: NDArray[np.int64]  # the signal of each heap entry
+    signal_slot: NDArray[np.int32]  # [g]: the slot of a signal
+    on_channel: NDArray[np.int64]  # [i * n + j]: the signals sent from i to j so far
 
 
 @kernel

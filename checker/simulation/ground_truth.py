@@ -21,18 +21,16 @@ ORDER_CODES = {"none": NONE, "causal": CAUSAL, "semantic": SEMANTIC}
 
 
 class GroundTruth(NamedTuple):
-    """Causal order: known[p, d, k] counts sends from k to d in p's past, carried[slot] those in a message's past, and
-    taken[p, k] p's deliveries from k. Semantic order: parent[m] is m's direct dependency (or -1), latest[p] the message
-    of p's latest event, left[m] m's undelivered copies; settled[m]: m and its ancestors are delivered everywhere."""
+    """The tracker. Causal order uses `known`, `carried` and `taken`; semantic order uses the other arrays."""
 
-    kind: int
-    known: NDArray[np.int32]
-    carried: NDArray[np.int32]
-    taken: NDArray[np.int32]
-    parent: NDArray[np.int64]
-    latest: NDArray[np.int64]
-    settled: NDArray[np.bool_]
-    left: NDArray[np.int64]
+    kind: int  # NONE, CAUSAL or SEMANTIC
+    known: NDArray[np.int32]  # [p, d, k]: the sends from k to d in the past of process p
+    carried: NDArray[np.int32]  # [slot, d, k]: the same in the past of a message
+    taken: NDArray[np.int32]  # [p, k]: p's deliveries from k
+    parent: NDArray[np.int64]  # [m]: the message on which m depends directly, or -1
+    latest: NDArray[np.int64]  # [p]: the message of p's latest event
+    settled: NDArray[np.bool_]  # [m]: m and its ancestors are delivered everywhere, so searches can stop here
+    left: NDArray[np.int64]  # [m]: its undelivered copies
 
 
 def init_ground_truth(kind: str, schedule: Schedule, slots: int) -> GroundTruth:

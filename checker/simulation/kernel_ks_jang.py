@@ -1,11 +1,15 @@
-"""Compiled KS (Kshemkalyani, Singhal) and Jang, implementing `kernel_interface`. Step labels are those of the papers.
+"""Compiled KS (Kshemkalyani, Singhal) and Jang, for simulations too large for `models/ks.py` and `models/jang.py`.
 
-Both keep a list of entries (s, t, D): message t of sender s may still be undelivered at the processes in the bit set D.
-Lists are sorted by (s, t). A message stores the sender's list from before the send; the part on each copy follows from
-its destinations, Dests. KS reduces D separately for each copy, and purges after adding its own entry. Jang removes the
-destinations from all copies alike and lists what each must wait for in DC; its step R8 also removes ids from older
-entries. `a` is the state, `i` the sender, `j` the receiver and `m` a message. A *copy* is m on its way to one
-destination, and `slot` indexes the list that m carries. DC holds a copy's delivery constraints.
+Read those models first. Labels name the papers' steps: SND and RCV in KS, S and R in Jang. Both algorithms keep a
+sorted list of *entries* (s, t, D): message t of sender s may still be undelivered at the processes in the bit set D. So
+a *copy* (a message on its way to one destination) that carries (1, 4, {2}) waits at 2 for message 4 of process 1.
+
+To save memory, a message stores its sender's list only once, in its `slot`. What a copy would carry is derived when
+needed, by removing the message's destinations, Dests, from each D. KS leaves the copy's own destination in D; Jang
+lists those entries apart, as delivery constraints (DC). Empty entries are dropped, except each sender's newest.
+
+`a` is the state, `e` its `EntryLists`, `i` the sender, `j` the receiver, `m` a message (see `kernel_interface`). Lists
+are pairs of arrays (keys, sets): A, AD is the process's old list, B, BD the message's, and C, CD the new one.
 """
 
 from __future__ import annotations
@@ -24,20 +28,18 @@ ONE = np.uint64(1)
 
 
 class EntryLists(NamedTuple):
-    """All entry lists. Process p's list is double-buffered in half turn[p]: size[., p] entries with key s * 2^32 + t
-    and bit set D. A message's list: held[slot] entries in held_key and held_D. last[p, k]: k's last message delivered
-    at p (SR or DLV in the papers). scratch: counters by destination. flag[0]: 1 after a list overflowed."""
+    """The lists of all processes p and messages. A process has two buffers: an update reads one, writes the other."""
 
-    key: NDArray[np.int64]
-    D: NDArray[np.uint64]
-    size: NDArray[np.int32]
-    turn: NDArray[np.int8]
-    held_key: NDArray[np.int64]
-    held_D: NDArray[np.uint64]
-    held: NDArray[np.int32]
-    last: NDArray[np.int32]
-    scratch: NDArray[np.int64]
-    flag: NDArray[np.int8]
+    key: NDArray[np.int64]  # [buffer, p, entry]: s * 2^32 + t
+    D: NDArray[np.uint64]  # [buffer, p, entry, word]
+    size: NDArray[np.int32]  # [buffer, p]: the number of entries
+    turn: NDArray[np.int8]  # [p]: the buffer that has the current list
+    held_key: NDArray[np.int64]  # [slot, entry]: `key` of the list on a message
+    held_D: NDArray[np.uint64]  # [slot, entry, word]: its `D`
+    held: NDArray[np.int32]  # [slot]: its number of entries
+    last: NDArray[np.int32]  # [p, k]: k's last message delivered at p (SR or DLV in the papers)
+    scratch: NDArray[np.int64]  # [4, d]: what only the copy to d has: ids, entries, non-empty entries, units
+    flag: NDArray[np.int8]  # one element: 1 after a list overflowed
 
 
 def allocate_entry_lists(schedule: Schedule, slots: int, capacity: int) -> EntryLists:

@@ -80,18 +80,22 @@ register(RST, send=rst_send, blocker=rst_blocker, deliver=rst_deliver, digest=rs
 
 
 UNITES, LEARNS, PRUNES, LESS = range(4)
-"""Indices into `PRS.form`, the flags that readings PRS-2 to PRS-4 set: unite rather than replace in s3 and d4 (PRS-2b);
-learn deliveries (d3); prune (d6); carry nothing about the message's other destinations (PRS-4b, d)."""
+"""Indices into `PRS.form`, the flags that select a variant of PRS.
+
+- UNITES (reading PRS-2b): a new message is added to its destination's barrier, instead of replacing it.
+- LEARNS (PRS-3a, c): a receiver learns from a message what its sender has delivered.
+- PRUNES (PRS-3a, b): a receiver drops the messages that it knows are delivered from its barriers.
+- LESS (PRS-4b, d): a copy omits the barriers of the message's other destinations.
+"""
 
 
 class PRS(NamedTuple):
-    """PRS's state. CB[p, d, k]: the count in the pair (k, count) of p's causal barrier for d, or 0. CBM[slot]: a
-    message's barriers. DELIV[p, l, k]: k's last message that p knows l delivered. form: flags, see `UNITES`."""
+    """PRS's state. A barrier has at most one pair (sender, message number) per sender, so it is stored as a vector."""
 
-    CB: Counts
-    CBM: Counts
-    DELIV: Counts
-    form: NDArray[np.bool_]
+    CB: Counts  # [p, d, k]: the message of k in p's barrier for d, or 0
+    CBM: Counts  # [slot, d, k]: the same on a message
+    DELIV: Counts  # [p, l, k]: k's last message that p knows l delivered
+    form: NDArray[np.bool_]  # see `UNITES`
 
 
 def init_prs(schedule: Schedule, slots: int, readings: tuple[str, ...] = ()) -> PRS:

@@ -41,24 +41,20 @@ COMPONENT_METRICS = {
 
 @dataclass(frozen=True)
 class Outcome:
-    """The raw results of a run. Per copy: `delivered` (time), `buffered` (it had to wait), `free_since` (when its wait
-    became false; -1: never or unchecked), `units` and `bytes` of control information (-1: unknown), `digest`. `order`:
-    the copies in delivery order. `parts`: sums over measured copies of non-empty entries, ids, delivery constraints and
-    distinct senders. Per signal: `signals` (sender, to), `signal_times` (sent, received or -1), `signal_sizes` (units,
-    bytes). `seconds`: CPU time."""
+    """The raw results of a run, for each copy c and signal g."""
 
-    delivered: NDArray[np.float64]
-    buffered: NDArray[np.bool_]
-    free_since: NDArray[np.float64]
-    units: NDArray[np.int32]
-    bytes: NDArray[np.int32]
-    digest: NDArray[np.uint64]
-    order: NDArray[np.int64]
-    parts: NDArray[np.int64]
-    signals: NDArray[np.int32]
-    signal_times: NDArray[np.float64]
-    signal_sizes: NDArray[np.int64]
-    seconds: float
+    delivered: NDArray[np.float64]  # [c]: the time of delivery; -1: never
+    buffered: NDArray[np.bool_]  # [c]: whether it had to wait
+    free_since: NDArray[np.float64]  # [c]: when its wait became false; -1: never, or not checked
+    units: NDArray[np.int32]  # [c]: its control information in the unit of the algorithm's paper; -1: unknown
+    bytes: NDArray[np.int32]  # [c]: the same in bytes
+    digest: NDArray[np.uint64]  # [c]: a hash of its control information, to compare a kernel with its model
+    order: NDArray[np.int64]  # the copies in order of delivery
+    parts: NDArray[np.int64]  # the `COMPONENT_METRICS`, summed over the measured copies
+    signals: NDArray[np.int32]  # [g]: (sender, destination)
+    signal_times: NDArray[np.float64]  # [g]: (sent, received or -1)
+    signal_sizes: NDArray[np.int64]  # [g]: (units, bytes)
+    seconds: float  # CPU time
 
 
 def null_unmeasured(row: dict[str, Any], algorithm: str | None, truth: str) -> dict[str, Any]:

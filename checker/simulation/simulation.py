@@ -46,7 +46,7 @@ class PastTracker:
         """For each process, the messages that precede its next event."""
         self.before: dict[int, int] = {}
         """For each message, the messages that precede it."""
-        self.outstanding = [0] * schedule.processes
+        self.outstanding = [0] * schedule.processes  # per process: the messages sent to it and not yet delivered
 
     def record_send(self, p: int, m: int) -> None:
         """Record that process p sends message m."""
@@ -164,18 +164,18 @@ class Simulation:
         self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
         n = schedule.processes
         self.states: list[Any] = [model.start(p, n) for p in range(1, n + 1)]
-        self.waiting: list[list[InTransit]] = [[] for _ in range(n)]
-        self.queued: list[list[int]] = [[] for _ in range(n)]
-        self.network: list[tuple[float, int, InTransit]] = []
-        self.transmitted = 0
-        self.extra_packets: dict[int, int] = {}
-        self.last_arrival: dict[int, float] = {}
-        self.copy_of: dict[tuple[int, int, int], int] = {}
-        self.signals: list[tuple[int, int, int, int]] = []
+        self.waiting: list[list[InTransit]] = [[] for _ in range(n)]  # per process: packets not yet accepted
+        self.queued: list[list[int]] = [[] for _ in range(n)]  # per process: sends not yet accepted by the model
+        self.network: list[tuple[float, int, InTransit]] = []  # a heap of (arrival time, tie-breaker, packet)
+        self.transmitted = 0  # packets and timers so far
+        self.extra_packets: dict[int, int] = {}  # per channel: packets that drew their own delay
+        self.last_arrival: dict[int, float] = {}  # per channel, to keep FIFO order
+        self.copy_of: dict[tuple[int, int, int], int] = {}  # (sender, number, destination) -> copy in the schedule
+        self.signals: list[tuple[int, int, int, int]] = []  # (sender, destination, units, bytes)
         self.signal_times: list[list[float]] = []
         self.pasts = PastTracker(schedule, truth)
         copies = len(schedule.dest)
-        self.delivered = np.full(copies, -1.0)
+        self.delivered = np.full(copies, -1.0)  # this and the arrays below become the `Outcome`
         self.buffered = np.zeros(copies, np.bool_)
         self.free_since = np.full(copies, -1.0)
         self.units, self.bytes = np.full(copies, -1, np.int32), np.full(copies, -1, np.int32)
@@ -183,7 +183,7 @@ class Simulation:
         self.order: list[int] = []
         self.under_way: set[int] = set()
         """The copies that have been transmitted at least once."""
-        self.events = [0] * n
+        self.events = [0] * n  # per process: its steps so far
         self.internal_steps = [0] * n
         self.held: list[set[int]] = [set() for _ in range(n)]
         """For each process, the copies that have arrived but are not yet delivered."""

@@ -32,14 +32,13 @@ MAX_SAMPLED_PROCESSES = 32
 
 
 class RunMeasurements(NamedTuple):
-    """A finished run. `transmitted`: when each copy left its sender (-1: never). `memory`: mean bytes per process at
-    each sample. `counts`: the violation `COUNTS` (None: not counted). `seconds`: CPU time, if measured."""
+    """The measurements of a finished run."""
 
     outcome: Outcome
-    transmitted: Floats
-    memory: list[float]
-    counts: dict[str, int | None]
-    seconds: float | None
+    transmitted: Floats  # when each copy left its sender; -1: never
+    memory: list[float]  # the mean bytes per process at each sample
+    counts: dict[str, int | None]  # the violations, by name in `COUNTS`; None: not counted
+    seconds: float | None  # CPU time, if measured
     is_cut_off: bool = False
     are_bytes_estimated: bool = False
 
@@ -215,19 +214,19 @@ def run_kernel(
             m = message_at[index]
             numbers[m] = fmean(_count_state_numbers(state[0], p, n) for p in sample_processes(n, m))
 
-    is_derived = name == "rst" and n > MAX_RST_PROCESSES
+    uses_stand_in = name == "rst" and n > MAX_RST_PROCESSES  # Jang's kernel runs in place of RST's
     if isinstance(model, SA):
         outcome = simulate(name, schedule, thresholds=tuple(model.threshold(i, n) for i in range(1, n + 1)))
     else:
         pauses = sorted({*message_at, *range(PAUSE_EVENTS, len(schedule.events), PAUSE_EVENTS)})
-        outcome = simulate("jang" if is_derived else name, schedule, pauses=pauses, on_pause=on_pause)
-    if is_derived:
+        outcome = simulate("jang" if uses_stand_in else name, schedule, pauses=pauses, on_pause=on_pause)
+    if uses_stand_in:
         outcome = replace(outcome, bytes=np.full_like(outcome.bytes, 4 * n * n))
     memory = []
     for m in memory_samples:
         waiting = (schedule.arrived < schedule.sent[m]) & (outcome.delivered >= schedule.sent[m])
         memory.append(NUMBER_BYTES * numbers[m] + int(outcome.bytes[waiting].sum(dtype=np.int64)) / n)
-    seconds = None if is_derived else outcome.seconds
+    seconds = None if uses_stand_in else outcome.seconds
     return RunMeasurements(outcome, schedule.sent[schedule.message], memory, dict.fromkeys(COUNTS), seconds)
 
 

@@ -1,8 +1,8 @@
-"""The journal of an exploration (the table `asked`) records which local steps were computed, and in which order.
+"""The journal (the table `asked`) makes an exploration resumable: it lists the model calls in the order made.
 
-A resumed exploration repeats these model calls. This gives every local state and packet its old number, without
-trusting the other tables in the folder. A *local step* is a step of one process, and a *joint* step is one of all
-processes together. A *level* holds the states at one depth of the breadth-first search.
+Stored states refer to local states and packets by number, and numbers are given in order of discovery. Repeating the
+calls therefore restores the same numbers, without trusting the other tables. An entry such as (7, 3) under "pairs" says
+that the model was asked what local state 7 does with packet 3. A *batch* holds the entries of one round of calls.
 """
 
 from __future__ import annotations
@@ -22,8 +22,9 @@ from .folder import ExplorationFolder
 from .tables import arrow_schema
 
 ENTRY_KINDS = {0: "pairs", 1: "locals", 2: "others", 3: "joints", 6: "local", 7: "packet"}
-"""The names of the `kind` codes (see `worker`): the receive steps of (local state, packet) pairs, the sends and other
-steps of local states, joint steps, and newly reached local states and packets."""
+"""The name of each `kind` code (see `worker`). The model was asked for: "pairs", a receipt (local state, packet);
+"locals", the sends of a local state; "others", its other steps; "joints", a step of all processes together.
+"local" and "packet" are no calls: they list the local states and packets reached for the first time."""
 
 STEP_KINDS = ("pairs", "locals", "others", "joints")
 DAMAGED_MESSAGE = "damaged, or of another version of the model; explore into a new folder"

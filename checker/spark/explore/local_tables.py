@@ -1,9 +1,11 @@
-"""Write the tables of local states, model states, packets and local steps. The driver interns and writes these.
+"""Write the tables that give a stored state its meaning, so that `precede query` can ask about it.
 
-To *intern* an object is to give it a number. A *local step* is a step of one process, and the *journal* records which
-were computed. A *level* is one depth of the breadth-first search. *Facts* are the (message, destination) pairs that a
-state or packet holds. A model may offer several *alternative* steps for one event; they form a linked list, from the
-*first* step through the array `following`.
+A row of `states` has only numbers, such as local states (7, 9) and packet 3. The tables written here say what local
+state 7 and packet 3 contain, and which *local steps* (steps of one process) were computed. The driver *interns*
+(numbers) these objects, and writes the new ones with each *level* of the search. `tables` describes every column.
+
+A model may offer several *alternative* steps for one event; they form a linked list, from the *first* step through the
+array `following`.
 """
 
 # mypy: disable-error-code="no-untyped-def"

@@ -1,10 +1,11 @@
-"""Replicate the driver's local objects (local states, packets and local steps) to the workers in incremental updates.
+"""Keep each worker's copy of the driver's tables current, so that workers compute successors without the model.
 
-Only the driver interns local objects; workers look them up. An update holds the new entries of every array and the
-entries that changed since the previous update. A worker applies, in order, the updates that it has not seen yet. To
-*intern* an object is to give it a number. A *local step* is a step of one process. The *expansion kernels* are the
-compiled functions that compute successor states. A model may offer several steps for one receipt; they form a linked
-list, which is stored by its *first step*.
+The tables hold the *local objects*: numbered local states, packets, and steps of one process. They grow with every
+level, so the driver sends only the changes: `UpdateBuilder` makes an `Update`, and a worker's `Replica` applies all
+updates in order. For small levels the driver does the work itself, through `DriverContext` and `DriverView`.
+
+The *expansion kernels* are the compiled functions that compute successors. A model may offer several steps for one
+receipt; they form a linked list, which is stored by its *first step*.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -53,16 +54,15 @@ MUTABLE_FIELDS = ("sends", "internal", "fault", "flags")
 
 
 class Update(NamedTuple):
-    """The changes since the previous update. `pairs` (k, 2) are (local state, packet), and `first_steps` their first
-    receive steps. `changed` lists older local states, and `changes` holds their new `MUTABLE_FIELDS`."""
+    """The changes to the driver's tables since the previous update."""
 
-    columns: dict[str, dict[str, Array]]
-    pairs: Array
-    first_steps: Array
-    changed: Array
-    changes: dict[str, Array]
-    local_fingerprints: Array
-    packet_fingerprints: Array
+    columns: dict[str, dict[str, Array]]  # the new entries of the `REPLICATED_FIELDS`
+    pairs: Array  # (k, 2): the (local state, packet) pairs whose receipt was computed
+    first_steps: Array  # the first step of each of these receipts
+    changed: Array  # local states of earlier updates whose steps were computed since
+    changes: dict[str, Array]  # their new `MUTABLE_FIELDS`
+    local_fingerprints: Array  # the hashes of the new local states
+    packet_fingerprints: Array  # the hashes of the new packets
     reached: tuple[Array, Array]
     """Local states and packets that were reached for the first time."""
 

@@ -1,10 +1,13 @@
-"""Breadth-first search on Spark, level by level, with the states of each level in Parquet files.
+"""Breadth-first search on Spark, for state spaces too large for memory: each *level* (depth) is a set of Parquet files.
 
-Local states and packets are few, so the driver interns them and sends them to the workers (`replication`). A level
-takes two jobs. The first *surveys* it for missing local steps, which the driver then computes. The second expands it
-and removes duplicates (`shuffle`). It surveys the level too, and is repeated in the rare case that more steps are
-missing. A *local step* is a step of one process, and the *journal* records which were computed. A *fingerprint* is a
-state's 128-bit hash.
+Only the driver calls the model. It numbers the local states and packets, and sends the workers a table of *local steps*
+(`replication`), such as "local state 7 receives packet 3 and becomes 9". Workers compute successors by look-up alone,
+so one level takes these stages:
+
+1. *Survey*: the workers read the level, and report the local steps that the table lacks.
+2. The driver computes those steps, and records them in the `journal` for resuming.
+3. The workers write the distinct successors (`shuffle`), and survey again. If steps are still missing, go back to 2.
+4. The driver commits the new level to the folder.
 """
 
 from __future__ import annotations
@@ -50,7 +53,7 @@ MIN_LOCALS_PER_PARTITION = 20_000
 MIN_STATES_PER_TASK = 50_000
 """The minimum number of states that justifies another task."""
 
-Fingerprint = tuple[int, int]
+Fingerprint = tuple[int, int]  # a state's 128-bit hash: (high, low)
 Task = Callable[[Any], Callable[[Iterator[pa.RecordBatch]], Iterator[pa.RecordBatch]]]
 
 
@@ -74,15 +77,15 @@ class SparkSearch(Search):
         self.updates = UpdateBuilder(space, self.fingerprints)
         self.found_at: dict[int, tuple[Fingerprint, int, int]] = {}
         """For each violated property bit, the fingerprint and level of the state, and the violating action or -1."""
-        self.sizes: list[int] = []
+        self.sizes: list[int] = []  # the number of states in each level
         self.resumed_from: int | None = None
         self._states_before = self._last_transitions = 0
-        self.paths: dict[tuple[Fingerprint, int], list[int]] = {}
+        self.paths: dict[tuple[Fingerprint, int], list[int]] = {}  # the actions that lead to a (state, level)
         self._run_id = uuid.uuid4().hex
         self._setting: Any = None
         self._broadcasts: list[Any] = []
         self.on_progress: Callable[[str], None] | None = None
-        self._unsent: list[JournalBatch] = []
+        self._unsent: list[JournalBatch] = []  # journal entries that the workers do not have yet
         self.writes_small_levels = False
         """Whether the driver writes small levels itself, so that Spark starts only for a large one. On a cluster, Spark
         writes every level, so that a worker that cannot see the folder is noticed at the first level."""
@@ -172,9 +175,9 @@ class SparkSearch(Search):
             states_read = int(select_survey_rows(survey, worker.STATES_READ)["first"].sum())
             check_read(self.folder, number, self.sizes[number], states_read)
             batch = worker.merge_surveys(survey, self.space.processes)
-            lengths = select_survey_rows(survey, worker.LENGTH)["first"]
-            if len(lengths):
-                self.widen(int(lengths.max()))
+            widths = select_survey_rows(survey, worker.LENGTH)["first"]
+            if len(widths):
+                self.widen(int(widths.max()))
             if any(len(batch[name]) for name in STEP_KINDS):
                 batch = {name: batch[name] for name in STEP_KINDS}
                 if not self._compute_steps(batch):
@@ -182,7 +185,7 @@ class SparkSearch(Search):
                 self.fingerprints.update()
                 new_entries.batches.append(batch)
                 self._unsent.append(batch)
-            elif written is not None and not len(lengths):
+            elif written is not None and not len(widths):
                 new_entries.batches.append(batch)
                 self._mark_reached(batch["local"], batch["packet"])
                 self._unsent.append(batch)

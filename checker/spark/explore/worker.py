@@ -1,11 +1,11 @@
-"""The tasks that Spark's workers run on one level of the breadth-first search.
+"""The tasks that Spark's workers run on a *level*, the states at one depth of the search. Read `search` first.
 
-A *level* holds the global states at one depth. Workers look the model's steps up in a replica of the driver's tables of
-*local objects*: process states, packets and steps of single processes (`replication`). A *survey* of a level lists the
-steps that the replica lacks and the driver must compute, the violations, and the newly reached local objects. A worker
-process caches its replica between tasks; a new process first applies all updates. A task has no effect besides its
-output rows, so Spark may safely repeat it. A *fingerprint* is a state's 128-bit hash (high, low). A *joint step* is
-taken by all processes together, and each property has one *bit* in a mask of violations.
+Workers never call the model: they look its steps up in a replica of the driver's *local objects* (process states,
+packets and steps of single processes). A task reports back in a *survey*: the steps that the replica lacks, violations,
+counts, and the local objects reached for the first time. For example, the survey row (PAIR, 7, 3) asks the driver what
+local state 7 does when it receives packet 3. A *fingerprint* is a state's 128-bit hash (high, low).
+
+These tasks have no effect besides their output rows, so Spark may safely repeat them.
 """
 
 from __future__ import annotations
@@ -31,9 +31,12 @@ from .tables import list_parquet_files, read_state_batches
 PAIR, SENDS, OTHERS, JOINT, LENGTH, TRANSITIONS, REACHED_LOCAL, REACHED_PACKET, BIT = range(9)
 """The kinds of row in a survey, whose columns are `kind`, `first`, `second`, `third` and `more`.
 
-PAIR, SENDS, OTHERS and JOINT name a step that is not computed yet: a receipt, a send, any other step of one process, or
-a joint step. LENGTH is the state vector length needed, and TRANSITIONS a count. REACHED_LOCAL and REACHED_PACKET report
-new objects, and BIT + b a violation of property bit b.
+- PAIR: the receipt of packet `second` in local state `first` is missing.
+- SENDS, OTHERS: the sends, or the internal steps and faults, of local state `first` are missing.
+- JOINT: the step that all processes take together from the local states `more` is missing.
+- LENGTH, TRANSITIONS: `first` is the state vector length needed, or the number of transitions.
+- REACHED_LOCAL, REACHED_PACKET: local state or packet `first` was reached for the first time.
+- BIT + b: the state with fingerprint (`first`, `second`) violates property bit b, by action `third` (-1: by itself).
 """
 
 STATES_READ = -1

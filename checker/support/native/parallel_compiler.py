@@ -103,9 +103,10 @@ def _resolve_kernel(name: str, argument_types: list[Any]) -> tuple[Kernel, tuple
 
 
 def build_example_arguments(argument_types: list[Any]) -> tuple[Any, ...]:
-    """Build example arguments for the types that `serialize_types` wrote.
+    """Build dummy arguments from the types that `serialize_types` wrote, because compiling needs values.
 
-    Raises ImportError, AttributeError or TypeError if a class has since moved or changed.
+    For example, the types of a call with a vector of int32 and an integer give `(np.zeros(1, np.int32), 0)`. Raises
+    ImportError, AttributeError or TypeError if a class has since moved or changed.
     """
     remaining = iter([_import_class(t) if isinstance(t, str) and ":" in t else t for t in argument_types])
     shape = _parse_nesting(next(remaining), remaining)
