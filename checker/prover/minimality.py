@@ -424,7 +424,7 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
     result.sizes[len(optimum.facts)] += size
     result.needed[first.kind] += size * len(optimum.facts)
     result.not_unique += size * (not optimum.is_unique)
-    for dropped in optimum.dropped:
+    for dropped in optimum.dropped:  # one for each needed fact: what goes wrong if it is dropped
         result.lengths[len(dropped.continuation)] += size
         result.indistinguishable[first.kind] += size * dropped.indistinguishable
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
@@ -445,12 +445,12 @@ def _confirm_wrong_fact(
     without the redundant one."""
     from precede.proofs.minimality.minimal_facts import FactMinimiser
 
-    holder, own = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
+    minimiser, own = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
     if what == REDUNDANT:
-        if holder.find_violation((own | held.cut.required) - {fact}) is not None:
+        if minimiser.find_violation((own | held.cut.required) - {fact}) is not None:
             raise AssertionError(f"{fact} is not redundant in {held}")
         return WrongFact(held, what, fact)
-    continuation = holder.find_violation((own | held.cut.required) - {fact}, shortest=True)
+    continuation = minimiser.find_violation((own | held.cut.required) - {fact}, shortest=True)
     if continuation is None:
         raise AssertionError(f"{fact} is not missed in {held}")
     return WrongFact(held, what, fact, continuation)

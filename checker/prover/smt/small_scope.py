@@ -1,8 +1,8 @@
-"""Checks formulas for a few processes and small integers, by grounding them to propositional logic.
+"""Checks formulas for a few processes and small integers (a *scope*), by grounding them to propositional logic.
 
 A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
-A scope is a number of processes and a range of integers. Each term becomes a circuit of AND gates, with one literal for
-each possible value. A selector is an assumption literal that switches one formula on, for unsat cores.
+Each term becomes a circuit with one literal per possible value: for the integers 0 and 1, `x + 1` is {1: "x is 0", 2:
+"x is 1"}. The circuit goes to Z3 as SMT-LIB text, in which g7 is variable or gate number 7.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ class SmallScope:
         self._solver = z3.SolverFor("QF_FD", ctx=z3.Context())
         self._solver.set(max_conflicts=MAX_CONFLICTS)
         self._parser = z3.ParserContext(self._solver.ctx)
-        self._ranges: dict[Any, list[int]] = defaultdict(list)
-        self._asserted: set[int] = set()
-        self._lines, self._count = ["(define-fun g1 () Bool true)"], 1
+        self._one_hot: dict[Any, list[int]] = defaultdict(list)  # by unknown, its constraints "exactly one value"
+        self._asserted: set[int] = set()  # those constraints that the solver has
+        self._lines, self._count = ["(define-fun g1 () Bool true)"], 1  # unparsed text; the last number used
         self._gates: dict[frozenset[int], int] = {}
         self._unknowns: dict[Any, Cases] = {}
-        self._cells: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}
+        self._meanings: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}  # the literals "f(arguments) = value"
         self._encoded: dict[Any, Cases] = {}
         self._selectors: dict[Term, z3.BoolRef] = {}
 
@@ -63,9 +63,9 @@ class SmallScope:
         """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
         switches = {self._selector(formula).get_id(): formula for formula in formulas}
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
-        ranges = sorted({gate for name in names for gate in self._ranges[name]} - self._asserted)
-        self._asserted.update(ranges)
-        self._lines += [f"(assert (and true {' '.join(f'r{gate}' for gate in ranges)}))"] * bool(ranges)
+        missing = sorted({gate for name in names for gate in self._one_hot[name]} - self._asserted)
+        self._asserted.update(missing)
+        self._lines += [f"(assert (and true {' '.join(f'r{gate}' for gate in missing)}))"] * bool(missing)
         self._solver.add(self._parser.from_string("\n".join(self._lines)))
         self._lines = []
         try:
@@ -79,12 +79,13 @@ class SmallScope:
         """Return the interpretation that satisfies the formulas of the last query."""
         tables: Tables = defaultdict(dict)
         for number in map(int, re.findall(r"g(\d+) \(\) Bool\s+true", self._solver.model().sexpr())):
-            if number in self._cells:
-                symbol, at, value = self._cells[number]
+            if number in self._meanings:
+                symbol, at, value = self._meanings[number]
                 tables[symbol][at] = value
         return InterpretationBatch(len(self.domains[PROCESS]), self.domains[INT], [tables])
 
     def _selector(self, formula: Term) -> z3.BoolRef:
+        """Return the assumption literal that switches the formula on, by which an unsat core names it."""
         if formula not in self._selectors:
             literal, switch = self._encode(formula, {}).get(True, FALSE_LITERAL), self._new_variable()
             self._lines.append(f"(assert (or {_format_literals((-switch, literal))}))")
@@ -119,12 +120,12 @@ class SmallScope:
         if (name, at) not in self._unknowns:
             found = {x: self._new_variable() for x in ((True,) if name.sort == BOOL else self.domains[name.sort])}
             if isinstance(name, Symbol):
-                self._cells |= {literal: (name, at, value) for value, literal in found.items()}
+                self._meanings |= {literal: (name, at, value) for value, literal in found.items()}
             if name.sort != BOOL:
                 clauses = [tuple(found.values()), *((-a, -b) for a, b in combinations(found.values(), 2))]
                 one_value = " ".join(f"(or {_format_literals(clause)})" for clause in clauses)
                 self._lines.append(f"(define-fun r{self._count} () Bool (and {one_value}))")
-                self._ranges[name].append(self._count)
+                self._one_hot[name].append(self._count)
             self._unknowns[name, at] = _boolean_cases(found[True]) if name.sort == BOOL else found
         return self._unknowns[name, at]
 

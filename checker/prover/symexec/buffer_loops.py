@@ -1,11 +1,15 @@
-"""Splits a method with a loop over a buffer into several steps: one that skips the loop, then one per iteration.
+"""Translates a method that loops over its buffer. No single formula describes an unbounded number of iterations, so the
+method becomes several steps: one that skips the loop, then one per iteration, which may happen at any time.
 
-Between two iterations, the process's state is the one that the method would return if the loop ended there. So each
-loop-carried variable must be stored in a field of that state, its *home*, or collect the step's results. An iteration
-then reads and changes only the state, like a step of `internal`, and the proof lets it happen at any time. Other
-numbers that it reads, such as the sender of the packet, count as arbitrary. Each distinct loop becomes a handler. A
-`Handler` is a translated method, and a `Move` is one step of it. A *part* is a leaf field of a variable, and a *shape*
-is its inferred type. A *probe* is an arbitrary value put into a part, to see where the method stores it.
+    clock, buffer, out = state.clock, {*state.buffer, packet}, []
+    while ready := ...:  # advances clock, removes a packet from buffer, appends its message to out
+    return Step(State(clock, frozenset(buffer)), (), tuple(out))
+
+Between two iterations, the state is the one that the method would return if the loop ended there. So a variable that
+the loop changes must either collect results (`out`), or end up in a field of the state, its *home* (`state.clock` for
+`clock`). To find the home, the loop is replaced by giving the variable a recognisable unknown value, a *probe*, and
+seeing where the returned state has it. Records are treated field by field; each leaf field is a *part*. Other numbers
+that an iteration reads, such as the sender of the packet, count as arbitrary.
 """
 
 from __future__ import annotations
@@ -44,7 +48,7 @@ from .values import Branch, SymCollection, Unsupported, Value
 from .while_rewriting import body_with_test, normalise_loops
 
 Loop = ast.While | ast.For
-PRE_STATE = "before"
+PRE_STATE = "before"  # prefix of the symbols of the state at the call; STATE is then the one before an iteration
 OUTER_VARIABLES = {x: smt.variable(f"outer {x.data}", x.sort) for x in (SENDER, NUMBER, FROM)}
 """The names by which an iteration refers to the variables of the call in which its loop runs."""
 OTHER_ENTRIES_STAY = "the other entries that the inner loop will handle stay as they are"
@@ -76,7 +80,7 @@ class MethodPath(PathInterpreter):
         return super().execute_block(normalise_loops(statements, self.scope))
 
     def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement."""
+        """Execute one statement. A `while`, or a `for` with `break` that changes its queue, goes to `at_loop`."""
         if not isinstance(node, Loop) or node.orelse or not self.forks_here():
             return super().execute(node)
         if isinstance(node, ast.For):
@@ -145,6 +149,7 @@ class _LoopTranslator:
         """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[PartPath, PartPath] = {}
         self.constants: dict[PartPath, Value] = {}
+        """The parts that the loop only reads. `_find_homes` keeps those that the state stores, as their fields."""
         self.iterations: list[Iteration] = []
         self.fills_set = False
         """Whether an iteration adds to a set that was assumed to be always empty."""
@@ -168,9 +173,7 @@ class _LoopTranslator:
         shape = self.protocol.state
         try:
             widen_shapes(self.protocol, [result := _only_move(last := call(self._execute_iterations))])
-        except (
-            Unsupported
-        ):  # what looks like a list of results may be a queue of the state that was always empty so far
+        except Unsupported:  # a supposed list of results may be a queue of the state that was always empty so far
             self.lists = {at: replace(one, branches=()) for at, one in self.lists.items()}
             with suppress(Unsupported):
                 widen_shapes(self.protocol, call(self._execute_iterations).moves)
@@ -253,14 +256,16 @@ class _LoopTranslator:
                 self.constants |= {at: self.fields[home] for at, x in constants.items() if x == field}
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
-        """Execute each path through the body from an arbitrary state; leave the variables as after the loop."""
+        """In place of the loop, execute each path through its body from an arbitrary state, into `iterations`. Then
+        give the variables values that stand for the outcome of any number of iterations."""
         scope, initial = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
-        persistent = {str(at[0]) for at in (*self.homes, *self.lists)}
-        numbers = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
+        lasting = {str(at[0]) for at in (*self.homes, *self.lists)}
+        scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
-        flags = {at: x for at, x in numbers.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - persistent}
-        live = {*persistent, *(str(at[0]) for at, x in initial.items() if at in numbers or _is_empty_set(x))}
+        # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
+        flags = {at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting}
+        live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
         dead = [name for name in modified_names(node) if name not in live]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
@@ -270,11 +275,11 @@ class _LoopTranslator:
         any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
         start = any_values | start | self.lists | flags
 
-        def take(decisions: list[bool]) -> Iteration:
+        def execute_path(decisions: list[bool]) -> Iteration:
             scope.variables, scope.owned = dict(before), dict(owned)
             call.set_parts(self.constants | start | unknown)
             body = body_with_test(node) if isinstance(node, ast.While) else node.body
-            iteration = Iteration(call, body, persistent, decisions)
+            iteration = Iteration(call, body, lasting, decisions)
             iteration.choices = self.interpreter.choices
             queue = start[call.queue] if isinstance(node, ast.For) and call.queue else None
             if queue is None or iteration.fork(sym.to_bool(queue)):
@@ -301,9 +306,9 @@ class _LoopTranslator:
                 raise Unsupported(what, "remove the head of the queue in each iteration")
             return iteration
 
-        self.iterations = list(explore_paths(take))
+        self.iterations = list(explore_paths(execute_path))
         self._widen_probes()
-        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in persistent) for n, depth in owned.items()}
+        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in lasting) for n, depth in owned.items()}
         call.set_parts(self.probes | self._abstract_results(initial) | unknown)
 
     def _widen_probes(self) -> None:
@@ -338,8 +343,8 @@ class _LoopTranslator:
         move = Move((), iteration.guard, self._state_with(iteration, iteration.results), packets, delivered)
         widen_shapes(self.protocol, [move])
         self.require_no_duplicates(iteration, iteration.results)
-        if iteration.offered:
-            self._require_others_stay(iteration, iteration.offered, move.state)
+        if iteration.inner_entries:
+            self._require_others_stay(iteration, iteration.inner_entries, move.state)
         effects = sym.map_terms(sym.tuple_of(move.guard, move.state, packets, delivered), _abstract_outer_values)
         for one in iteration.obligations:
             self.interpreter.obligations.append(one._replace(formula=_abstract_outer_values(one.formula)))
@@ -347,14 +352,14 @@ class _LoopTranslator:
         bound = tuple(x for x in loop_variables.free_variables(effects) if x is not ME and x not in heads)
         return replace(Move(bound, *effects.items), next_loop=self.handler if iteration.continues else None)
 
-    def _require_others_stay(self, iteration: Iteration, offered: Branch, state: Value) -> None:
-        """Require that handling one of the entries `offered` to an inner loop leaves the others unchanged."""
-        if set(loop_variables.free_variables(SymCollection(object, (offered,)))) - {ME, *OUTER_VARIABLES}:
+    def _require_others_stay(self, iteration: Iteration, entries: Branch, state: Value) -> None:
+        """Require that handling one of the `entries` of an inner loop leaves the others unchanged."""
+        if set(loop_variables.free_variables(SymCollection(object, (entries,)))) - {ME, *OUTER_VARIABLES}:
             raise Unsupported("the entries of an inner loop depend on more than the state", ONE_ENTRY_ADVICE)
         after = {c.symbol: c.value for c in shapes.to_cells(self.protocol.state, state, STATE, iteration.require)}
-        other, in_next_state = offered.freshen(), partial(smt.expand, definitions=after)
+        other, in_next_state = entries.freshen(), partial(smt.expand, definitions=after)
         stays = smt.and_(in_next_state(other.test), sym.equal(other.item, sym.map_terms(other.item, in_next_state)))
-        with iteration.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, offered.bound)))):
+        with iteration.assuming(smt.and_(other.test, smt.not_(smt.all_equal(other.bound, entries.bound)))):
             iteration.require(stays, OTHER_ENTRIES_STAY)
 
 
@@ -363,6 +368,7 @@ def _is_empty_set(value: Value) -> bool:
 
 
 def _is_stored(branch: Branch) -> bool:
+    """Return whether these items come from a collection of the state in which the method was called."""
     return bool(branch.bound) and any(symbol.name.startswith(PRE_STATE) for symbol in branch.test.symbols)
 
 

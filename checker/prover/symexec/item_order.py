@@ -1,8 +1,8 @@
-"""Tracks the order of the items of a symbolic collection: when collections are flattened, and at the head of a queue.
+"""Keeps track of the order of items, which a model relies on in `min(xs)`, `xs[0]` or a nested comprehension.
 
-A collection is a union of branches, each a comprehension `item for bound if test`. Its order is known if it is
-`ordered` (a queue: `ahead` compares two entries), `ascending` (sorted by value), `by_variables` (sorted by the bound
-variables) or a `vector` (one item per process). For `queue[0]` and `queue[1:]`, fresh variables name the head.
+A symbolic collection is a union of branches, each a comprehension `item for bound if test`. That says which items there
+are, but not in which order. The functions here work out when the order is still known, and record it in the flags of
+`SymCollection`. `HeadChoices` translates `queue[0]` and `queue[1:]`.
 """
 
 from __future__ import annotations
@@ -27,12 +27,15 @@ def leaves(value: Value) -> Iterator[Value]:
 
 
 def leading_numbers(value: Value) -> list[Term]:
-    """Return the numbers with which a value begins. They decide a comparison unless all are equal."""
+    """Return the numbers that Python compares first when it sorts such values: 2, 5 for `((2, 5), {1}, 7)`."""
     return [sym.to_int(x) for x in takewhile(lambda x: isinstance(x, Term), leaves(value))]
 
 
 def begins_with_variables(found: Sequence[Branch]) -> bool:
-    """Return whether there is one branch, and its items ascend when its bound variables do."""
+    """Return whether sorting the items is the same as sorting by the bound variables of their only branch.
+
+    That is so for `(p, clock[p]) for p in processes`, but not for `(clock[p], p) for p in processes`.
+    """
     if len(found) != 1 or not (bound := found[0].bound):
         return False
     numbers = leading_numbers(found[0].item)[: len(bound)]
@@ -63,7 +66,7 @@ def last_item(branch: Branch) -> Value:
 
 
 def flatten_branch(outer: Branch) -> list[Branch]:
-    """Return the branches for the items of all collections that a branch yields."""
+    """Turn the branch `row for p if test` into the branches of `x for p if test for x in row`."""
     return [Branch(outer.bound + b.bound, smt.and_(outer.test, b.test), b.item) for b in sym.branches(outer.item)]
 
 
@@ -86,15 +89,20 @@ def flatten(collections: Value) -> Value:
 
 
 class HeadChoice(NamedTuple):
-    """Variables that select the head of `branch`, and their constraint, which is satisfiable in every state."""
+    """Stands for the first item of a queue, which has no closed formula: the solver chooses it, under a constraint."""
 
     names: tuple[Term, ...]
+    """Fresh variables: the values that the bound variables of `branch` have at its first item."""
     formula: Term
+    """Says: "if `branch` has any item, `names` selects one that is ahead of all others". It is always satisfiable."""
     branch: Branch
 
 
 class HeadChoices:
-    """The queue heads that one call of a method takes. They may depend on `inputs` and on earlier heads."""
+    """The `HeadChoice`s of one call of a method, so that `queue[0]` and `queue[1:]` agree on the first item.
+
+    Each is chosen once per call. So its queue may depend only on the call's `inputs` and on earlier heads.
+    """
 
     def __init__(self, inputs: Iterable[Term]) -> None:
         self._inputs = set(inputs)
@@ -111,12 +119,12 @@ class HeadChoices:
         canonical = {x: smt.variable(f"key{i} of {len(bound)}", x.sort) for i, x in enumerate(bound)}
         key = ahead, smt.substitute(test, canonical)
         if key not in self.made:
-            names, passes, _, _ = Branch(bound, test, None).freshen()
+            names, is_head, _, _ = Branch(bound, test, None).freshen()
             if ahead:
-                leads = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))
-                passes = smt.and_(passes, leads, smt.not_(ahead(*bound, *names)))
+                is_ahead = smt.or_(smt.all_equal(names, bound), ahead(*names, *bound))
+                is_head = smt.and_(is_head, is_ahead, smt.not_(ahead(*bound, *names)))
             keys = Branch(bound, test, sym.tuple_of(*bound), ahead)
-            self.made[key] = HeadChoice(names, smt.forall(bound, smt.implies(test, passes)), keys)
+            self.made[key] = HeadChoice(names, smt.forall(bound, smt.implies(test, is_head)), keys)
             self._inputs.update(names)
         return self.made[key].names
 

@@ -1,11 +1,11 @@
-"""Helpers for the variables that a loop changes: splitting them into parts, and tracking lists that collect results.
+"""Represents the variables that a loop changes, for `buffer_loops` and `queue_scans`.
 
-A part is a leaf field of nested records or tuples. A `prototype` is a value whose structure and types others follow.
+A loop may change `s.clock` and leave `s.me` alone, so a variable is split into *parts*, the leaf fields of its records
+and tuples. A `prototype` is an earlier value of the variable, whose structure and types later ones follow.
 
-To the code after a loop over a buffer, a list of results is opaque: its length is unknown, and each item is an
-uninterpreted function of its position. The formulas retain every comparison of two items. Code is accepted if it maps
-or filters the items one by one and keeps their order. A `Branch` is a comprehension `item for bound if test`; a shape
-is the inferred type of a stored value.
+A loop may also collect results, as in `out.append(p.message)`. To check that each iteration can deliver its own
+results, the code after the loop runs on a list of unknown length and unknown items (`ResultLists`). It may map or
+filter these one by one, as in `tuple(m for m in out)`, but not reorder or combine them.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from .protocol import FROM
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 PartPath = tuple[str | int, ...]
-"""The name of a variable, followed by the indexes that lead to one of its parts."""
+"""The name of a variable, followed by the indexes that lead to one of its parts: ("s", 1, 0) for `s[1][0]`."""
 OPAQUE_ITEM = sym.Opaque("a result of an earlier iteration")
 """An item that no operation accepts."""
 
@@ -108,7 +108,8 @@ def has_type_of(value: Value, prototype: Value) -> bool:
 
 
 def key_by_messages(shape: shapes.Shape, beside_message: bool = False) -> shapes.Shape:
-    """Make a Message and processes the whole key of an entry, so that an iteration may change its other scalars."""
+    """Return the shape in which a Message and processes alone identify a stored entry. An iteration that changes the
+    `count` of `(message, count)` then updates that entry, instead of making another one."""
     if isinstance(shape, shapes.Entries) and shape.item and not beside_message and _has_message(shape.item):
         return replace(shape, item=key_by_messages(shape.item, True))
     if isinstance(shape, shapes.Fields) and shape.kind is not Message:
@@ -122,7 +123,8 @@ def _has_message(shape: shapes.Shape) -> bool:
 
 
 def repeat_with_marker(branch: Branch, name: str) -> Branch:
-    """Repeat each item of the branch any number of times. The function `name` traces their use in later code."""
+    """Repeat each item of the branch any number of times. A new predicate `name`, the *marker*, says at which positions
+    there is a repetition; finding it in a later value shows that its items came from here."""
     bound = (smt.fresh(smt.INT), *branch.bound)
     ahead = Symbol(f"{name}.ahead", tuple(x.sort for x in bound) * 2, smt.BOOL)
     return Branch(bound, smt.and_(Symbol(name, (smt.INT,), smt.BOOL)(bound[0]), branch.test), branch.item, ahead)
@@ -222,6 +224,7 @@ class ResultLists:
                 if not mark or read.data not in self._definitions or read.args[:1] != mark.args:
                     what = "what the step transmits or delivers depends on several iterations of the loop"
                     raise Unsupported(what, RESULT_ADVICE)
+            # `order` lists the paths in the order of their items; -1: from before the loop, -2: the order was lost.
             path = int(mark.data.name.removeprefix(RESULT_PREFIX)) if mark else -1
             order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not mark else -2]
             if mark:

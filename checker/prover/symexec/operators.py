@@ -61,11 +61,11 @@ class Operators:
     """The lowest layer of the interpreter. `path` is the path condition of the current code."""
 
     def __init__(self) -> None:
-        self.path = smt.TRUE
+        self.path = smt.TRUE  # the condition under which the current code runs
         self.location = ("", 0)
         self.obligations: list[Obligation] = []
         self.iterators: list[OneShotIterator] = []
-        self.depth = 0
+        self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
         self.choices: HeadChoices | None = None
         """The queue heads taken so far. It is set only for a model that is not direct, as no other may have queues."""
 

@@ -1,9 +1,13 @@
-"""Path-by-path symbolic execution: it forks at each `if`, whereas the default interpreter merges both branches.
+"""Executes code path by path, so that `buffer_loops` can make each iteration of a buffer loop a step of its own.
 
-It executes a method with a buffer loop, and each iteration of that loop. Where an iteration takes one of several
-entries (`ready[0]`, `min(ready)`, an inner `for`), it takes an arbitrary one, unless they are in a queue. So the
-formulas over-approximate Python, and a proof covers every order. An entry is an item of a set or queue in the state. A
-`Branch` is a comprehension `item for bound if test`.
+A *buffer loop* handles the *entries* (records, such as waiting packets) of a set or queue in the process's state:
+
+    while ready := [p for p in buffer if is_deliverable(p)]:
+        buffer.remove(ready[0])
+
+The default interpreter merges both sides of an `if`. Here each side is a *path* with its own condition, so a path
+either reaches the loop or does not, and an iteration either leaves the loop or does not. `ready[0]` is an arbitrary
+ready entry, unless the buffer is a queue: a proof then covers every order in which Python might take the entries.
 """
 
 from __future__ import annotations
@@ -30,7 +34,7 @@ MAX_PATHS = 40
 
 
 class PathInterpreter(ScanInterpreter):
-    """Executes one path. `decisions` says which way each fork goes, and `guard` is the condition of the path."""
+    """Executes one path. `decisions` has the outcome of each open test on it, and `guard` is their conjunction."""
 
     def __init__(self, load: str, location: tuple[str, int], decisions: Sequence[bool]) -> None:
         super().__init__(load, location)
@@ -46,7 +50,7 @@ class PathInterpreter(ScanInterpreter):
         return self.is_certain
 
     def next_decision(self) -> bool:
-        """Return the next decision; beyond the given ones, choose True."""
+        """Return the outcome of the next open test; True once the given decisions are used up."""
         self._forks += 1
         self.decisions += [True] * (self._forks - len(self.decisions))
         return self.decisions[self._forks - 1]
@@ -73,11 +77,11 @@ AnyPath = TypeVar("AnyPath", bound=PathInterpreter)
 
 def explore_paths(follow: Callable[[list[bool]], AnyPath]) -> Iterator[AnyPath]:
     """Yield all paths; `follow` executes the first one that begins with the given decisions. Raises Unsupported."""
-    todo: list[list[bool]] = [[]]
-    for prefix in todo:
+    prefixes: list[list[bool]] = [[]]
+    for prefix in prefixes:
         yield (path := follow(prefix))
-        todo += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
-        if len(todo) > MAX_PATHS:
+        prefixes += [[*path.decisions[:i], False] for i in range(len(prefix), len(path.decisions))]
+        if len(prefixes) > MAX_PATHS:
             raise Unsupported(f"more than {MAX_PATHS} paths lead to a loop or through it", "use fewer `if` statements")
 
 
@@ -85,38 +89,40 @@ ONE_ENTRY_ADVICE = "handle one entry in each iteration, and leave the inner loop
 
 
 class Iteration(PathInterpreter):
-    """Executes the `body` of a loop in its scope. The `persistent` variables hold parts of the state, or results.
+    """Executes one path through the `body` of a buffer loop.
 
-    An inner `for` may handle several entries. Each then counts as an iteration of the outer loop, which is sound
-    provided that handling one of the entries `offered` leaves the others available.
+    The body may have an inner loop, as in `for p in ready: deliver(p)`. Handling one such `p` counts as a whole
+    iteration of the buffer loop. That is sound if it leaves the other entries of `ready` as they are.
     """
 
     def __init__(
-        self, outer: PathInterpreter, body: Sequence[ast.stmt], persistent: Collection[str], decisions: list[bool]
+        self, outer: PathInterpreter, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]
     ) -> None:
         super().__init__(outer.load, outer.location, decisions)
-        self.scope, self.body, self.persistent, self._forking = outer.scope, body, persistent, [outer.scope]
-        self.iterators = list(outer.iterators)
-        self.offered: Branch | None = None
-        self.continues = False
+        self.scope, self.body, self.lasting, self._loop_scopes = outer.scope, body, lasting, [outer.scope]
+        """`lasting` names the variables that outlive an iteration: they go into the state or the step's results."""
+        self.inner_entries: Branch | None = None
+        """The entries of an inner loop that may handle more than one of them."""
+        self.iterators, self.continues = list(outer.iterators), False
         self.results: dict[Any, Value] = {}
-        """The parts of the variables after the iteration, by their paths."""
-        self._heads: dict[int, tuple[Value, Value]] = {}
+        """The value of each variable after the iteration, split into its leaf fields (`loop_variables.PartPath`)."""
+        self._chosen_heads: dict[int, tuple[Value, Value]] = {}
         self._watched: tuple[Scope, int, set[str], list[Term]] | None = None
+        """For `_find_effect`: a scope, a loop depth, variables, and the conditions under which these were changed."""
 
     def forks_here(self) -> bool:
         """Return whether an `if` forks here: only functions with a loop over the buffer are followed path by path."""
-        return self.is_certain and any(self.scope is scope for scope in self._forking)
+        return self.is_certain and any(self.scope is scope for scope in self._loop_scopes)
 
     def run(self) -> None:
-        """Execute the iteration."""
+        """Execute the body, and set `continues` to whether the loop goes on after it."""
         reached, exits = self.execute_block(self.body)
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
             raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
         self.continues = all(one.kind is ast.Continue for one in exits)
 
     def _choose_any(self, items: Value) -> Value:
-        """Return an arbitrary item: fork over the branches, and add the chosen branch's test to the guard."""
+        """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
         self.require(has := sym.to_bool(items), "there is a first item")
         *others, last = sym.branches(items)
         branch = next((b for b in others if self.next_decision()), last)
@@ -125,31 +131,32 @@ class Iteration(PathInterpreter):
         return branch.item
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        """Return the head of a queue, or an arbitrary item of another sequence."""
+        """Evaluate `items[0]`: any entry, unless they are in a queue. `alone` is for `(x,) = items`."""
         if alone or self.depth or not _are_entries(items):
             return super().head(items, alone)
         if items.ordered:
             with suppress(Unsupported):
                 return super().head(items)
-        if id(items) not in self._heads or not self.is_certain:
+        if id(items) not in self._chosen_heads or not self.is_certain:
             found = self._choose_any(items)
-            self._heads |= {id(items): (items, found)} if self.is_certain else {}
+            self._chosen_heads |= {id(items): (items, found)} if self.is_certain else {}
             return found
-        return self._heads[id(items)][1]
+        return self._chosen_heads[id(items)][1]
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
+        """Evaluate `min` or `max`. Any entry may be the best one; the key only has to raise no error."""
         if self.depth or not _are_entries(items):
             return super()._best_item(op, items, key)
         self.sort_keys(items, key)
         return self._choose_any(items)
 
     def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
-        """Evaluate `value[start:stop]`."""
+        """Evaluate `value[start:stop]`. The copy `value[:]` is the same symbolic value."""
         is_copy = start is stop is None and sym.is_a(value, list, tuple)
         return value if is_copy else super().get_slice(value, start, stop)
 
     def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
-        """Return the collection after the statement `value.name(*args)`."""
+        """Return the collection after `value.name(*args)`. Adds `list.remove` of an item that occurs once."""
         if name != "remove" or len(args) != 1 or not isinstance(value, SymCollection) or value.kind is not list:
             return super().mutate(value, name, args)
         twice = sym.has_several(sym.filter_branches(value, lambda item: sym.equal(item, args[0])))
@@ -157,7 +164,7 @@ class Iteration(PathInterpreter):
         return replace(value, branches=sym.drop_branches(value, lambda item: sym.equal(item, args[0])), vector=False)
 
     def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement."""
+        """Execute one statement. `x = entries.pop()` and an inner loop over entries take an arbitrary entry."""
         if self._watched:
             scope, depth, names, paths = self._watched
             own = node.test if isinstance(node, ast.If) else node
@@ -174,7 +181,7 @@ class Iteration(PathInterpreter):
                     return FALLS_THROUGH
         if isinstance(node, ast.For) and self.is_certain:
             has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
-            acts = self.scope is self._forking[0] and sum(name in self.persistent for name in modified_names(node)) > 1
+            acts = self.scope is self._loop_scopes[0] and sum(name in self.lasting for name in modified_names(node)) > 1
             if (has_exit or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
                 return self._execute_inner_loop(node, items)
         return super().execute(node)
@@ -193,12 +200,12 @@ class Iteration(PathInterpreter):
         self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
         if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
             self._require_independence(node, items)
-            self.offered = entry._replace(test=smt.and_(self.guard, entry.test))
-            local = [name for name in modified_names(*self.body) if name not in self.persistent]
+            self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
+            local = [name for name in modified_names(*self.body) if name not in self.lasting]
             scope.variables |= self._mark_unreadable(local)
             self._find_effect(node, entry, watched)
         self.guard = smt.and_(self.guard, entry.test, has_effect)
-        self._forking.append(scope)
+        self._loop_scopes.append(scope)
         flow = self._execute_iteration(node, entry.item)
         if flow[0] is smt.FALSE:
             return self._join_jumps(flow, ast.Break)
@@ -221,11 +228,11 @@ class Iteration(PathInterpreter):
 
     def _require_independence(self, node: ast.For, items: SymCollection) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
-        everywhere, here = ([*scopes.assigned_names(nodes), *mutated_names(*nodes)] for nodes in (self.body, node.body))
-        if self.offered or len(self._forking) > 1 or self.scope is not self._forking[0]:
+        in_outer, in_inner = ([*scopes.assigned_names(x), *mutated_names(*x)] for x in (self.body, node.body))
+        if self.inner_entries or len(self._loop_scopes) > 1 or self.scope is not self._loop_scopes[0]:
             raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
-        for name in self.persistent:
-            if everywhere.count(name) != here.count(name):
+        for name in self.lasting:
+            if in_outer.count(name) != in_inner.count(name):
                 raise Unsupported(f"{name} changes both in this loop and around it", ONE_ENTRY_ADVICE)
         is_shared = items.kind not in (tuple, frozenset) and not self._fresh_depth(node.iter)
         if is_shared and set(scopes.mentioned_names(node.iter)) & set(mutated_names(node)):

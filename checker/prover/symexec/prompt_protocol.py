@@ -1,7 +1,8 @@
 """Translates a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
 
-The proof shows that the protocol is prompt. So no process receives its own copy, and code for that case is skipped. A
-copy is a message to one destination. ME takes the step; the copy is message NUMBER of SENDER, transmitted by FROM.
+Assuming this gives simpler formulas, and the proof then checks the assumption. For example, no process receives its own
+copy, so `if message.sender == me:` is dead code. A copy is a message to one destination. ME takes the step; the copy
+that it receives is message NUMBER of SENDER, transmitted by FROM.
 """
 
 from __future__ import annotations
@@ -77,7 +78,7 @@ class _ReceivePath(_PromptPath):
         return super().call(function, args, keywords)
 
     def _offers_packet(self, items: Value) -> bool:
-        """Return whether the first iteration chooses among packets. If so, require the received one alone."""
+        """Return whether the first iteration chooses among packets; if so, require that only the new one is there."""
         if not self._in_first_iteration or not all(sym.is_a(b.item, Packet) for b in sym.branches(items)):
             return False
         self.require(smt.and_(sym.to_bool(items), sym.subset(items, sym.tuple_of(self._packet))), ONLY_PACKET_READY)

@@ -1,8 +1,11 @@
-"""Symbolic execution of a `for` loop that scans a queue once, where an iteration depends on the earlier entries.
+"""Translates a `for` loop over a queue in which an iteration depends on earlier ones, without unrolling it.
 
-An iteration may append to a list, remove entries from another, set a flag, add to a set, and `break`. The value of a
-flag or a set at the start of an iteration is then a formula about the entries ahead of the current one. A queue is a
-union of branches, each a comprehension `item for bound if test`. A part is a leaf field of a variable.
+    for p in queue:
+        blocked = blocked or p.is_urgent
+
+Here `blocked` holds at the start of p's iteration if it held at first, or some entry ahead of p is urgent. Such a
+formula exists for a Boolean or a set that changes in one direction only; both are called *flags* here. The body may
+also append to a list, remove entries from another, and `break`. A *part* is a leaf field of a variable.
 """
 
 from __future__ import annotations
@@ -41,7 +44,7 @@ class ScanInterpreter(MethodInterpreter):
             self.bind(name, loop_variables.with_parts(self.scope.variables.get(name), new, (name,)))
 
     def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement."""
+        """Execute one statement. Try a `for` over a queue as a scan; if that fails, as an ordinary loop."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
             scope, queue, mark = self.scope, self.evaluate(node.iter), len(self.obligations)
             is_fixed = sym.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
@@ -80,7 +83,7 @@ def _require(holds: bool) -> None:
 
 
 class _Scan:
-    """The iterations over the entries of one branch of a queue."""
+    """Summarises the loop for one branch of the queue, `entry`, by executing the body for an arbitrary item of it."""
 
     def __init__(self, interpreter: ScanInterpreter, node: ast.For, entry: Branch) -> None:
         self.interpreter, self.node, self.entry, self.prefix = interpreter, node, entry, f"loop pass {next(_serial)} "
@@ -95,7 +98,7 @@ class _Scan:
                 run.bind(name, run.order_error(name))
         first = {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)}
         mark = len(run.obligations)
-        trial, _ = run.try_iteration(node, self.entry, first)
+        trial, _ = run.try_iteration(node, self.entry, first)  # only to learn which parts change, and their types
         del run.obligations[mark:]
         start = {at: self._havoc(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
         after, stops = run.try_iteration(node, self.entry, start)
@@ -157,9 +160,11 @@ class _Scan:
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
     def _is_known(self, term: Term) -> bool:
+        """Return whether the term is free of the unknowns that `_havoc` introduced."""
         return not any(symbol.name.startswith(self.prefix) for symbol in term.symbols)
 
     def _in_iteration(self, term: Term) -> Term:
+        """Replace each flag in the term by its formula about the earlier entries. No other unknown may remain."""
         _require(self._is_known(term := smt.expand(term, self.at_start)))
         return term
 

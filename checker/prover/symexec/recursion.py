@@ -1,11 +1,14 @@
-"""Translates a function that calls itself to transmit one signal after another into a step that may repeat at any time.
+"""Translates a recursive function that emits signals (control messages) as a step that may repeat at any time.
 
-Such a function returns some of its arguments, changed, and a tuple of signals. The calling method must store these
-results unchanged, or else have taken the arguments unchanged from its state. Its step then equals the step without the
-call, followed or preceded by some iterations, each of which is the function's work before its inner call. So a proof
-about any number of iterations covers the method, provided that the recursion terminates. A signal is a control message.
-A `Handler` is a translated method, and a `Move` one step of it. A shape is the inferred type of a value, a cell is one
-SMT function of it, and a `Branch` is a comprehension `item for bound if test`.
+    def acknowledge(n, limit):
+        if n == limit: return n, ()
+        last, signals = acknowledge(n + 1, limit)
+        return last, (Signal(..., n), *signals)
+
+One *iteration* is the work of a call without its inner call: here, emit one signal and increase n. If the calling
+method stores `last` unchanged, its step equals the step without the call, followed by some iterations on that field of
+the state. If it instead took n unchanged from the state, the iterations come before the step. Either way a proof about
+any number of iterations covers the method, provided that the recursion terminates.
 """
 
 from __future__ import annotations
@@ -40,20 +43,19 @@ STORE_ADVICE = "store the results of the recursive function as they are, and tra
 
 @dataclass(eq=False)
 class Recursion:
-    """One outermost call. `carried` has the shapes of the arguments that change, by position.
-
-    The result is a record of type `kind`. `sources` gives for each of its parts the argument that it updates, or the
-    type of the sequence of signals. The items of `iterations` are one iteration's changed arguments and signals.
-    """
+    """One outermost call of a recursive function, and what has been inferred about it."""
 
     function: FunctionType
     args: list[Value]
     name: str
     carried: dict[int, shapes.Shape] = field(default_factory=dict)
-    kind: type = tuple
+    """The shape (inferred type) of each argument that an inner call changes, by position."""
+    kind: type = tuple  # the class of the result
     sources: list[int | type] = field(default_factory=list)
-    is_generator: bool = False
+    """For each field of the result, the argument that it updates, or the class of the signals: [0, tuple] above."""
+    is_generator: bool = False  # a generator yields several results, numbered by `alternative`
     iterations: list[Branch] = field(default_factory=list)
+    """The ways to make one iteration. Each item is a pair: the changed arguments, and the signals."""
 
     @property
     def shape(self) -> shapes.Fields:
@@ -85,7 +87,7 @@ class Recursion:
         return {x.symbol: x.value for x in cells}
 
     def arbitrary_results(self, args: list[Value]) -> Branch:
-        """Return arbitrary results of a call. Their signals are opaque items that record the arguments."""
+        """Return unknown results for a call. Its signals are placeholders, by which `CallSite` finds the call again."""
         alternative, place = smt.fresh(INT) if self.is_generator else smt.ZERO, smt.fresh(INT)
         item = SymTuple(object, (self, alternative, *(args[i] for i in self.carried)))
         signals = Branch((place,), self.has_signal(alternative, place), item)
@@ -107,7 +109,8 @@ def result_symbols(*values: Value) -> set[Symbol]:
 
 
 class CallSite:
-    """A step (`bound`, `guard`) whose packets include the signals of one recursive call, made if `called` holds."""
+    """Splits a step (`bound`, `guard`, `packets`) that transmits a recursive call's signals into that call and the
+    rest. `called` says when the call is made; the attributes `bound`, `guard` and `packets` describe the rest."""
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
         found = list(sym.branches(packets))

@@ -26,6 +26,7 @@ def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.st
             found.append(node)
             continue
         continues = any(isinstance(n, ast.Continue) for n in scopes.walk_scope(node.body))
+        # `x = f(); while x: ...; x = f()` becomes `while True: x = f(); if not x: break; ...`.
         if found and isinstance(found[-1], ast.Assign) and _same_syntax(found[-1], node.body[-1]) and not continues:
             rotated = [found.pop(), *body_with_test(node)[:-1]]
             node = ast.copy_location(ast.While(_true_constant(node), rotated, []), node)
