@@ -1,4 +1,5 @@
-"""Inspects the code that a model can reach: collects its integer constants, and measures its line coverage."""
+"""Tells the long runs how large to be, and what they missed. A bug behind `if number > 500` needs over 500 messages, so
+`ModelCode` collects the model's integer constants. `LineCoverage` finds the lines that no run reached."""
 
 from __future__ import annotations
 

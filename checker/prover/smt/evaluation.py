@@ -41,30 +41,32 @@ def compile_enumerator(
 def _plan_search(
     unknown: frozenset[Term], wanted: tuple[Term, ...], test: Term, compiler: Callable[[Term], Any]
 ) -> Finder:
-    """Build a finder for the `wanted` variables. The other `unknown` ones come from quantifiers within the test."""
+    """Build a finder of values for the `wanted` variables that may satisfy the test. It uses the first that applies: an
+    equation, a function's table, a nested quantifier (whose variables join the `unknown` ones), the cases of a
+    disjunction, or else all combinations."""
     left = [x for x in wanted if x in unknown]
     parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
 
-    def rest(known: Iterable[Term]) -> Finder:
+    def plan_rest(known: Iterable[Term]) -> Finder:
         return _plan_search(unknown.difference(known), wanted, test, compiler)
 
-    def instead(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
+    def plan_replacing(part: Term, other: Term, more: Iterable[Term] = ()) -> Finder:
         replaced = smt.and_(other, *(x for x in parts if x is not part))
         return _plan_search(unknown.union(more), wanted, replaced, compiler)
 
     for x, value in (sides for part in parts if part.op == "=" for sides in (part.args, part.args[::-1])):
         if x in unknown and unknown.isdisjoint(value.free):
-            return _by_equation(x, compiler(value), rest([x]))
+            return _by_equation(x, compiler(value), plan_rest([x]))
     for part in parts:
         if part.op == "apply" and part.data != MEMBER and not unknown.isdisjoint(part.args):  # MEMBER has no table
-            return _by_table(part, unknown, rest(part.args))
+            return _by_table(part, unknown, plan_rest(part.args))
     for part in parts:
         if part.op == "exists":
             more, body = smt.open_binder(part)
-            return instead(part, body, more)
+            return plan_replacing(part, body, more)
     for part in [part for part in parts if part.op == "or"][:1]:
         parts = [x for x in parts if x.op != "or"]
-        return _by_cases([instead(part, case) for case in part.args])
+        return _by_cases([plan_replacing(part, case) for case in part.args])
     return lambda w, v: (v | dict(zip(left, at, strict=True)) for at in product(*(w.domains[x.sort] for x in left)))
 
 

@@ -45,8 +45,8 @@ class Interpreter(Statements):
         changed, read = modified_names(node), scopes.mentioned_names(node.iter)
         inherited = self.iterators[: self.scope.iterators_before]
         sources = (x for name in read for x in components(self.scope.variables.get(name)))
-        lazy = [x for x in sources if isinstance(x, sym.Transient) and x not in inherited]
-        if lazy and any(name in self.scope.variables for name in changed):
+        iterators = [x for x in sources if isinstance(x, sym.Transient) and x not in inherited]
+        if iterators and any(name in self.scope.variables for name in changed):
             raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
         items = self.iterate(self.evaluate(node.iter))
         if scopes.mutable_depth(items):
@@ -224,10 +224,9 @@ def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:
 
 
 class LoopSummary:
-    """A loop's effect. `first` has the cells before the loop, and `last` each variable's cells after one iteration.
-
-    `stops` is the condition of `break`. `summarised` names the variables whose final values could be derived.
-    """
+    """Derives the effect of all iterations from one. `first` has the cells before the loop, `last` each variable's
+    cells after one iteration, and `stops` is the condition of `break`. The `_summarise_*` methods try the kinds of
+    loops that the module lists; `summarised` names the variables for which one of them fits."""
 
     def __init__(self, iteration: Branch, first: list[Cell], last: dict[str, list[Cell]], stops: Term) -> None:
         self.iteration, self.stops = iteration, stops
@@ -238,13 +237,13 @@ class LoopSummary:
         self.final = dict(self.first)
         self.summarised = set()
         for name, own in last.items():
-            moving = [cell for cell in own if cell.symbol in self.changing]
+            written = [cell for cell in own if cell.symbol in self.changing]
             results = {
-                cell.symbol: self._summarise_keyed_write(cell, moving)
+                cell.symbol: self._summarise_keyed_write(cell, written)
                 or self._summarise_flag(cell)
                 or self._summarise_sum(cell)
                 or self._summarise_grouping(cell, own)
-                for cell in moving
+                for cell in written
             }
             if all(results.values()):
                 self.summarised.add(name)
@@ -265,7 +264,7 @@ class LoopSummary:
         return is_valid(smt.implies(smt.and_(self.iteration.test, cell.present, case), same))
 
     def _find_write_key(self, cell: Cell) -> dict[Term, int]:
-        """Return the loop variables that determine where an iteration writes, each with its axis."""
+        """Return the loop variables that say where an iteration writes, with their axes: {k: 1} for `M[me][k] = x`."""
         key: dict[Term, int] = {}
         for x in self.iteration.bound:
             for i, axis in enumerate(cell.symbol.axes):

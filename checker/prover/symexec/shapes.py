@@ -1,10 +1,13 @@
-"""Shapes: the inferred types of stored values, and their encoding as uninterpreted functions of processes and integers.
+"""Encodes stored Python values as SMT functions, because Z3 cannot hold a collection of unknown size in a variable.
 
-A matrix is one function of two processes. A set of pairs (k, t) is a membership predicate. If entries contain vectors
-or sets, as in ((k, t), Dests), their numbers are the key and the rest is a function of that key. A queue is the set of
-its entries, which must all differ, and a predicate that says which of two entries is ahead. A *path* such as
-`state.clock` names the function of one part. A *group* is a set of processes as a single term. A symbolic collection is
-a union of branches, each a comprehension `item for bound if test`.
+A *shape* is the inferred type of a value, and decides the encoding. Each function is named by its *path*:
+
+    state.M, a matrix:             state.M(p, q): an integer
+    state.log, {((k, t), Dests)}:  state.log(k, t): there is an entry with this *key*; one more function has its Dests
+    state.Q, a queue:              as a set, plus state.Q.ahead(key, other key); its entries must all differ
+
+`arbitrary_value` builds the value before a step from such functions, and `to_cells` defines them after the step. A
+*group* is a set of processes as a single term.
 """
 
 from __future__ import annotations

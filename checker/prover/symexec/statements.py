@@ -1,7 +1,8 @@
 """Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged.
 
-Mutation is modelled as assignment, which is sound only without aliases. So an expression has a *fresh depth*, the
-number of nesting levels at which it creates new collections, and `scope.owned` has that number for each variable.
+`V[k] = x` is modelled as assigning a new list to V, which is wrong if another name refers to the old list. So each
+expression has a *fresh depth*, the number of nesting levels that it certainly creates anew: 0 for `M`, 1 for `list(M)`,
+2 for `[list(row) for row in M]`. `scope.owned` has it for each variable, and `M[i][j] = x` needs at least 2.
 """
 
 from __future__ import annotations

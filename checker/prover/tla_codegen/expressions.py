@@ -1,9 +1,8 @@
 """Formats symbolic values and SMT terms as TLA+ expressions, and lays them out in lines.
 
-A process is represented by its number, and a value has the same structure as in Python. A shape is the inferred type of
-a stored value, and a path such as `state.clock` names the SMT function of one part. `Entries` is the shape of a set,
-dict or queue, whose entries are identified by their numbers (the key). A `Branch` is a comprehension `item for bound if
-test`; in a queue, its predicate `ahead` says which of two keys comes first.
+The formulas encode a stored value as SMT functions (see `symexec.shapes`), whereas in TLA+ it has the same structure as
+in Python. So the main work is to turn applications back into accesses: at process i, `state.clock(k)` becomes
+`clock[i][k]`, and `state.seen(k, t)` becomes `<<k, t>> \\in seen[i]`. A process is represented by its number.
 """
 
 from __future__ import annotations
@@ -111,7 +110,8 @@ def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
 
 
 def _format_key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
-    """Format the part `text` of an entry if it consists only of its key; else `note` the key's pieces, return None."""
+    """Format the entry (or part of one) with the key `args`, such as `<<k, t>>`. If it has more than its key, return
+    None, and pass to `note` each pair (access within `text`, required value)."""
     if isinstance(shape, Scalar):
         return format_offset(next(args), shape.offset)
     if not isinstance(shape, Fields):

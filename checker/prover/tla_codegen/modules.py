@@ -101,7 +101,7 @@ def _adapt_to_semantic_order(causal: str, has_internal: bool) -> str:
     return text + " \\/ \\E i \\in Procs : ENABLED Internal(i)"
 
 
-HELPERS = {
+HELPERS = {  # each definition is included if its key occurs in the generated text
     "Numbers": "(* The numbers that an entry of a set can have. *)\nNumbers == 0..MaxSends",
     "Max(": "Max(x_, y_) == IF x_ >= y_ THEN x_ ELSE y_",
     "Min(": "Min(x_, y_) == IF x_ <= y_ THEN x_ ELSE y_",
