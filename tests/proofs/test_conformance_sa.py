@@ -8,7 +8,8 @@ SA is Sanchez and Alvarez's algorithm. M[a][b] = x means that b must first deliv
 a packet, and DELIV counts deliveries. A process sends an extra message when M has more than K non-zero entries. Under
 SA-12a, delivering one adds nothing to the causal past. A ghost is a field that exists only in the proof.
 
-In the helpers, `told` is the `ExtendedHistory` so far, `taken` is a step of the model, and `of` is the name of a field.
+For each step of the model (`taken`), `difference_in` applies the matching Z3 actions and compares the results. A send
+that triggers one extra message, for example, is the action "user send" followed by "extra send".
 
 Cases marked `sweep` are slow and run only with `-m sweep`. Arguments of the mark limit it to the cases with those ids.
 """
@@ -37,7 +38,7 @@ i, e = z3.Consts("i e", Process)
 x = z3.Const("x", Message)
 STATE = sa.some_state()
 FIELDS = functions_of(STATE)
-GHOSTS = [of for of in FIELDS if of not in ("M", "DELIV", "Mm")]
+GHOSTS = [field for field in FIELDS if field not in ("M", "DELIV", "Mm")]
 Column = dict[tuple[int, int], int]
 
 
@@ -109,21 +110,21 @@ class RecordingRun(Run):
     """A run that records its `ExtendedHistory`."""
 
     @property
-    def told(self) -> ExtendedHistory:
+    def history(self) -> ExtendedHistory:
         """The history so far."""
         nothing = {p: frozenset() for p in self.processes}
-        return getattr(self, "_told", ExtendedHistory({}, nothing, {}, {}))
+        return getattr(self, "_history", ExtendedHistory({}, nothing, {}, {}))
 
     def apply(self, event):
         """Take one step."""
-        told, taken = self.told, super().apply(event)
+        history, taken = self.history, super().apply(event)
         for name, m, dests in step_actions(taken):
             if name.endswith("send"):
-                told = told.with_message(m, dests).after_send(m)
+                history = history.with_message(m, dests).after_send(m)
             else:
-                told = told.after_delivery(event.process, m)
+                history = history.after_delivery(event.process, m)
         carried = {message_id(t): carried_by(t, self.processes) for t in taken.transmitted}
-        self._told = replace(told, carried=told.carried | carried)
+        self._history = replace(history, carried=history.carried | carried)
         return taken
 
 
@@ -163,33 +164,33 @@ class CompiledSystem:
             name: compile_formula(drop_conjuncts(a.guard, ("holder_before",))) for name, a in actions.items()
         }
         self.after = {
-            (name, of): compile_formula(
-                get_field(STATE if (name, of) in forgotten else a.after, of)(*argument_constants(FIELDS[of]))
+            (name, field): compile_formula(
+                get_field(STATE if (name, field) in forgotten else a.after, field)(*argument_constants(FIELDS[field]))
             )
             for name, a in actions.items()
-            for of in FIELDS
+            for field in FIELDS
         }
-        self.updates = [(name, of) for name, a in actions.items() for of in GHOSTS
-                        if get_field(a.after, of) is not get_field(STATE, of)]  # fmt: skip
+        self.updates = [(name, field) for name, a in actions.items() for field in GHOSTS
+                        if get_field(a.after, field) is not get_field(STATE, field)]  # fmt: skip
 
-    def is_possible(self, name, run, relations, told, p, m):
+    def is_possible(self, name, run, relations, history, p, m):
         """Return whether the guard of action `name` holds for process p and message m."""
-        return self.guards[name](State(elements(run, told.dests), relations, constants(told, p, m)))
+        return self.guards[name](State(elements(run, history.dests), relations, constants(history, p, m)))
 
-    def table(self, name, of, run, relations, told, p, m):
-        """Return the field `of` after action `name`, as a mapping from arguments to values."""
-        state, after = State(elements(run, told.dests), relations, {}), self.after[name, of]
+    def table(self, name, field, run, relations, history, p, m):
+        """Return the named field after action `name`, as a mapping from arguments to values."""
+        state, after = State(elements(run, history.dests), relations, {}), self.after[name, field]
         found = {}
-        for args in product(*(state.elements[FIELDS[of].domain(k).name()] for k in range(FIELDS[of].arity()))):
-            if of != "Mm" or args[0] == m:
-                state.constants = constants(told, p, m) | {f"x{k}": arg for k, arg in enumerate(args)}
+        for args in product(*(state.elements[FIELDS[field].domain(k).name()] for k in range(FIELDS[field].arity()))):
+            if field != "Mm" or args[0] == m:
+                state.constants = constants(history, p, m) | {f"x{k}": arg for k, arg in enumerate(args)}
                 found[args] = after(state)
         return found
 
 
-def constants(told, p, m):
+def constants(history, p, m):
     """Return the values of an action's constants; e is the destination of an extra message."""
-    return {"i": p, "x": m, "e": min(told.dests[m])}
+    return {"i": p, "x": m, "e": min(history.dests[m])}
 
 
 def matrices(run):
@@ -199,15 +200,15 @@ def matrices(run):
     return M, {p: dict(enumerate(s.DELIV, 1)) for p, s in run.states.items()}
 
 
-def is_ghost_valid(of, relations, told, args, found):
-    """Whether `found` is a valid value of the ghost `of`."""
-    if of == "nth":
+def is_ghost_valid(field, relations, history, args, found):
+    """Whether `found` is a valid value of the ghost `field`."""
+    if field == "nth":
         return relations["nth"](*args) in (found, NONE)
-    if of == "holder":
+    if field == "holder":
         p, m, d = args
-        undelivered = m in told.past[p] and d in told.dests[m] and (d, m) not in told.delivered
+        undelivered = m in history.past[p] and d in history.dests[m] and (d, m) not in history.delivered
         return not undelivered or found in relations["holders"](p, m, d)
-    return found == relations[of](*args)
+    return found == relations[field](*args)
 
 
 def first_difference(moves, symbolic):
@@ -215,13 +216,13 @@ def first_difference(moves, symbolic):
     often each action was compared."""
     seen = Counter()
     for run, taken, after in moves:
-        told, (M, DELIV) = run.told, matrices(run)
+        history, (M, DELIV) = run.history, matrices(run)
         possible = {(t.packet.to, message_id(t)) for t in run.in_transit.values() if run.receivable(t)}
         seen["waits"] += len(run.in_transit) - len(possible)
-        relations = told.relations(M, DELIV)
-        for p, m in product(run.processes, told.sent):
+        relations = history.relations(M, DELIV)
+        for p, m in product(run.processes, history.sent):
             name = f"{'user' if m[1] > 0 else 'extra'} receive"
-            if symbolic.is_possible(name, run, relations, told, p, m) != ((p, m) in possible):
+            if symbolic.is_possible(name, run, relations, history, p, m) != ((p, m) in possible):
                 return f"guard of {name}", seen
         if taken and (difference := difference_in(symbolic, run, taken, after, seen)):
             return difference, seen
@@ -230,29 +231,29 @@ def first_difference(moves, symbolic):
 
 def difference_in(symbolic, run, taken, after, seen):
     """Return the name of the first guard or field that differs in one step, or None."""
-    p, told, (M, DELIV) = taken.event.process, run.told, matrices(run)
+    p, history, (M, DELIV) = taken.event.process, run.history, matrices(run)
     for name, m, dests in step_actions(taken):
         seen[name] += 1
         is_send = name.endswith("send")
-        told = told.with_message(m, dests) if is_send else told
-        here = run, told.relations(M, DELIV), told, p, m
-        if is_send and not symbolic.is_possible(name, *here):
+        history = history.with_message(m, dests) if is_send else history
+        arguments = run, history.relations(M, DELIV), history, p, m
+        if is_send and not symbolic.is_possible(name, *arguments):
             return f"guard of {name}"
-        tables = {of: symbolic.table(name, of, *here) for of in FIELDS}
-        told = told.after_send(m) if is_send else told.after_delivery(p, m)
+        tables = {field: symbolic.table(name, field, *arguments) for field in FIELDS}
+        history = history.after_send(m) if is_send else history.after_delivery(p, m)
         if is_send:
-            told = replace(told, carried=told.carried | {m: {args[1:]: n for args, n in tables["Mm"].items()}})
+            history = replace(history, carried=history.carried | {m: {args[1:]: n for args, n in tables["Mm"].items()}})
         for (q, a, d), value in tables["M"].items():
             M = M | {q: M[q] | {(a, d): value}}
         for (q, a), value in tables["DELIV"].items():
             DELIV = DELIV | {q: DELIV[q] | {a: value}}
-        relations = told.relations(M, DELIV)
-        for of in GHOSTS:
-            if not all(is_ghost_valid(of, relations, told, args, value) for args, value in tables[of].items()):
-                return of
-    if any(told.carried[message_id(t)] != carried_by(t, run.processes) for t in taken.transmitted):
+        relations = history.relations(M, DELIV)
+        for field in GHOSTS:
+            if not all(is_ghost_valid(field, relations, history, args, value) for args, value in tables[field].items()):
+                return field
+    if any(history.carried[message_id(t)] != carried_by(t, run.processes) for t in taken.transmitted):
         return "Mm"
-    users = {q: {m for m in told.past[q] if m[1] > 0} for q in run.processes}
+    users = {q: {m for m in history.past[q] if m[1] > 0} for q in run.processes}
     if any(users[q] != known(past) for q, past in after.pasts.items()):
         return "past"
     return None if matrices(after) == (M, DELIV) else "M or DELIV"

@@ -4,6 +4,9 @@ In the runs of Theorem 8 each process sends a first message, process x collects 
 link. The tests execute these runs with the Python model, check that the proofs fail without their hypotheses, and check
 that the transition system of Lemma 8 conforms to its model.
 
+Why the link must be large: let P3 send a first message to x and to P4. After x's link, y sends to P4. That message must
+wait for P3's, and y can learn this only from the link. So the link needs one fact for each such pair of processes.
+
 KS is Kshemkalyani and Singhal's algorithm. A chain is a sequence of causally related messages that must not overtake an
 earlier message. Theorem 8 and Corollary 2 say that ordering chains of three or more needs control information of order
 n^2; Lemma 8, that 2n identifiers suffice for chains of two. A fact says that destination d must still get a message; a
@@ -115,8 +118,8 @@ def test_each_fact_at_the_end_of_a_chain_of_three_is_on_the_link(n):
 
 def test_any_subset_of_the_facts_of_five_processes_may_be_on_the_link():
     others, seen = (3, 4, 5), set()
-    ends = [(p, d) for p in others for d in others if p != d]
-    chosen = [set(some) for size in range(7) for some in combinations(ends, size)]
+    possible_facts = [(p, d) for p in others for d in others if p != d]
+    chosen = [set(some) for size in range(7) for some in combinations(possible_facts, size)]
     for facts in chosen:
         _, packet = run_until_link(5, {p: {X} | {d for q, d in facts if q == p} for p in others})
         assert set(pairs(KS().packet_facts(packet))) == facts
@@ -140,10 +143,15 @@ def is_overtaken(n, firsts, m, d, missing=()):
 @pytest.mark.parametrize("n", [4, pytest.param(5, marks=pytest.mark.sweep)])
 def test_without_any_one_fact_a_chain_of_three_is_violated(n):
     firsts = chain_destinations(n)
-    ends = [(m, d) for m, to in firsts.items() for d in to if d != X]
-    assert [is_overtaken(n, firsts, m, d) for m, d in ends] == [False] * len(ends)
-    assert [is_overtaken(n, firsts, m, d, {(m, d)}) for m, d in ends] == [True] * len(ends)
-    assert not any(is_overtaken(n, firsts, m, d, {(q, e)}) for m, d in ends for q, e in ends if (q, e) != (m, d))
+    possible_facts = [(m, d) for m, to in firsts.items() for d in to if d != X]
+    assert [is_overtaken(n, firsts, m, d) for m, d in possible_facts] == [False] * len(possible_facts)
+    assert [is_overtaken(n, firsts, m, d, {(m, d)}) for m, d in possible_facts] == [True] * len(possible_facts)
+    assert not any(
+        is_overtaken(n, firsts, m, d, {(q, e)})
+        for m, d in possible_facts
+        for q, e in possible_facts
+        if (q, e) != (m, d)
+    )
 
 
 @pytest.mark.parametrize(("n", "firsts"), [(3, all_to_all(3)), (4, chain_destinations(4))], ids=["all pairs", "chains"])
@@ -160,17 +168,17 @@ def test_one_counter_per_destination_would_suffice_for_these_runs(n):
     accepts the last message once it has delivered that many. This is correct in all these runs, with fewer distinct
     links than there are sets of facts."""
     others = range(3, n + 1)
-    ends = [(p, d) for p in others for d in others if p != d]
+    possible_facts = [(p, d) for p in others for d in others if p != d]
     links = set()
-    for chosen in product((False, True), repeat=len(ends)):
-        facts = {end for end, here in zip(ends, chosen, strict=True) if here}
-        told = {d: len({p for p, e in facts if e == d}) for d in others}
-        links.add(tuple(told.values()))
+    for chosen in product((False, True), repeat=len(possible_facts)):
+        facts = {end for end, here in zip(possible_facts, chosen, strict=True) if here}
+        count_on_link = {d: len({p for p, e in facts if e == d}) for d in others}
+        links.add(tuple(count_on_link.values()))
         for d in others:
             to_d = {p for p, e in facts if e == d}
             arrived = [set(some) for size in range(n) for some in combinations(to_d, size)]
-            assert all((len(some) == told[d]) == (some == to_d) for some in arrived)
-    assert len(links) == (n - 2) ** (n - 2) and (n == 4 or len(links) < 2 ** len(ends))
+            assert all((len(some) == count_on_link[d]) == (some == to_d) for some in arrived)
+    assert len(links) == (n - 2) ** (n - 2) and (n == 4 or len(links) < 2 ** len(possible_facts))
 
 
 # The proofs of Theorem 8 depend on their parts.

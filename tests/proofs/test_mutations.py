@@ -51,7 +51,8 @@ QUICK_OMISSIONS = {
     "H-COVER": "copies",
     "H-EXACT": "1, 2, 4, front",
 }
-"""The steps whose omission must give a counterexample, by claim."""
+"""The steps whose omission must give a counterexample, by claim. The first row says: without the step SND(4) of
+Kshemkalyani and Singhal's algorithm, Z3 must refute a condition in the proof of their Theorem 4."""
 MUTATIONS = [(system, number) for system, edits in BROKEN.items() for number in range(len(edits))]
 REFUTED_OMISSIONS = [(id, label) for id, labels in QUICK_OMISSIONS.items() for label in labels.split(", ")]
 

@@ -75,18 +75,18 @@ def random_run(bounds, rng, ticks=False):
             situations["send", s.message.sender, s.past, s] = None
             transit += [(s, p) for p in sorted(s.message.dests)]
         situations |= {("receive", p, pasts[p], s): None for s, p in transit}
-    top = max(s.message.number for s in sent)
+    last_number = max(s.message.number for s in sent)
     for p in pasts:
-        while count_sends(p, pasts[p]) < top:
+        while count_sends(p, pasts[p]) < last_number:
             send(p)
-    return situations, {s.id: s for s in sent}, top
+    return situations, {s.id: s for s in sent}, last_number
 
 
 @pytest.mark.parametrize(("load", "ticks"), [*product(["unicast", "multicast"], [False, True]), ("broadcast", False)])
 @pytest.mark.parametrize("runs", [3, pytest.param(150, marks=pytest.mark.sweep)])
 def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     """At each send and each possible receipt, the axioms hold, and the symbolic update yields the true counters."""
-    answers, axioms = (
+    deliverable_seen, axioms = (
         set(),
         {step: clock_axioms.step_axioms(step, load) + clock_axioms.group_axioms(step) for step in ("send", "receive")},
     )
@@ -94,17 +94,17 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
     axioms = {step: [x for x in some if x not in static_axioms] for step, some in axioms.items()}
     for seed in range(runs):
         bounds = Bounds((3, 4, 2, 5)[seed % 4], 8 + 4 * ticks + seed % 5, dests=load)
-        situations, sent, top = random_run(bounds, Random(seed), ticks)
-        everyone, numbers = range(1, bounds.processes + 1), range(-1, top + 1)
-        places = list(product(everyone, range(1, top + 1), everyone))
+        situations, sent, last_number = random_run(bounds, Random(seed), ticks)
+        everyone, numbers = range(1, bounds.processes + 1), range(-1, last_number + 1)
+        triples = list(product(everyone, range(1, last_number + 1), everyone))
         numbers_sent_to = {
-            (q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in places
+            (q, n, e): [u for u in range(1, n + 1) if e in sent[q, u].message.dests] for q, n, e in triples
         }
         tables = {
             DEST: {at: at[1] in found for at, found in numbers_sent_to.items()},
             clock_axioms.LATEST: {at: max(found, default=0) for at, found in numbers_sent_to.items()},
             clock_axioms.COUNT_TO: {at: len(found) for at, found in numbers_sent_to.items()},
-            clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in places},
+            clock_axioms.CLOCK: {(q, n, e): count_sends(e, sent[q, n].past) for q, n, e in triples},
             **clock_axioms.tabulate_counters(s.message for s in sent.values()),
         }
         sample = Interpretation(bounds.processes, numbers, tables, {})
@@ -115,9 +115,10 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             sample = Interpretation(bounds.processes, numbers, tables, {ME: p, TO: p, SENDER: s.id[0], NUMBER: s.id[1]})
             assert [i for i, axiom in enumerate(axioms[step]) if not sample.evaluate(axiom)] == []
 
-            def facts(term, sample=sample, places=places):
-                return {((q, n), e) for q, n, e in places if sample.evaluate(term, {k: q, t: n, d: e})}
+            def facts(term, sample=sample, triples=triples):
+                return {((q, n), e) for q, n, e in triples if sample.evaluate(term, {k: q, t: n, d: e})}
 
+            # The counters give the same (message, destination) pairs as the checker's sets.
             assert facts(clock_axioms.STATE_PAST.required(k, t, d)) == past.required()
             assert facts(smt.and_(DEST(k, t, d), smt.le(t, clock_axioms.STATE_PAST.seen(k, d)))) == past.delivered
             after = past.after_send(s.message)
@@ -130,7 +131,8 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
                 )
                 assert sample.evaluate(clock_axioms.IN_FIFO_ORDER) == all(q != s.id[0] for q, _ in missing)
                 assert facts(templates.required_on_copy(k, t, d)) == required_on_copy(s, p)
-                answers.add(not missing)
+                deliverable_seen.add(not missing)
+            # The formulas for the step turn the old counters into those of the real past after it.
             defined = clock_axioms.define_past("state", clock_axioms.PAST_AFTER[step]) | (
                 clock_axioms.BROADCAST_DEFINITIONS if load == "broadcast" else {}
             )
@@ -138,4 +140,4 @@ def test_the_axioms_and_the_steps_are_true_of_random_runs(load, ticks, runs):
             for symbol, term in defined.items():
                 found = {at: sample.evaluate(term, dict(zip(symbol.axes, at, strict=True))) for at in real[symbol]}
                 assert found == real[symbol]
-    assert answers == {True, False}
+    assert deliverable_seen == {True, False}, "the runs must have both deliverable and early copies"

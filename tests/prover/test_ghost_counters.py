@@ -73,6 +73,26 @@ def definitions_match(conditions, sample, definitions, tables, symbols):
     )
 
 
+def effect_matches(conditions, sample, effect, transition, after):
+    """Return whether a symbolic effect predicts the real step `transition`, which led to the run `after`.
+
+    It must give the new counters, the causal pasts of the new packets, and the counters at each packet's departure.
+    The last is not compared for the signals of a step that has several.
+    """
+    real_tables = after.interpret(transition.event.process).tables
+    departures = [axioms.define_snapshot("then", then) for _, then in effect.leaves]
+    signal_count = sum(not packet.sent for packet in transition.transmitted)
+    return (
+        definitions_match(conditions, sample, effect.after, real_tables, (*NOW, axioms.TAKEN))
+        and all(sample.evaluate(conditions.finalise(x)) for x in effect.stamps)
+        and all(
+            any(definitions_match(conditions, sample, x, after.at_departure[packet.number], THEN) for x in departures)
+            for packet in transition.transmitted
+            if packet.sent or signal_count == 1
+        )
+    )
+
+
 @pytest.mark.parametrize(("model", "runs"), CASES)
 def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
     """Each real step satisfies the axioms, and some symbolic move of its handler yields the real counters after it.
@@ -88,33 +108,24 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
         assert axioms_hold(conditions, sample, handler.name, handler.kind)
         bind_queue_heads(handler, sample)
         assert any(
-            definitions_match(conditions, sample, effect.after, after.interpret(p).tables, (*NOW, axioms.TAKEN))
-            and all(sample.evaluate(conditions.finalise(x)) for x in effect.stamps)
-            and all(
-                any(
-                    definitions_match(
-                        conditions, sample, axioms.define_snapshot("then", then), after.at_departure[one.number], THEN
-                    )
-                    for _, then in effect.leaves
-                )
-                for one in transition.transmitted
-                if one.sent or sum(not x.sent for x in transition.transmitted) == 1
-            )
+            effect_matches(conditions, sample, effect, transition, after)
             for move in handler.moves
             for effect in [conditions.compute_effect(handler, move)]
             for _ in bind_solutions(sample, move.bound, conditions.finalise(move.guard))
         )
-        other = interpretation_at(before, end, p % 3 + 1)
-        other.tables |= {later: after.counters.get(now, {}) for now, later in zip(NOW, LATER, strict=True)}
-        assert axioms_hold(conditions, other, axioms.OTHER_PROCESS_STEP)
+        bystander = interpretation_at(before, end, p % 3 + 1)
+        bystander.tables |= {later: after.counters.get(now, {}) for now, later in zip(NOW, LATER, strict=True)}
+        assert axioms_hold(conditions, bystander, axioms.OTHER_PROCESS_STEP)
         assert after.counters[KNOWN] == after.tabulate_state()[network_axioms.KNOWN]
         if waiting := after.run.in_transit.values():
             oldest = min(waiting, key=lambda one: sum(after.at_departure[one.number][THEN[0]].values()))
             offered = interpretation_at(after, end, oldest.packet.to, oldest)
             assert offered.evaluate(smt.and_(axioms.EARLIER_DELIVERED, axioms.EARLIER_TAKEN))
+        # The Delivery proof assumes that some position satisfies `first_own_above`, whatever the bound.
         place = smt.fresh(smt.INT)
         assert all(
-            other.evaluate(smt.exists([place], axioms.first_own_above(smt.constant(x), place))) for x in range(-1, 4)
+            bystander.evaluate(smt.exists([place], axioms.first_own_above(smt.constant(x), place)))
+            for x in range(-1, 4)
         )
         seen.add(handler.name)
     assert seen >= {"send", "receive", "signal"}

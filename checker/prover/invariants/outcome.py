@@ -45,26 +45,16 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 
 @dataclass
 class Outcome:
-    """The result of a proof attempt for the problem `question`; `formats.THEOREM` describes its JSON form.
-
-    - `proved` and `violated` name properties, and `reasons` says by property why its proof failed.
-    - `guessed` has the candidate conjuncts that held in the sampled runs. `lost` maps each dropped candidate to the
-      verification condition that failed.
-    - `outside` is the error for unsupported code, and `stopped` says why the attempt ended early.
-    - `calls` and `values` count the comparisons of the formulas with Python.
-    - `conditions` counts the proved conditions, and `hard` those at which one of Z3's random `seeds` hit its limit.
-    - `explored` counts the states and copies in which the invariant was rechecked without Z3.
-    - `sending` reports senders that the model blocks.
-    """
+    """The result of a proof attempt; `formats.THEOREM` describes its JSON form."""
 
     question: Problem
-    seeds: int
-    proved: list[str] = field(default_factory=list)
+    seeds: int  # with how many random seeds Z3 must prove each condition
+    proved: list[str] = field(default_factory=list)  # names of properties, as is `violated`
     violated: list[str] = field(default_factory=list)
-    reasons: dict[str, str] = field(default_factory=dict)
+    reasons: dict[str, str] = field(default_factory=dict)  # by property, why its proof failed
     invariant: list[Conjunct] = field(default_factory=list)
-    guessed: list[Conjunct] = field(default_factory=list)
-    lost: dict[Conjunct, Condition] = field(default_factory=dict)
+    guessed: list[Conjunct] = field(default_factory=list)  # the candidates that held in the sampled runs
+    lost: dict[Conjunct, Condition] = field(default_factory=dict)  # dropped candidates, with the failed condition
     uses: dict[Condition, tuple[Conjunct, ...]] = field(default_factory=dict)
     """Each proved condition, with the conjuncts that its proof uses."""
     notes: dict[str, str] = field(default_factory=dict)
@@ -76,17 +66,17 @@ class Outcome:
     long_runs: LongRuns | None = None
     trace: Trace | None = None
     violation_code: int = VIOLATED
-    outside: Unsupported | None = None
-    stopped: str | None = None
+    outside: Unsupported | None = None  # the error for code that cannot be translated
+    stopped: str | None = None  # why the attempt ended early
     holds_within_bound: bool = False
-    calls: int = 0
-    values: int = 0
-    conditions: int = 0
-    hard: int = 0
-    explored: int = 0
-    global_states: int = 0
+    calls: int = 0  # calls of the model in which the formulas were compared with Python
+    values: int = 0  # values compared in those calls
+    conditions: int = 0  # proved verification conditions
+    hard: int = 0  # those of them at which Z3 hit its resource limit with some seed
+    explored: int = 0  # process states and copies in which the invariant was rechecked without Z3
+    global_states: int = 0  # the same for global states
     seconds: float = 0.0
-    sending: SendingReport | None = None
+    sending: SendingReport | None = None  # senders that the model blocks
 
     @property
     def warnings(self) -> list[str]:

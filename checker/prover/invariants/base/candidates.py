@@ -1,7 +1,9 @@
-"""Generates candidate conjuncts of the invariant: templates that hold in the sampled runs, minus redundant ones.
+"""Guesses what each variable of a model means, as candidate conjuncts for the invariant.
 
-A slot is one function of a process's state or of a copy's metadata, such as a matrix or a set. A copy is a message to
-one destination. A template is a term that a slot may equal or be bounded by.
+A slot is one variable of a process or of a copy (a message to one destination), such as the vector V. A template is a
+possible meaning, such as "the count of known messages of k". Both are evaluated at sample points: a state from a random
+run, with values for the indices such as k. If they always agree, the only candidate is "V[k] is the count of known
+messages of k". If no template fits exactly, a few bounds ("V[k] is at most ...") take its place.
 """
 
 from __future__ import annotations
@@ -54,7 +56,7 @@ class CandidateGenerator:
         """`custom_templates` replace the default templates of the base theory."""
         self.slot, self.interpretations, self.on_progress = slot, interpretations, on_progress
         self.points = _sample_points(slot, interpretations)
-        self._columns: dict[Term, Any] = {}
+        self._values_at_points: dict[Term, Any] = {}
         self.values = self._evaluate_at_points(slot.value)
         self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
         self.bounds: list[Bound] = []
@@ -70,7 +72,7 @@ class CandidateGenerator:
             found = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
         known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
         self.basics = [conjunct for template in known for conjunct, _ in self._check_statement(template)[:1]]
-        self._untried = iter(found)
+        self._untried_templates = iter(found)
         self._exact: Conjunct | None = None
         if slot.symbol.sort == INT and custom_templates is None:
             self.statements = [x for one in templates.predicate_templates(slot) for x in self._check_statement(one)]
@@ -79,7 +81,7 @@ class CandidateGenerator:
         """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
         if self._exact is None or self._exact.template in dropped:
             self._exact = None
-            for template in self._untried:
+            for template in self._untried_templates:
                 more = list(self._derive_bounds(template))
                 self.bounds += more
                 exact = (b.conjunct for b in more if (b.low == b.high).all() and self._holds(b.conjunct))
@@ -89,11 +91,13 @@ class CandidateGenerator:
         return self._exact
 
     def _evaluate_at_points(self, term: Term) -> Any:
-        if term not in self._columns:
+        if term not in self._values_at_points:
             self.on_progress(f"trying templates for: {self.slot.text}")
             value = compile_term(term)
-            self._columns[term] = np.array([value(*point) for point in self.points]).clip(-(10**9), 10**9).astype(float)
-        return self._columns[term]
+            self._values_at_points[term] = (
+                np.array([value(*point) for point in self.points]).clip(-(10**9), 10**9).astype(float)
+            )
+        return self._values_at_points[term]
 
     def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[tuple[Conjunct, Any]]:
         slot = self.slot
@@ -109,29 +113,29 @@ class CandidateGenerator:
     def _derive_bounds(self, template: Template) -> Iterator[Bound]:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
         (term, words, when), x, name = template, self.slot.value, self.slot.text
-        column, top = self._evaluate_at_points(term), np.inf
+        column, infinity = self._evaluate_at_points(term), np.inf
         forms: list[tuple[Term, str, Any, Any]] = []
         if when:
-            least = np.where(self._evaluate_at_points(when) > 0, column, -top)
-            forms += [(smt.implies(when, smt.le(term, x)), f"{name} is at least {words}", least, top)]
+            least = np.where(self._evaluate_at_points(when) > 0, column, -infinity)
+            forms += [(smt.implies(when, smt.le(term, x)), f"{name} is at least {words}", least, infinity)]
         elif term.op == "const" and x.sort == BOOL:
             forms += [(x if term.data else smt.not_(x), f"it is {words} so that {name}", column, column)]
         elif x.sort == BOOL:
             forms += [(smt.eq(x, term), f"{name} exactly if {words}", column, column)]
-            forms += [(smt.implies(x, term), f"{name} only if {words}", -top, column)]
-            forms += [(smt.implies(term, x), f"{name} if {words}", column, top)]
+            forms += [(smt.implies(x, term), f"{name} only if {words}", -infinity, column)]
+            forms += [(smt.implies(term, x), f"{name} if {words}", column, infinity)]
         else:
             forms += [(smt.eq(x, term), f"{name} is {words}", column, column)]
             if x.sort == INT:
-                forms += [(smt.le(x, term), f"{name} is at most {words}", -top, column)]
-                forms += [(smt.le(term, x), f"{name} is at least {words}", column, top)]
+                forms += [(smt.le(x, term), f"{name} is at most {words}", -infinity, column)]
+                forms += [(smt.le(term, x), f"{name} is at least {words}", column, infinity)]
                 for by, more in ((1, "more"), (-1, "less")):
                     text = f"{name} is one {more} than {words}"
                     forms += [(smt.eq(x, smt.plus(term, by)), text, column + by, column + by)]
         for formula, text, low, high in forms:
             holds = (low <= self.values) & (self.values <= high)
             for conjunct, region in self._restrict_to_cases(holds, formula, text):
-                yield Bound(conjunct, np.where(region, low, -top), np.where(region, high, top))
+                yield Bound(conjunct, np.where(region, low, -infinity), np.where(region, high, infinity))
 
     def _holds(self, conjunct: Conjunct) -> bool:
         """Return whether the candidate holds in all samples, not only at the sample points."""

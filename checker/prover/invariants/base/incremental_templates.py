@@ -1,7 +1,8 @@
-"""Invariant templates for a model whose copies omit what the sender knew at its last message to the same receiver.
+"""Guesses invariants for a model that sends a value only if it has changed since its last message to that receiver.
 
-A measure is a quantity that such a model tracks for each process, such as the count of its known messages. A copy is a
-message to one destination. A slot is one stored variable, such as a matrix, of a state or of a copy.
+The usual guess, "the copy has V[k] for every k", is false for such a model. The guesses here say "the copy has V[k] if
+that grew since the last copy on the channel", and that the sender remembers what it last sent. A *measure* is what the
+value may count (MEASURES). A copy is a message to one destination, and a slot is one stored variable.
 """
 
 from __future__ import annotations
@@ -28,12 +29,12 @@ MEASURES: dict[str, Callable[..., Term]] = {
 def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence[Interpretation]]) -> list[Conjunct]:
     """Return the candidates that hold in the samples. There are none unless copies carry every changed value and omit
     some others."""
-    found, used = dict[Term, Conjunct](), dict[str, None]()
+    found, measures = dict[Term, Conjunct](), dict[str, None]()
     for slot in find_slots(control, CONTROL, CONTROL):
         for words, always, conjunct in _copy_templates(slot):
             if not holds_in_all(always, samples[CONTROL]) and holds_in_all(conjunct.formula, samples[CONTROL]):
-                found[conjunct.formula], used[words] = conjunct, None
-    for slot, words in product(find_slots(state, STATE, STATE), used):
+                found[conjunct.formula], measures[words] = conjunct, None
+    for slot, words in product(find_slots(state, STATE, STATE), measures):
         found |= {c.formula: c for c in _state_templates(slot, words) if holds_in_all(c.formula, samples[STATE])}
     return list(found.values())
 
@@ -55,9 +56,9 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
         return
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
     for (k, d), (words, measure), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
-        now, then = (measure(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
+        now, at_last_send = (measure(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
         has = smt.substitute(slot.value, {numbers[0]: now}) if numbers else smt.eq(slot.value, now)
-        always, if_new = (forall(slot.symbol.axes, implies(lt(old, now), has)) for old in (smt.ZERO, then))
+        always, if_new = (forall(slot.symbol.axes, implies(lt(old, now), has)) for old in (smt.ZERO, at_last_send))
         value = words.format(known=known, k=axes[k], d=slot.processes[d])
         verb = "where t is" if numbers else "is"
         text = f"{slot.text} {verb} {value}, if that grew since the last copy on the channel"
@@ -70,13 +71,16 @@ def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
     for e, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
         d = rest[0] if rest else e
         counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, e, k))
-        now, then = (MEASURES[measure](k, t, d) for t in counts)
+        now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
         value, last = measure.format(known="known", k=axes[k], d=axes[d]), f"the last send to {axes[e]}"
         if not numbers:
-            term, text = implies(lt(then, now), slot.value), f"if {value} grew since {last}"
+            term, text = implies(lt(at_last_send, now), slot.value), f"if {value} grew since {last}"
         elif slot.symbol.sort == INT:
-            term, text = smt.le(slot.value, then), f"is at most {value} at {last}"
+            term, text = smt.le(slot.value, at_last_send), f"is at most {value} at {last}"
         else:
-            term, text = implies(slot.value, smt.le(numbers[0], then)), f"only if t is at most {value} at {last}"
+            term, text = (
+                implies(slot.value, smt.le(numbers[0], at_last_send)),
+                f"only if t is at most {value} at {last}",
+            )
         elsewhere = smt.and_(slot.present, smt.not_(smt.eq(e, ME)))
         yield Conjunct(STATE, forall(slot.symbol.axes, implies(elsewhere, term)), f"{slot.text} {text}")

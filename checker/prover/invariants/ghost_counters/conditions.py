@@ -1,13 +1,14 @@
-"""Verification conditions of the ghost-counter theory. Each is about one process and at most one packet.
+"""Lists what Z3 must prove about single steps of a model whose stored numbers count packets or all messages sent.
 
-The copies of a message leave in its `send`, and `receive` delivers its copy or lets it wait. A conjunct about a packet
-refers to the counters at the time the packet left, so it stays true. A conjunct about a state refers to the current
-counters, so the steps of the other processes must preserve it too.
+Such a number is explained by a ghost counter, a global count that exists only in the proof. An example is "the number
+on the token is the count of all messages sent before it". A conjunct about a packet refers to the counters when the
+packet left (THEN), so it is proved once, at that step. One about a state refers to the current counters (NOW), so the
+steps of other processes must preserve it too. The example needs a `Token`: if only its holder may send, no message is
+sent while it travels, and its number is still right on arrival.
 
-In a token-passing model a process may send only while it holds the token, and signals pass the token on. If there is at
-most one token, no message is sent while it travels. So the data on the token can describe all messages of the system.
-Ghost counters are global counts that exist only in the proof. A packet is a copy (a message to one destination) or a
-signal (a control message). ME takes the step. A `Handler` is a translated method, and a `Move` is one step of it.
+The copies of a message must leave in its `send`, and `receive` must deliver its copy or let it wait. A packet is a copy
+(a message to one destination) or a signal (a control message). ME takes the step. A `Handler` is a method of the model
+as formulas, and a `Move` is one step of it.
 """
 
 from __future__ import annotations
@@ -59,9 +60,12 @@ class Token(NamedTuple):
             other = smt.fresh(smt.PROCESS)
             return implies(and_(held_after, smt.substitute(held_after, {ME: other})), smt.eq(other, ME))
         signals = (one.branch._replace(item=None) for one in move.transmissions if one.kind in self.kinds)
-        left = [sym.Branch((), held_after, None), *signals]
+        tokens_after = [sym.Branch((), held_after, None), *signals]
         had_token = smt.TRUE if handler.kind in self.kinds else self.held
-        return and_(not_(sym.has_several(left)), implies(or_(*(exists(b.bound, b.test) for b in left)), had_token))
+        return and_(
+            not_(sym.has_several(tokens_after)),
+            implies(or_(*(exists(b.bound, b.test) for b in tokens_after)), had_token),
+        )
 
     def consequences(self, step: str, kind: int | None) -> Iterator[Term]:
         """Yield the consequences of uniqueness at a step; `kind` is that of the signal that ME receives."""
@@ -106,7 +110,7 @@ ONE_COPY_EACH = "send transmits one copy of the message to each destination"
 DELIVERS_OWN_PACKET = "receive delivers the message of its packet, and no other step delivers"
 ONE_SIGNAL = "a `for` loop transmits at most one signal to each process"
 ITERATION_STEPS = (RECURSION_AFTER, RECURSION_BEFORE, ITERATION)
-_PASTS = {
+_PASTS_AS_COUNTERS = {
     base.past_symbols(STATE)[0]: NOW.known(ME, TAKEN.axes[0]),
     base.past_symbols(CONTROL)[0]: THEN.known(SENDER, TAKEN.axes[0]),
 }
@@ -125,15 +129,11 @@ class GhostCondition(Condition):
 
 
 class Effect(NamedTuple):
-    """The effect of a move.
+    """What a move changes."""
 
-    `leaves` pairs each transmission with the counters at its departure, `after` defines the functions after the move,
-    and `stamps` are formulas that give the new packets their causal pasts.
-    """
-
-    leaves: list[tuple[Transmission, Snapshot]]
-    after: dict[Symbol, Term]
-    stamps: list[Term]
+    leaves: list[tuple[Transmission, Snapshot]]  # each transmitted packet, with the counters just before it leaves
+    after: dict[Symbol, Term]  # the new value of each function, in terms of the old ones
+    stamps: list[Term]  # say that each new packet has the causal past of ME
 
 
 def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[sym.Branch]:
@@ -245,7 +245,11 @@ class GhostConditions(Theory):
             yield self._call_condition(handler, [*oldest, ghost.EARLIER_TAKEN], handler.enabled, text)
 
     def _is_oldest_offered(self) -> bool:
-        """Return whether a step transmits one packet per receiver, or runs are finite and waiting blocks nothing."""
+        """Return whether a FIFO channel cannot block the packet that the proof calls oldest.
+
+        The proof may count the packets of one step in another order than the channel has them. That is harmless if no
+        step transmits two to one receiver, or if a waiting packet can be overtaken and signals cause no more packets.
+        """
         repeats = any(one.name in ITERATION_STEPS and move.transmissions for one, move in self.steps)
         if not repeats and all(len(move.transmissions) < 2 for _, move in self.steps):
             return True
@@ -276,7 +280,8 @@ class GhostConditions(Theory):
             yield GhostCondition(OTHER_PROCESS_STEP, self.protocol.handler("send").location, (), later, text)
 
     def _finalise(self, term: Term, kind: int | None = None) -> Term:
-        return smt.expand(smt.substitute(term, {FROM: SENDER}), _PASTS | {KIND: smt.constant(kind or 0)})
+        """Rewrite a term for Z3: express causal pasts by ghost counters, and fix the kind of signal."""
+        return smt.expand(smt.substitute(term, {FROM: SENDER}), _PASTS_AS_COUNTERS | {KIND: smt.constant(kind or 0)})
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
@@ -292,7 +297,7 @@ class GhostConditions(Theory):
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
         """Return those axioms of pasts and ghost counters that mention only the functions that occur."""
-        symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS, ghost.counter_symbols("now")[1]}
+        symbols |= {DEST, smt.PROCESS_COUNT.data, *_PASTS_AS_COUNTERS, ghost.counter_symbols("now")[1]}
         symbols |= set() if symbols.isdisjoint({ghost.PACKET_PAST, TAKEN}) else {*_packets}
         for related in _RELATED_SYMBOLS:
             symbols |= related if symbols & related else set()

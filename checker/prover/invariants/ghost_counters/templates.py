@@ -1,8 +1,11 @@
-"""Invariant templates that relate a number in a state, a copy or a signal to the ghost counters.
+"""Guesses what the numbers in states and packets count, for models that count packets or all messages sent.
 
-Ghost counters exist only in the proof. They count, for example, the packets on a channel or all messages sent so far. A
-packet is a copy (a message to one destination) or a signal (a control message). A slot is one stored variable of a
-state or a packet, its *holder*. ME is the process, k.t is message t of k, and capitals are printed variable names.
+A template is one such guess, as in "got[k] is the count of packets from k to this process so far". Its right side is a
+ghost counter: a global count that exists only in the proof (axioms.py). For each slot (stored variable) the generator
+takes the first equation that holds in all sampled runs, and adds weaker statements, such as bounds, where needed.
+
+A slot's holder is a state, a copy (a message to one destination) or a signal (a control message). ME is the process,
+and k.t is message t of k. In pairs such as (a, A), the capital is the printed name of the variable.
 """
 
 from __future__ import annotations
@@ -36,20 +39,20 @@ class GhostCandidateGenerator:
         self._slots = [(STATE, slot) for slot in find_slots(protocol.state, STATE, STATE)]
         self._buffers = [slot for _, slot in self._slots if _is_keyed_by_message(slot) and slot.present is smt.TRUE]
         self._slots += [(CONTROL, slot) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
-        self._fixed = (
+        self._other_candidates = (
             [token.uniqueness, _DELIVERED_IN_SEND_ORDER, *_last_delivery_candidates(protocol)] if token else []
         )
         for loop in (loop for loop in protocol.loops if not loop.choices):
             iterations = or_(*(exists(move.bound, move.guard) for move in loop.moves if move.next_loop))
             text = f"between calls, the loop in line {loop.location[1]} has nothing to do"
-            self._fixed.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
+            self._other_candidates.append(Conjunct(STATE, implies(IDLE(), not_(iterations)), text))
         for kind, shape in enumerate(protocol.signals):
             name = SIGNAL if len(protocol.signals) == 1 else f"{SIGNAL} {format_shape(shape, iter(lambda: '_', ''))}"
             is_kind = eq(KIND(), smt.constant(kind))
             slots = find_slots(shape, SIGNAL, name, (), is_kind)
             self._slots += [(SIGNAL, replace(slot, holder=CONTROL)) for slot in slots]
             is_remote = implies(is_kind, not_(eq(SENDER, TO)))
-            self._fixed.append(Conjunct(SIGNAL, is_remote, f"a {name} goes to another process"))
+            self._other_candidates.append(Conjunct(SIGNAL, is_remote, f"a {name} goes to another process"))
 
     def _holds(self, holder: str, formula: Term) -> bool:
         if holder == SIGNAL and not self.samples[SIGNAL]:
@@ -68,7 +71,7 @@ class GhostCandidateGenerator:
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
         """Return the candidates that hold in the samples and are not `dropped`, without most redundant ones."""
-        found = [x for x in self._fixed if x.formula not in dropped and self._holds(x.holder, x.formula)]
+        found = [x for x in self._other_candidates if x.formula not in dropped and self._holds(x.holder, x.formula)]
         found += [conjunct for holder, slot in self._slots for conjunct in self._slot_candidates(holder, slot, dropped)]
         return list({(conjunct.holder, conjunct.formula): conjunct for conjunct in reversed(found)}.values())[::-1]
 
@@ -231,9 +234,10 @@ class _SlotTemplates:
                 text = f"each {self.known} message to {B} is delivered, or for some {A} it is in the past of packet "
                 yield Template(forall([k, t], implies(pending, some)), f"{text}number {name} from {A} to {B}")
         if self.holder == STATE:
-            yield from self._receipt_templates(x, name, axes)
+            yield from self._delivery_templates(x, name, axes)
 
     def _own_message_templates(self, x: Term) -> Iterator[Template]:
+        """Yield "each message of ME is among the first x of the system", alone and with "or is in this buffer"."""
         later = and_(within(t, NOW.sent(ME)), smt.lt(x, AMONG_ALL.position(ME, t)))
         name = self.slot.describe(["this process"] * len(self.slot.letters))
         text = f"each of its own messages is among the first {name} of all"
@@ -242,7 +246,8 @@ class _SlotTemplates:
             has = buffer.symbol(*(t if sort == INT else ME for sort in buffer.symbol.takes))
             yield Template(forall([t], implies(later, has)), f"{text}, or is in {buffer.text.partition(' has ')[0]}")
 
-    def _receipt_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
+    def _delivery_templates(self, x: Term, name: str, axes: dict[Term, str]) -> Iterator[Template]:
+        """Yield guesses that x measures progress, such as "ME has taken exactly the first x packets from a"."""
         for a, A in axes.items() if len(axes) == 1 else ():
             text = f"the first {name} packets from {A}"
             yield Template(forall([u], eq(TAKEN(a, u), within(u, x))), f"it has taken exactly {text}")

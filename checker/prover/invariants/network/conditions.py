@@ -1,16 +1,16 @@
-"""Verification conditions for a model with buffers, relays or signals. Each is about one step of the global state.
+"""Lists what Z3 must prove about single steps so that a model with buffers, relays or signals is correct in all runs.
 
-A copy is a message to one destination, and a signal is a control message. A `Handler` is a translated method, and a
-`Move` is one step of it. ME takes the step, THIS is the copy that it receives or delivers, and k.t is message t of k.
+For example, CausalOrder needs "no step delivers a message while an earlier one to the same process is missing". ME
+takes the step, THIS is the copy (a message to one destination) that it receives or delivers, and k.t is message t of k.
+A signal is a control message. A `Handler` is a method of the model as formulas, and a `Move` is one step of it.
 
-If loop iterations are separate steps, the invariant must hold between any two of them, so it cannot express what holds
-only between calls of the model. For Delivery, separate inductions then show that:
+The second half of the file is about loops such as `while some buffered message is ready: deliver it`. Each iteration
+counts as a step, so the invariant also holds in mid-loop and cannot say "the loop has finished". Delivery needs that,
+so separate inductions show:
 
-- No buffered message is deliverable. One becomes deliverable only when its process receives or delivers a message, and
-  each such step continues the loop or leaves nothing deliverable.
-- A loop that waits for something is blocked, because each step that may end the wait runs the loop.
-- The system becomes quiescent after its last send: loops terminate, and an internal step that moves no message, such as
-  a timer's, stays disabled until the process handles a message.
+- `drained_conditions`: when a method returns, its process buffers no message that it could deliver.
+- `blocked_conditions`: when a method returns, no other loop, such as one that awaits a permit, could continue.
+- `termination_conditions` and `timer_conditions`: loops end, and internal steps cease after the last message moves.
 """
 
 from __future__ import annotations
@@ -60,8 +60,8 @@ class NetworkConditions(Theory):
         conjuncts = (Conjunct(SYSTEM, formula, text) for text, formula in self.basics.items())
         basics = [one for conjunct in conjuncts for one in self.preservation_conditions(conjunct)]
         self.drains = delivers_by_loops(protocol)
-        emptied = drained_conditions(self.steps) if self.drains else ()
-        loops = [self._call_condition(*one) for one in (*emptied, *termination_conditions(protocol))]
+        drained = drained_conditions(self.steps) if self.drains else ()
+        loops = [self._call_condition(*one) for one in (*drained, *termination_conditions(protocol))]
         waiting = [loop for loop in protocol.loops if not drains_buffer(loop)]
         loops += [self._step_condition(*one) for loop in waiting for one in blocked_conditions(loop, self.steps)]
         self.loops_blocked = [forall([ME], self.finalise(is_blocked(loop))) for loop in waiting]
@@ -147,22 +147,25 @@ class NetworkConditions(Theory):
     def _delivery_conditions(self) -> Iterator[Condition]:
         """Yield the conditions for Delivery in fair runs with finitely many sends.
 
-        From some time on no copy is transmitted, received or delivered any more. Suppose that a copy remains, and take
-        one whose past is delivered everywhere. If it is in transit, it stays ready and so is received. Otherwise a
-        signal is in transit or its holder can take an internal step. But signals die out, and each internal step
-        transmits or delivers a copy, or is the last one. With relays, any copy in transit will do, provided that none
-        ever waits. On unordered channels the signals of a model with loops may wait; then one must be ready.
+        In such a run copies eventually stop moving. Suppose that some are undelivered then, and take one whose whole
+        past is delivered. The conditions make each place where it could be stuck contradictory:
+
+        - In transit: `receive` accepts it, so by fairness it moves. (With relays, `receive` must accept every copy.)
+        - In a buffer of its sender or receiver: a signal is in transit or that process can take an internal step. But
+          signals die out, and each internal step moves a copy or is the last one.
+
+        Signals must never wait, except for a model with loops on unordered channels: there one must be acceptable.
         """
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         signal_handlers = [handler for handler in self.protocol.handlers if handler.name == SIGNAL]
-        waits = not self.is_prompt or any(step.delivers and step.handler is not receive for step in self.steps)
-        queued, moves = self.is_fifo, smt.FALSE
-        may_wait = self.protocol.is_stepwise and not queued
-        if waits:
+        has_buffers = not self.is_prompt or any(step.delivers and step.handler is not receive for step in self.steps)
+        fifo, moves = self.is_fifo, smt.FALSE
+        signals_may_wait = self.protocol.is_stepwise and not fifo
+        if has_buffers:
             count = len(signal_handlers) if _signals_die_out(signal_handlers) else 0
             kinds = [network.signal_symbols(self.protocol, kind)[0] for kind in range(count)]
             moves = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
-            if may_wait and kinds:
+            if signals_may_wait and kinds:
                 ready = (exists([ME], self.finalise(can_receive_signal(self.protocol, one))) for one in signal_handlers)
                 moves = or_(internal.enabled, *ready)
             if self.protocol.relays:
@@ -172,18 +175,24 @@ class NetworkConditions(Theory):
             for move in () if timer else internal.moves:
                 goal, given = moves_message(move), [move.guard, *_has_destination(move)]
                 yield self._call_condition(internal, given, goal, "each internal step transmits or delivers a message")
-        for handler in signal_handlers if (waits or queued) and not may_wait else ():
+        for handler in signal_handlers if (has_buffers or fifo) and not signals_may_wait else ():
             yield self._call_condition(handler, [], handler.enabled, "a signal never waits")
-        if self.protocol.relays or (queued and (not self.is_prompt or (waits and signal_handlers))):
+        if self.protocol.relays or (fifo and (not self.is_prompt or (has_buffers and signal_handlers))):
             yield self._call_condition(receive, [], receive.enabled, "a copy never waits in its channel")
-        first = forall([k, t, d], implies(and_(DEST(k, t, d), smt.le(t, CLOCK(*THIS[:2], k))), smt.le(t, KNOWN(d, k))))
+        past_delivered = forall(
+            [k, t, d], implies(and_(DEST(k, t, d), smt.le(t, CLOCK(*THIS[:2], k))), smt.le(t, KNOWN(d, k)))
+        )
         text = "a message whose predecessors are delivered "
-        oldest = [first, network.DELIVERABLE]
+        oldest = [past_delivered, network.DELIVERABLE]
         yield self._call_condition(receive, oldest, receive.enabled, text + "is received", has_copy=True)
         if not self.drains:
             held = [*oldest, HELD, *self.loops_blocked]
             yield self._call_condition(internal, held, moves, text + "leaves the receiver's buffer", has_copy=True)
-        unsent = [smt.substitute(first, {SENDER: ME}), network.sent(ME, NUMBER, TO), not_(TRANSMITTED(ME, NUMBER, TO))]
+        unsent = [
+            smt.substitute(past_delivered, {SENDER: ME}),
+            network.sent(ME, NUMBER, TO),
+            not_(TRANSMITTED(ME, NUMBER, TO)),
+        ]
         yield self._call_condition(internal, [*unsent, *self.loops_blocked], moves, text + "is transmitted")
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
@@ -215,7 +224,11 @@ class NetworkConditions(Theory):
         return self.specialise(network.to_global(smt.expand(term, self.redundant_fields)))
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
-        """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions."""
+        """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions.
+
+        To keep the query small, it gets the axioms of counters only if it is about one process or copy (`is_local`),
+        and the basic invariants only if it is not, or is also about the global state.
+        """
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         if isinstance(condition, AllCopiesCondition):
@@ -259,12 +272,14 @@ def _has_destination(move: Move) -> Iterator[Term]:
 def _copies_are_new(protocol: SymbolicProtocol, handler: Handler, move: Move) -> Term:
     """Return the formula "the move transmits only messages that ME has, and no copy for a second time"."""
     ways = network.find_transmissions(move, None, (k, t, d))
-    at_hand = and_(smt.eq(k, ME), base.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
+    has_message = and_(smt.eq(k, ME), base.within(t, NUMBER if handler.name == "send" else KNOWN(ME, ME)))
     if not protocol.relays:
-        at_hand = and_(at_hand, DEST(k, t, d))
+        has_message = and_(has_message, DEST(k, t, d))
     elif handler.name == "receive":
-        at_hand = or_(at_hand, smt.all_equal((k, t), THIS[:2]))
-    each = (forall([k, t, d, *way.bound], implies(way.test, and_(at_hand, not_(TRANSMITTED(k, t, d))))) for way in ways)
+        has_message = or_(has_message, smt.all_equal((k, t), THIS[:2]))
+    each = (
+        forall([k, t, d, *way.bound], implies(way.test, and_(has_message, not_(TRANSMITTED(k, t, d))))) for way in ways
+    )
     return and_(*each, forall([k, t, d], not_(sym.has_several(ways))))
 
 
@@ -400,8 +415,8 @@ def _as_hypothesis(handler: Handler, formula: Term) -> Term:
 
 def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:
     """Return the formula as a goal about the state after the step."""
-    names, pinned = _head_constraints(handler, formula)
-    return smt.expand(forall(names, implies(pinned, formula)), {cell.symbol: cell.value for cell in step.move.cells})
+    names, heads = _head_constraints(handler, formula)
+    return smt.expand(forall(names, implies(heads, formula)), {cell.symbol: cell.value for cell in step.move.cells})
 
 
 def _exits_at_once(loop: Handler, unless: Iterable[Term] | None = None) -> Term:

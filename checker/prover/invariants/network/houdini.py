@@ -1,9 +1,11 @@
-"""The invariant search for a model with buffers, relays or signals, guided by small counterexamples.
+"""Picks, from thousands of guessed clauses, the few that Z3 needs to prove a model with buffers, relays or signals.
 
-The candidates are the shortest clauses of each template family that no sample contradicts. There are thousands, too
-many for Z3. So each condition is first checked for a few processes and messages (a small scope), and each
-counterexample adds the simplest clauses that exclude it. Z3 then gets only the few clauses that matter. A family is a
-list of atomic formulas from which clauses are built. A copy is a message to one destination.
+The guesses are combinations of statements (atoms, from templates.py) that no sampled state shows. If no sample has "k.t
+is delivered at d" without "k.t has arrived at d", one guess is "if it is delivered, then it has arrived".
+
+Z3 cannot handle them all. So a verification condition is first tried with only three or four processes and a few
+messages (a small scope), where a failure yields a counterexample state. The simplest guesses that rule this state out
+are added, until the condition holds there. Only these go to Z3, for the proof with any number of processes.
 """
 
 from __future__ import annotations
@@ -42,25 +44,27 @@ class ClauseCandidates:
     ) -> None:
         self.family, self._context = family, specialise(family.context.term)
         self._terms = [smt.TRUE, *(specialise(atom.term) for atom in family.atoms)]
-        self._anchors = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
+        self._arguments_of_atom = [_arguments(atom.term) | _arguments(family.context.term) for atom in family.atoms]
         unseen = _find_unseen_cubes(*self._truth_masks(samples), family.size)
-        self.cubes = sorted(filter(self._is_anchored, unseen), key=self._cost)
+        self.cubes = sorted(filter(self._can_be_instantiated, unseen), key=self._cost)
         self._conjuncts: dict[Cube, Conjunct] = {}
 
     def _truth_masks(self, samples: Sequence[InterpretationBatch]) -> tuple[int, list[int]]:
-        """Assign a bit to each distinct valuation of the atoms; return the mask of all bits and of each literal."""
+        """Return bit sets over the distinct truth assignments to the atoms in the samples: one of them all, and for
+        each literal those that make it true. A cube occurs in a sample exactly if the sets of its literals intersect.
+        """
         terms, rows = self._terms, set[bytes]()
         for one in samples:
             if len((places := one.find_assignments(self.family.bound, self._context)).interpretation):
                 rows.update(map(bytes, np.column_stack(one.evaluate(terms, places))))
         table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
-        every, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
-        return every, [mask for column in columns for mask in (column, every ^ column)]
+        all_rows, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
+        return all_rows, [mask for column in columns for mask in (column, all_rows ^ column)]
 
-    def _is_anchored(self, cube: Cube) -> bool:
+    def _can_be_instantiated(self, cube: Cube) -> bool:
         """Return whether each integer variable is a function argument; Z3 cannot instantiate any other."""
         numbers = {x for literal in cube for x in self.family.atoms[literal // 2].term.free if x.sort == smt.INT}
-        return not numbers.difference(*(self._anchors[literal // 2] for literal in cube))
+        return not numbers.difference(*(self._arguments_of_atom[literal // 2] for literal in cube))
 
     def _cost(self, cube: Cube) -> float:
         return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
@@ -69,9 +73,9 @@ class ClauseCandidates:
         self, example: InterpretationBatch, excluded: Container[Conjunct]
     ) -> Iterator[tuple[float, Conjunct]]:
         """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
-        every, masks = self._truth_masks([example])
-        for cube in self.cubes if every else ():
-            if reduce(and_, map(masks.__getitem__, cube), every) and self._to_conjunct(cube) not in excluded:
+        all_rows, masks = self._truth_masks([example])
+        for cube in self.cubes if all_rows else ():
+            if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
                 yield self._cost(cube), self._to_conjunct(cube)
 
     def _to_conjunct(self, cube: Cube) -> Conjunct:
@@ -90,10 +94,10 @@ def _arguments(term: smt.Term) -> set[smt.Term]:
     return {x for read in smt.find_applications(term, term.symbols) for x in read.args}
 
 
-def _find_unseen_cubes(every: int, masks: list[int], size: int) -> Iterator[Cube]:
+def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[Cube]:
     """Yield the minimal combinations of at most `size` literals that occur in no sample."""
-    level: dict[Cube, int] = {(): every} if every else {}
-    yield from () if every else [()]
+    level: dict[Cube, int] = {(): all_rows} if all_rows else {}
+    yield from () if all_rows else [()]
     for length in range(1, size + 1):
         larger = {}
         for cube, mask in level.items() if len(level) < MAX_CUBES else ():
@@ -162,7 +166,10 @@ class NetworkSearch(InvariantSearch):
     def _proof_attempts(
         self, condition: Condition, candidates: list[Conjunct]
     ) -> Iterator[tuple[Conjunct, ...] | None]:
-        """Yield the result of each way to prove the condition, cheapest first."""
+        """Yield the result of each way to prove the condition, cheapest first.
+
+        Clauses (holder SYSTEM) are about the global state; `local` candidates are about one process or one packet.
+        """
         preserved = condition.keeps
         if preserved is None or preserved.holder == SYSTEM:
             clauses = tuple(x for x in self._conjuncts_in_use(condition) if x.holder == SYSTEM)
@@ -208,11 +215,13 @@ class NetworkSearch(InvariantSearch):
         self, scope: SmallScope, condition: Condition, local: Sequence[Conjunct]
     ) -> tuple[Conjunct, ...] | None:
         """Return a few conjuncts that prove the condition in the small scope; None if all together do not."""
-        usable = SYSTEM in condition.holders
+        clauses_allowed = SYSTEM in condition.holders
 
         def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
             self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
-            given, goal, known = self.conditions.build_query(condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * usable])
+            given, goal, known = self.conditions.build_query(
+                condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * clauses_allowed]
+            )
             conflict = scope.find_unsat_core([*given, smt.not_(goal), *known])
             pairs = zip(conjuncts, known, strict=False)
             return None if conflict is None else [x for x, term in pairs if term in conflict]
@@ -223,7 +232,9 @@ class NetworkSearch(InvariantSearch):
             if (used := find_core(conjuncts)) is not None:
                 break
             example, excluded = scope.extract_model(), {*self.dropped, *conjuncts}
-            found = [x for one in self.clauses if usable for x in islice(one.find_excluding(example, excluded), 3)]
+            found = [
+                x for one in self.clauses if clauses_allowed for x in islice(one.find_excluding(example, excluded), 3)
+            ]
             if not found:
                 return None
             for cost, conjunct in sorted(dict.fromkeys(found), key=lambda pair: pair[0])[:5]:

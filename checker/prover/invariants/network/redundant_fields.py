@@ -1,8 +1,9 @@
-"""Finds state fields that only duplicate data of a message: its destinations, or the metadata of its copy.
+"""Finds variables that the proof can eliminate, because they always equal something that it already describes.
 
-A copy is a message to one destination. The proof replaces such a field by the original, so every conjunct about a copy
-in transit also covers a buffered one. Likewise it replaces a counter by 0 if the model never changes it. A shape is the
-inferred type of a stored value; a slot is one SMT function of it, and that function's arguments are its axes.
+If a process buffers a packet with its timestamp, the buffered timestamp equals the one that was sent. Replacing the
+first by the second lets one conjunct cover packets both in transit and in buffers. The same goes for a buffered
+message's destinations, and for a counter that stays 0. A shape is the inferred type of a stored value; a slot is one
+SMT function of it, and that function's arguments are its axes.
 """
 
 from __future__ import annotations
@@ -45,10 +46,10 @@ def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
     options = dict(_candidate_definitions(protocol))
     while True:
         chosen = {symbol: terms[0] for symbol, terms in options.items() if terms}
-        wrong = next(_find_unpreserved(protocol, chosen), None)
-        if wrong is None:
+        unpreserved = next(_find_unpreserved(protocol, chosen), None)
+        if unpreserved is None:
             return chosen
-        del options[wrong][0]
+        del options[unpreserved][0]
 
 
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:

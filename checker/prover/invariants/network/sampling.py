@@ -128,7 +128,10 @@ class _OvertakingRun(Run):
 
 
 class Observer:
-    """A run with the concrete tables of the network theory. `history` has the entries that never change again."""
+    """A run of the Python model that also keeps the values of the functions of axioms.py, such as ARRIVED.
+
+    `history` has those that never change once set; `tabulate_state` adds the current states and signals.
+    """
 
     between: tuple[Tables, ...] = ()
     """The intermediate global states of the latest step, if a subclass splits it into parts."""
@@ -396,7 +399,9 @@ MAX_ITERATIONS = 200
 
 
 class IteratingObserver(Observer):
-    """An observer that splits each Python step into a move and loop iterations, and records the states `between`."""
+    """An observer for loops. Python delivers three buffered messages in one step, but the formulas take one step for
+    each. This class finds those smaller steps, and records the states `between` them: the invariant must hold there.
+    """
 
     def _decompose(
         self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]

@@ -1,12 +1,14 @@
-"""Invariant templates of the network theory: atomic statements about a copy, a process or a signal.
+"""Lists the statements from which the prover guesses an invariant about all processes and packets of a model.
 
-Candidates about the global state are short clauses over the atoms of one `Family`. The variables k, d, q and e are
-processes, and t and u are message numbers; k.t is message t of process k, and a copy is a message to one destination.
+k, d, q and e are processes, and k.t and q.u are messages: k.t is message t of k. A guess is a short clause such as "if
+k.t was sent to d and is delivered at d, then k.t has arrived at d". Each of its parts is an `Atom`. A `Family` lists
+atoms that may share a clause; houdini.py combines them, and keeps the clauses that hold in the sampled runs.
 
-Queues whose entries store flags, numbers, vectors or sets beside their message have their own templates. These relate a
-*mention* of a message (a queue entry, a signal or a copy) to earlier messages, as in "if an entry of U has needs =
-False, then all earlier messages of its sender are delivered". A signal is a control message, and a slot is one stored
-variable. An atom's `cost` ranks it: cheaper is tried first.
+`generate_families` serves most models. `generate_queue_families`, in the second half of this file, serves those whose
+queue entries also store flags or numbers. It relates these fields to earlier messages, as in "if an entry of U has
+needs = False, then all earlier messages of its sender are delivered".
+
+A copy is a message to one destination, a signal is a control message, and a slot is one stored variable.
 """
 
 from __future__ import annotations
@@ -53,17 +55,13 @@ class Family(NamedTuple):
 
 
 class Relation(NamedTuple):
-    """A set or queue as a predicate on its owner and an entry's key, or a kind of signal as a predicate.
-
-    The first `ends` arguments of `symbol` are processes: the owner, or a signal's sender and receiver. `message` is the
-    argument position of the sender of a Message in the key, if any. For a queue, `ahead` orders two keys.
-    """
+    """A set, queue, flag or kind of signal as a predicate: "the buffer of d has k.t" is `symbol(d, k, t)`."""
 
     symbol: Symbol
-    ends: int
-    describe: Callable[[Sequence[str]], str]
-    message: int | None = None
-    ahead: Symbol | None = None
+    ends: int  # how many leading arguments say where it is: 1 for an owner, 2 for a signal's sender and receiver
+    describe: Callable[[Sequence[str]], str]  # puts it into words, given the names of the arguments
+    message: int | None = None  # if an entry has a Message, the position of its sender among the arguments
+    ahead: Symbol | None = None  # for a queue, the predicate "the first entry is ahead of the second"
 
     def contains(self, args: Sequence[Term], hidden: Sequence[Term] = ()) -> Atom:
         """Return the atom "the relation contains this key", with the `hidden` variables existentially quantified."""
@@ -159,11 +157,11 @@ def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bo
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
     own += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
-        hub = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
-        hub += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
+        about_process_1 = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
+        about_process_1 += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
         by = [Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)]
-        yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *hub, *by])
-        own += hub
+        yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *by])
+        own += about_process_1
     elif HAS_LEFT in own or HAS_ARRIVED in own:
         n, p = smt.fresh(INT), smt.fresh(PROCESS)
         for to, words in ((d, " to {d}"), (p, "")):
@@ -193,11 +191,11 @@ def _pair_families(
 ) -> Iterator[Family]:
     """Yield the templates that relate a copy to another copy or process. `own` are the atoms about one copy."""
     protocol, apart = conditions.protocol, not_(eq(k, d))
-    numberless = [atom for atom in own if t not in atom.term.free]
+    about_processes = [atom for atom in own if t not in atom.term.free]
     is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
     knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
     direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in numberless))
+    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
     yield Family((k, t, d, q), knows, atoms)
     in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
     for names, term, text in (
@@ -214,18 +212,20 @@ def _pair_families(
             between.append(Atom(OLDER(k, t, *later, to), words))
         between += [equality_atom(k, e), equality_atom(q, d)] * (k in names)
         yield Family((k, t, d, *names.values()), context, _deduplicate(*own, *(a.rename(names) for a in own), *between))
-    elsewhere = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
+    with_two_processes = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
     stages = [atom for atom in own if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
-    yield Family((k, t, d, q, e), elsewhere, [*stages, *(atom.rename({k: q, d: e}) for atom in numberless)], 2)
+    yield Family(
+        (k, t, d, q, e), with_two_processes, [*stages, *(atom.rename({k: q, d: e}) for atom in about_processes)], 2
+    )
     second, *its_stages = (atom.rename({k: q, t: u, d: e}) for atom in (SENT, *stages))
     two_senders = and_(SENT.term, not_(eq(k, q)), second.term)
     unrelated = Atom(two_senders, SENT.text + " and {q}.{u} of another sender to {e}", 1.8)
     yield Family((k, t, d, q, u, e), unrelated, [*stages, *its_stages], 2)
     three = Atom(and_(apart, not_(eq(k, e)), not_(eq(d, e))), "{k}, {d} and {e} differ", 0.9)
-    yield Family((k, d, e), three, _deduplicate(*numberless, *(atom.rename({d: e}) for atom in numberless)))
+    yield Family((k, d, e), three, _deduplicate(*about_processes, *(atom.rename({d: e}) for atom in about_processes)))
     both = Atom(and_(apart, not_(eq(q, e))), "{k} is not {d}, {q} is not {e}", 1.5)
-    others = (atom.rename({k: q, d: e}) for atom in numberless)
-    yield Family((k, d, q, e), both, _deduplicate(*numberless, *others, equality_atom(k, q), equality_atom(d, e)))
+    others = (atom.rename({k: q, d: e}) for atom in about_processes)
+    yield Family((k, d, q, e), both, _deduplicate(*about_processes, *others, equality_atom(k, q), equality_atom(d, e)))
 
 
 def equality_atom(a: Term, b: Term) -> Atom:
@@ -278,20 +278,15 @@ LATER_MESSAGE, OTHER_SENDER = {t: u, d: e}, {k: q, t: u, d: e}
 
 
 class Mention(NamedTuple):
-    """A queue entry, a signal or a copy that refers to k.t, and perhaps to d; `atom` says that it exists.
+    """A place that refers to the message k.t: its copy, a signal, or an entry as in "U of k has (k.t, _)"."""
 
-    The atom applies the predicate `symbol` to the arguments `key`, of which the `hidden` ones are existentially
-    quantified. `fields` are the further values stored under that key. For a queue, `ahead` orders two keys.
-    """
-
-    atom: Atom
+    atom: Atom  # says that the place exists: `symbol(*key)`, for some values of `hidden`
     symbol: Symbol
-    key: Sequence[Term]
-    hidden: Sequence[Term]
-    fields: Sequence[Slot]
-    ahead: Symbol | None = None
-    names: Sequence[str] = ()
-    """For an entry, the names of the parts of its key, without the owner."""
+    key: Sequence[Term]  # identifies the place; begins with the process that owns or sent it
+    hidden: Sequence[Term]  # the wildcards in the key, printed as _
+    fields: Sequence[Slot]  # the other values stored there, such as the flag `needs`
+    ahead: Symbol | None = None  # as in `Relation`
+    names: Sequence[str] = ()  # for an entry, the names of the parts of its key, without the owner
 
     def rename(self, names: dict[Term, Term]) -> Mention:
         """Return the same mention with other variables."""
@@ -439,9 +434,9 @@ def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: S
     """Yield templates for Delivery: why an entry at the sender waits, and that it waits only for its own past."""
     p, reasons, anomalies = smt.fresh(PROCESS), [], []
     for x, name in mention.fields_of_sort(INT, p):
-        strange = not_(_is_message_or_zero(x, p, k, CLOCK(k, t, p)))
+        is_invalid = not_(_is_message_or_zero(x, p, k, CLOCK(k, t, p)))
         text = f"where an item of {name} is neither 0 nor an earlier message to {{k}}"
-        anomalies.append(mention.satisfying(strange, text, [p]))
+        anomalies.append(mention.satisfying(is_invalid, text, [p]))
         anomalies.append(mention.satisfying(le(t, x), f"where an item of {name} is at least {{t}}", [p]))
         for y, text in _counters(conditions, k, q):
             is_above = lt(smt.substitute(y, {q: p}), x)
@@ -465,6 +460,7 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     protocol, mentions = conditions.protocol, list(_find_mentions(conditions, occurs))
     for relation in find_relations(protocol, conditions.redundant_fields):
         yield key_equality_family(protocol, relation)
+    # A stage says how far k.t has come, as in "it is in this queue, with this flag set".
     stages = [atom for one in mentions for atom in _flag_atoms(one) if occurs(atom.term)]
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
     reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
@@ -475,18 +471,21 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)
     text = " is 0 or the number of a message of {k} that {d} has delivered"
-    named = [Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)]
+    counter_meanings = [
+        Atom(_is_message_or_zero(x, k, d, KNOWN(d, k)), name + text, 3) for x, name in _counters(conditions, d, k)
+    ]
     text = " is 0 or the number of a message that {k} has sent to {d}"
     sent_counters = _counters(conditions, k, d)
-    named += [Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3) for x, name in sent_counters]
+    counter_meanings += [Atom(_is_message_or_zero(x, k, d, KNOWN(k, k)), name + text, 3) for x, name in sent_counters]
     for one in mentions:
         for x, name in _wildcard_numbers(one):
             yield Family((k, t, d), one.satisfying(le(smt.ONE, x), f"with {name} at least 1")._replace(cost=2), stages)
-    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), named, 1)
+    yield Family((k, d), Atom(smt.TRUE, "{k} and {d} are any processes", 0), counter_meanings, 1)
     yield Family((k, t, d), DELIVERED._replace(cost=2), [*stages, *reached], 4)
     queues = [one for one in mentions if one.key[0] is k and one.ahead]
     yield from (family for one in queues for family in _waiting_families(conditions, one, queues))
 
+    # Order within one sender: what holds of k.t once its later message k.u has come so far?
     later = [atom.rename(LATER_MESSAGE) for atom in stages]
     later += [x for one in mentions for x in _below_atoms(one.rename(LATER_MESSAGE), d)]
     older = [Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7)] * conditions.is_fifo
@@ -494,15 +493,17 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
     yield Family((k, t, d, u, e), before, [*earlier, *later])
 
+    # How does another process q record that it knows of an undelivered k.t?
     received = [one for one in mentions if one.key[0] is d and one.symbol.name.startswith(f"all {STATE}")]
     pending = and_(SENT.term, not_(DELIVERED.term), not_(eq(q, k)))
     text = SENT.text + " and is not delivered and {q} is another process"
-    heard = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
-    heard += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
+    ways_q_knows = [Atom(le(t, KNOWN(q, k)), "{q} knows of {k}.{t}", 0.5)]
+    ways_q_knows += [Atom(le(t, x), name + " is at least {t}") for x, name in _counters(conditions, q, k)]
     successors = map(_successor_entry, received)
-    heard += [one.satisfying(follows, "")._replace(text=one.atom.text) for one, follows in successors]
-    yield Family((k, t, d, q), Atom(pending, text), heard, 2)
+    ways_q_knows += [one.satisfying(follows, "")._replace(text=one.atom.text) for one, follows in successors]
+    yield Family((k, t, d, q), Atom(pending, text), ways_q_knows, 2)
 
+    # What holds back a message q.u that has the undelivered k.t in its past?
     follows = and_(pending, SENT.rename(OTHER_SENDER).term, le(t, CLOCK(q, u, k)))
     own = [one.rename(OTHER_SENDER) for one in queues]
     waits = [HAS_LEFT.rename(OTHER_SENDER)]

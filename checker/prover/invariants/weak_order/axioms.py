@@ -1,12 +1,14 @@
-"""Axioms of causal pasts for orders weaker than causal order. k.t is message number t of process k.
+"""Tells Z3 how knowledge spreads in a model that lets a message overtake a part of its causal past.
 
-Unlike the base theory, this one does not assume causal order: a process may know of a message to it that it has not
-delivered. It adds the events of semantic order, each of which names the event it depends on, and barriers.
+Example: under semantic order each event names the earlier event that it depends on. If a process sends m1 and then an
+unrelated m2, a receiver may deliver m2 first, and so know of m1 without having delivered it. The base theory excludes
+that. Here a `View` therefore records deliveries apart from knowledge, and DEPENDS records the dependencies.
 
-A barrier is a send or an internal event after which messages wait for its whole causal past. The messages in the past
-of a known barrier are "awaited". Barriers are auxiliary: the axioms hold whichever events are chosen.
-test_weak_order_axioms.py cross-checks every axiom and every step against random runs. ME takes the step. A copy is a
-message to one destination: here, message NUMBER of SENDER.
+Some algorithms approximate the dependencies: at certain sends or internal events, the *barriers*, they make later
+messages wait for everything known so far. The messages in the past of a known barrier are *awaited*. The prover guesses
+which events are barriers; the axioms hold for any choice, as test_weak_order_axioms.py checks in random runs.
+
+k.t is message t of process k. ME takes the step. The copy (a message to one destination) is message NUMBER of SENDER.
 """
 
 from __future__ import annotations
@@ -37,16 +39,12 @@ IS_BARRIER = Symbol("the copy is a barrier", (), BOOL)()
 
 
 class Barriers(NamedTuple):
-    """Predicates on the pre-state and DEPENDS_ON that say which sends and which internal events are barriers.
+    """A choice of the events that are barriers. The formulas read the state before the event, and DEPENDS_ON."""
 
-    A barrier's own message becomes awaited at once if `at_sender`, and on delivery if `at_receiver`; otherwise only
-    with the next barrier.
-    """
-
-    send: Term = smt.FALSE
-    internal: Term = smt.FALSE
-    at_sender: bool = False
-    at_receiver: bool = False
+    send: Term = smt.FALSE  # true of the sends that are barriers
+    internal: Term = smt.FALSE  # true of the internal events that are barriers
+    at_sender: bool = False  # whether the sender awaits a barrier's own message at once, not from the next barrier on
+    at_receiver: bool = False  # the same for a process that delivers it
 
 
 class PastCounters(NamedTuple):
@@ -57,7 +55,7 @@ class PastCounters(NamedTuple):
     seen: Function
     """seen(k, d): the latest message that d is known to have sent or delivered, but at most known(k)."""
     covered: Function
-    """covered(k, d): the latest that a message to d in this part waits for, as awaited or from the same sender."""
+    """covered(k, d): the latest message of k that some message to d in this part waits for (awaited, or by FIFO)."""
 
     def has_message_to(self, k: Term, t: Term, d: Term) -> Term:
         """Return the formula "k.t is in this part and goes to d"."""
@@ -116,13 +114,15 @@ class View(NamedTuple):
         """Return the view after ME has delivered the copy; `sent` is the view just after its send."""
         past, awaited = _combine(maximum, self.past, sent.past), _combine(maximum, self.awaited, sent.awaited)
 
-        def here(k: Term) -> Term:
+        def seen_by_me(k: Term) -> Term:
             return ite(eq(k, SENDER), maximum(self.past.seen(k, ME), NUMBER), self.past.seen(k, ME))
 
         return View(
-            past._replace(seen=lambda k, d: ite(eq(d, ME), here(k), past.seen(k, d))),
+            past._replace(seen=lambda k, d: ite(eq(d, ME), seen_by_me(k), past.seen(k, d))),
             awaited._replace(
-                seen=lambda k, d: ite(eq(d, ME), smt.arithmetic("min", here(k), awaited.known(k)), awaited.seen(k, d))
+                seen=lambda k, d: ite(
+                    eq(d, ME), smt.arithmetic("min", seen_by_me(k), awaited.known(k)), awaited.seen(k, d)
+                )
             ),
             lambda k: maximum(self.events(k), sent.events(k)),
             lambda k, t, d: or_(
@@ -197,16 +197,16 @@ def dependency_axioms(step: str) -> list[Term]:
 
 def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
     own = eq(k, sender) if sender else smt.FALSE
-    depends, top, top_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
+    depends, top, highest_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
     if sender:
-        top_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
+        highest_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
     for source in sources:
         depends = or_(depends, DEPENDS(*source, k, t))
-        top, top_to = maximum(top, HIGHEST(*source, k)), maximum(top_to, HIGHEST_TO(*source, k, d))
+        top, highest_to = maximum(top, HIGHEST(*source, k)), maximum(highest_to, HIGHEST_TO(*source, k, d))
     return [
         forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
         forall([k], eq(HIGHEST(*event, k), top)),
-        forall([k, d], eq(HIGHEST_TO(*event, k, d), top_to)),
+        forall([k, d], eq(HIGHEST_TO(*event, k, d), highest_to)),
     ]
 
 
@@ -247,14 +247,14 @@ def last_missing(k: Term, t: Term) -> Term:
 def weak_axioms(step: str, load: str) -> list[Term]:
     """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
     delivered), or an `internal` event."""
-    top, top_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
+    top, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     found = [
         *base.step_axioms("start", load),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, top))),
-        forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, top_to))),
+        forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, highest_to))),
         forall([q, u, k], or_(eq(top, ZERO), and_(lt(ZERO, u), lt(ZERO, top)))),
-        forall([q, u, k, d], or_(eq(top_to, ZERO), and_(lt(ZERO, u), DEST(k, top_to, d)))),
+        forall([q, u, k, d], or_(eq(highest_to, ZERO), and_(lt(ZERO, u), DEST(k, highest_to, d)))),
         forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), plus(u, -1)))),
         *(STATE_VIEW.axioms() if step != "start" else ()),
     ]

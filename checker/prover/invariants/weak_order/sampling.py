@@ -1,8 +1,12 @@
-"""Samples random runs of a model with an order weaker than causal order, and finds the proof plans that fit them.
+"""Observes random runs to guess for which messages a model makes a copy wait, if that is less than causal order asks.
 
-A plan says for which messages a copy waits, and which events are barriers (later messages await their whole past).
-Candidates are evaluated in finite interpretations: tables of the theory's functions, computed from the runs' pasts. A
-copy is a message to one destination. Under semantic order each event names the earlier event that it depends on.
+The guess is a `Plan`, such as "a copy waits for the messages that its sender had delivered". `WeakWalk` records for
+each copy in transit whether the model would accept it, and `WeakSamples.find_plans` keeps the plans that predict this.
+A plan may name *barriers*: events whose whole past is *awaited*, so that later messages wait for it.
+
+Guessed invariants are then tested on interpretations: tables with the values of the functions of axioms.py in one state
+or copy (a message to one destination). What is awaited depends on the plan, so the runs are kept as an `EventGraph`,
+from which an `InterpretationBuilder` computes the tables for each choice of barriers.
 """
 
 from __future__ import annotations
@@ -151,11 +155,11 @@ class InterpretationBuilder:
         """Compute the counters (known, seen, covered) after an event, as `View.after_send` and `after_delivery` do."""
         if node.before is None:
             return ViewTables(*[(Counts(),) * 3] * 2)
-        if node.sent is None:
+        if node.sent is None:  # an internal event
             return self.tables_before(node)
         send, (sender, number, dests), p = node.origin or node, node.sent.message, node.process
         (known, seen, covered), awaited = self.tables_before(send)
-        waited = awaited[0] | Counts({(sender,): number - 1})
+        waited = awaited[0] | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
         past = (
             known | Counts({(sender,): number}),
             seen | Counts({(sender, sender): number, (sender, p): number}),
@@ -163,7 +167,7 @@ class InterpretationBuilder:
         )
         at_once = self.barriers.at_receiver if node.origin else self.barriers.at_sender
         sent = ViewTables(past, awaited).after_barrier(at_once and self.is_barrier(send))
-        if node.origin is None:
+        if node.origin is None:  # a send; a delivery goes on to merge these tables into the receiver's
             return sent
         both = zip(self._tables_after(node.before), sent, strict=True)
         whole, (known, seen, covered) = (tuple(a | b for a, b in zip(*x, strict=True)) for x in both)
