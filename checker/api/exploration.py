@@ -12,13 +12,11 @@ from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
-from .results import Checked, save_trace
+from .results import Checked, Report, save_trace
 from .validation import Duration, Integer, build_options, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
-
-    from precede.checker.search.outcome import CheckOutcome
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,7 +33,7 @@ class ExploreOptions(ProblemOptions, SparkOptions):
         validate(self, PROBLEM_RULES | {"max_states": Integer(1), "time_limit": Duration()})
 
 
-def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> CheckOutcome:
+def run_exploration(options: ExploreOptions, progress: ProgressLine | None = None) -> Report:
     """Explore a model into the folder `out`, or resume the search there. Raises a PrecedeError for a mistake."""
     problem = options.build_problem()
     from precede.checker.search.explicit import Limits

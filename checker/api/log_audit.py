@@ -14,7 +14,7 @@ from precede.checker.support.files import require_writable
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .problem_options import AnyModel
-from .validation import Duration, Integer, Rule, as_settings, several, validate
+from .validation import Duration, Integer, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from pyspark.sql import SparkSession
@@ -193,12 +193,7 @@ def audit(
     bytes. With `spark`, that session does the work, and stays running and unchanged. `follow` reads until a pipe ends,
     or until Ctrl-C, and passes each finding to `on_line` at once. A mistake raises a `PrecedeError`.
     """
-    options = AuditOptions(
-        logs=tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs)), follow=follow, window=window,
-        model=model, readings=several(reading), settings=as_settings(set), send=several(send), receive=several(receive),
-        deliver=several(deliver), other=several(other), fields=as_settings(field), format=format, order=order, out=out,
-        parser=parser, delimiter=delimiter, parse_limit=parse_limit, together=together, diagrams=diagrams,
-        master=master, memory=memory, spark=spark,
-    )  # fmt: skip
+    logs = tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs))
+    options = build_options(AuditOptions, locals())
     with library_call():
         return run_audit(options, on_line=on_line, runs=1)

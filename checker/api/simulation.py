@@ -12,7 +12,7 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import library_call
 from .problem_options import AnyModel
-from .validation import Duration, Integer, Number, Rule, as_settings, several, validate
+from .validation import Duration, Integer, Number, Rule, build_options, validate
 
 if TYPE_CHECKING:
     from precede.checker.simulation.local_runs import SimulationResult
@@ -109,12 +109,7 @@ def simulate(
     are means in seconds; `warmup` and `measured` count the copies that each process receives. A mistake raises a
     `PrecedeError`; a message that is never delivered does not, and gives the exit code 75.
     """
-    options = SimulateOptions(
-        model=model, program=program, answer_limit=answer_limit, engine=engine, processes=processes, load=load,
-        seed=seed, runs=runs, warmup=warmup, measured=measured, interval=interval, interval_shape=interval_shape,
-        delay=delay, delay_shape=delay_shape, destinations=destinations, channel=channel, dependence=dependence,
-        readings=several(reading), settings=as_settings(set),
-    )  # fmt: skip
+    options = build_options(SimulateOptions, locals())
     with library_call():
         result = run_simulation(options)
     if not result.complete:

@@ -10,7 +10,7 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
-from .validation import Integer, validate
+from .validation import Integer, build_options, validate
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -100,9 +100,6 @@ def query(
     `memory` is in bytes. With `spark`, that session computes the result, and keeps its own views and settings; without
     it, common queries on a local folder need no Spark. A mistake, also in the SQL, raises a `PrecedeError`.
     """
-    options = QueryOptions(
-        folder=folder, sql=sql, rows=rows, csv=csv, parquet=parquet, engine=engine, master=master, memory=memory,
-        spark=spark,
-    )  # fmt: skip
+    options = build_options(QueryOptions, locals())
     with library_call():
         return run_query(options)

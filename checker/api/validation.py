@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 Options = TypeVar("Options", bound="DataclassInstance")
 KEYWORDS = {
     "self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash", "restarts": "restart",
-    "settings": "set", "readings": "reading", "properties": "property", "hints": "hint",
+    "settings": "set", "readings": "reading", "properties": "property", "hints": "hint", "fields": "field",
 }  # fmt: skip
 """The keyword and flag of each field that is spelled differently from them."""
 
@@ -83,8 +83,8 @@ def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ..
 
 
 _CONVERTERS: dict[str, Callable[[Any], Any]] = {
-    **dict.fromkeys(("readings", "properties", "hints"), several),
-    "settings": as_settings,
+    **dict.fromkeys(("readings", "properties", "hints", "send", "receive", "deliver", "other"), several),
+    **dict.fromkeys(("settings", "fields"), as_settings),
     "scenario": lambda path: None if path is None else Path(path),
 }
 

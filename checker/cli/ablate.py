@@ -17,28 +17,12 @@ MAX_SECONDS = 120.0
 
 @click.command()
 @problem_options
-@click.option(
-    "--max-states",
-    type=click.IntRange(min=1),
-    default=MAX_STATES,
-    show_default=True,
-    metavar="N",
-    help="Stop each search after N distinct states.",
-)
-@click.option(
-    "--time-limit",
-    type=Seconds(),
-    default=MAX_SECONDS,
-    show_default=True,
-    metavar="SECONDS",
-    help="Stop each search after this many seconds.",
-)
-@click.option(
-    "--trace-dir",
-    type=click.Path(path_type=Path),
-    metavar="FOLDER",
-    help="Write every shortest counterexample as a trace into this folder.",
-)
+@click.option("--max-states", type=click.IntRange(min=1), default=MAX_STATES, show_default=True, metavar="N",
+              help="Stop each search after N distinct states.")  # fmt: skip
+@click.option("--time-limit", type=Seconds(), default=MAX_SECONDS, show_default=True, metavar="SECONDS",
+              help="Stop each search after this many seconds.")  # fmt: skip
+@click.option("--trace-dir", type=click.Path(path_type=Path), metavar="FOLDER",
+              help="Write every shortest counterexample as a trace into this folder.")  # fmt: skip
 @json_option
 def ablate(
     max_states: int, time_limit: float, trace_dir: Path | None, json_target: str | None, sends: int | None,

@@ -60,9 +60,8 @@ FORMATS = get_args(LogFormat)
               "message, destinations, sender, channel, partition, clock, time, execution or text.")  # fmt: skip
 @click.option("--format", type=click.Choice(FORMATS, case_sensitive=False), metavar="NAME",
               help=f"{', '.join(FORMATS)}.  [default: the one that explains most lines]")  # fmt: skip
-@click.option(
-    "--order", type=click.Choice(get_args(EventOrder)), help="The order of a process's events.  [default: lines]"
-)
+@click.option("--order", type=click.Choice(get_args(EventOrder)),
+              help="The order of a process's events.  [default: lines]")  # fmt: skip
 @click.option("--out", metavar="DIR", help="Store tables, diagrams and ShiViz logs here; a second run resumes.")
 @click.option("--parser", metavar="REGEX", help="A pattern for one event, with the groups host and clock, or host, "
               "kind and message (also to, sender, channel, time, event); or the name of a "

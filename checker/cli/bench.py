@@ -14,7 +14,7 @@ from precede.checker.core.bounds import CHANNELS, DESTS, Bounds
 from precede.checker.support.errors import HOLDS, EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
 from . import completion
-from .modes import forward_to, refuse_outside
+from .modes import forward_to, reject_options
 from .options import Seconds, console_for, json_option, probe_targets, write_json
 
 if TYPE_CHECKING:
@@ -140,7 +140,7 @@ def bench(
             raise UsageError(f"--sends {sends_text}: a range goes from fewer sends to more, and takes one model")
         model = models[0] if models else "ks"
         return forward_to(growth, "a range of sends", ("models", "sends_text"), model=model, first=first, sends=last)
-    refuse_outside("a range of sends, such as --sends 1..5", *range_options)
+    reject_options("a range of sends, such as --sends 1..5", *range_options)
     try:
         sends = int(sends_text)
     except ValueError:

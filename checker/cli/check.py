@@ -10,11 +10,10 @@ import click
 
 from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
-from precede.checker.support.progress import ProgressLine
 from .help_pages import GroupedOptions
-from .options import apply_options, json_option, limit_options, probe_targets, problem_options, trace_option
+from .options import apply_options, json_option, limit_options, parse_values, problem_options, trace_option
 from .programs import program_options
-from .result_output import report
+from .result_output import run_and_report
 
 check_options = apply_options(
     problem_options,
@@ -65,11 +64,7 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
     MODEL is a built-in name (`precede list`) or path/to/file.py:Class; --program checks a real program instead. The
     exit code is the verdict.
     """
-    options = CheckOptions(**values)
-    probe_targets(json_target, trace_target)
-    with ProgressLine() as progress:
-        result = run_check(options, progress)
-    return report(result, trace_target, json_target)
+    return run_and_report(run_check, CheckOptions(**values), trace_target, json_target)
 
 
 def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
@@ -87,5 +82,4 @@ ALIASES = {
 
 def parse_check(arguments: Sequence[str], name: str = "check") -> CheckOptions:
     """Parse the arguments of `check`, or of the alias `name`. Raises ClickException or UsageError."""
-    values = ALIASES.get(name, check).make_context(name, list(arguments)).params
-    return CheckOptions(**{key: value for key, value in values.items() if key not in ("trace_target", "json_target")})
+    return CheckOptions(**parse_values(ALIASES.get(name, check), arguments))

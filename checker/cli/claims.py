@@ -15,7 +15,7 @@ import click
 
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import write_text
-from .modes import forward_to, given_parameters, refuse_outside
+from .modes import forward_to, given_parameters, reject_options
 from .options import apply_options, console_for, json_option, probe_folder, probe_targets, write_json
 
 if TYPE_CHECKING:
@@ -63,7 +63,7 @@ def claims(
         return _write_pages(pages)
     if as_page:
         return forward_to(findings, "--findings", ("as_page",))
-    refuse_outside("--findings", "output")
+    reject_options("--findings", "output")
     kinds = {"claims" if id.upper().partition("-")[0] in ("C", "") else "readings" for id in ids}
     if only_readings:
         kinds.add("readings")

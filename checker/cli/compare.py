@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.problem import Problem, build_problem
 from precede.checker.support.progress import STARTING, ProgressLine
 from . import completion
@@ -15,7 +16,6 @@ from .trace import probe_page, write_comparison
 
 if TYPE_CHECKING:
     from precede.checker.core.limits import Limits
-    from precede.checker.core.loading import LoadedModel
 
 
 @click.command()
@@ -29,12 +29,8 @@ if TYPE_CHECKING:
 @click.option("--set-a", "settings_a", multiple=True, metavar="NAME=VALUE", help="A parameter of A; may be repeated.")
 @click.option("--set-b", "settings_b", multiple=True, metavar="NAME=VALUE", help="A parameter of B; may be repeated.")
 @limit_options
-@click.option(
-    "--trace",
-    "trace_target",
-    metavar="FILE",
-    help="Write the shortest run to a difference: in deliveries, else facts, else sizes.",
-)
+@click.option("--trace", "trace_target", metavar="FILE",
+              help="Write the shortest run to a difference: in deliveries, else facts, else sizes.")  # fmt: skip
 @click.option("--html", "page_target", metavar="x.html", help="Write that run as a page, with both side by side.")
 @json_option
 def compare(trace_target: str | None, page_target: str | None, json_target: str | None, **values: Any) -> int:
@@ -80,7 +76,6 @@ def build_comparison_problem(
     """Return the problem of model A, both models and the limits, given the options of `precede compare`."""
     from precede.checker.analyses.comparison import common_channel, common_load
     from precede.checker.core.limits import Limits
-    from precede.checker.core.loading import load_model
 
     sides = [(values.pop(side), values.pop(f"readings_{side}"), values.pop(f"settings_{side}")) for side in "ab"]
     models = [load_model(*side) for side in sides]

@@ -9,7 +9,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import click
 
@@ -32,6 +31,7 @@ from precede.checker.support.errors import ConfigurationError, PrecedeError
 from .check import ALIASES, parse_check
 from .compare import build_comparison_problem, compare
 from .minimal import minimal
+from .options import parse_values
 
 PACKAGE = Path(__file__).parents[2]
 """The folder above `checker`. Relative paths in the registry start here."""
@@ -52,12 +52,6 @@ def build_task(row: RegistryRow, evidence: Evidence) -> Task:
     except (click.ClickException, PrecedeError) as error:
         text = error.format_message() if isinstance(error, click.ClickException) else str(error)
         raise ConfigurationError(f"{row.id}, `{evidence.run}`: {text}") from None
-
-
-def _parse(command: click.Command, words: list[str]) -> dict[str, Any]:
-    """Return the values of the command's parameters, without those that name its output files."""
-    values = command.make_context(command.name, list(words)).params
-    return {name: value for name, value in values.items() if not name.endswith("_target")}
 
 
 def _parse_check(words: list[str], name: str = "check") -> CheckOptions:
@@ -82,7 +76,7 @@ def _build_behaviour(evidence: Evidence) -> Task:
 
 
 def _build_compare(evidence: Evidence) -> Task:
-    return CompareTask(*build_comparison_problem(**_parse(compare, evidence.arguments)))
+    return CompareTask(*build_comparison_problem(**parse_values(compare, evidence.arguments)))
 
 
 def _build_prove(evidence: Evidence) -> Task:
@@ -91,7 +85,7 @@ def _build_prove(evidence: Evidence) -> Task:
 
 
 def _build_minimal(evidence: Evidence) -> Task:
-    options = MinimalityOptions(**_parse(minimal, evidence.arguments))
+    options = MinimalityOptions(**parse_values(minimal, evidence.arguments))
     problem = options.build_problem()
     return MinimalityTask(problem.calls, problem.bounds, options.more, options.sample, options.seed)
 
@@ -112,7 +106,7 @@ def _build_study(evidence: Evidence) -> Task:
     command = study.commands.get(name)
     if command is None:
         raise click.UsageError(f"no study is called {name}")
-    values = _parse(command, [*words, "--out", "DIR"] if "--out" not in words else words)
+    values = parse_values(command, [*words, "--out", "DIR"] if "--out" not in words else words)
     full = values["full"]
     return StudyTask(name, values["scale"] or (1.0 if full else 0.02), values["seeds"] or (5 if full else 3))
 

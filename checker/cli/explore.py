@@ -8,9 +8,8 @@ from typing import Any
 import click
 
 from precede.checker.api.exploration import ExploreOptions, run_exploration
-from precede.checker.support.progress import ProgressLine
-from .options import Size, apply_options, json_option, probe_targets, problem_options, time_limit_option, trace_option
-from .result_output import report
+from .options import Size, apply_options, json_option, problem_options, time_limit_option, trace_option
+from .result_output import run_and_report
 
 spark_options = apply_options(
     click.option("--master", metavar="URL",
@@ -38,8 +37,4 @@ def explore(trace_target: str | None, json_target: str | None, **values: Any) ->
     Verdicts, counts and lengths of counterexamples are those of `precede check`. Each level of the search is written
     completely or not at all, so after Ctrl-C, a limit or a crash the same command resumes the search.
     """  # fmt: skip
-    options = ExploreOptions(**values)
-    probe_targets(json_target, trace_target)
-    with ProgressLine() as progress:
-        result = run_exploration(options, progress)
-    return report(result, trace_target, json_target)
+    return run_and_report(run_exploration, ExploreOptions(**values), trace_target, json_target)

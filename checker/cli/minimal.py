@@ -7,10 +7,9 @@ from typing import Any
 import click
 
 from precede.checker.api.minimality_check import SUPPORTED_DESTS, MinimalityOptions, run_minimality_check
-from precede.checker.support.progress import ProgressLine
 from . import completion
-from .options import json_option, probe_targets, time_limit_option
-from .result_output import report
+from .options import json_option, time_limit_option, variant_options
+from .result_output import run_and_report
 
 
 @click.command()
@@ -25,10 +24,7 @@ from .result_output import report
               help="Whom a message may address.  [default: the widest that the model supports]")  # fmt: skip
 @click.option("--sample", type=int, metavar="N", help="Examine only N causal pasts, drawn at random.")
 @click.option("--seed", default=MinimalityOptions.seed, show_default=True, metavar="N", help="Seed of --sample.")
-@click.option("--set", "settings", multiple=True, metavar="NAME=VALUE",
-              help="A parameter of the model; may be repeated.")  # fmt: skip
-@click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
-              help="A reading of an ambiguous step, such as KS-2b; may be repeated.")  # fmt: skip
+@variant_options
 @time_limit_option
 @json_option
 def minimal(json_target: str | None, **values: Any) -> int:
@@ -38,8 +34,4 @@ def minimal(json_target: str | None, **values: Any) -> int:
     of the run violates causal order. It knows neither the model nor the paper's definition of required facts. The exit
     code is 0 if the model has exactly these sets, 12 if it has more or fewer facts, and 3 if the search was incomplete.
     """
-    options = MinimalityOptions(**values)
-    probe_targets(json_target)
-    with ProgressLine() as progress:
-        result = run_minimality_check(options, progress)
-    return report(result, None, json_target)
+    return run_and_report(run_minimality_check, MinimalityOptions(**values), None, json_target)

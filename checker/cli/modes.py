@@ -18,8 +18,8 @@ def given_parameters() -> dict[str, click.Parameter]:
     return {name: p for name, p in named.items() if context.get_parameter_source(name) is ParameterSource.COMMANDLINE}
 
 
-def refuse_outside(mode: str, *names: str) -> None:
-    """Raise UsageError if the user has given one of these parameters, which have a meaning only in another mode."""
+def reject_options(mode: str, *names: str) -> None:
+    """Raise UsageError if the user has given one of the parameters `names`, which need the inactive `mode`."""
     for name, parameter in given_parameters().items():
         if name in names:
             raise UsageError(f"{parameter.opts[-1]} needs {mode}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -95,6 +95,13 @@ system_options = apply_options(
                  show_default=True),
 )  # fmt: skip
 
+variant_options = apply_options(
+    click.option("--set", "settings", multiple=True, metavar="NAME=VALUE",
+                 help="A parameter of the model, such as K=5 (see `precede list MODEL`); may be repeated."),
+    click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
+                 help="A reading of an ambiguous step, such as KS-2b (see `precede list MODEL`); repeatable."),
+)  # fmt: skip
+
 model_options = apply_options(
     click.argument("model", shell_complete=completion.models),
     system_options,
@@ -103,10 +110,7 @@ model_options = apply_options(
     click.option("--crash", "crashes", type=int, default=0, metavar="N", help="Allow up to N crashes."),
     click.option("--restart", "restarts", type=int, default=0, metavar="N",
                  help="Allow up to N restarts of crashed processes, in their initial state."),
-    click.option("--set", "settings", multiple=True, metavar="NAME=VALUE",
-                 help="A parameter of the model, such as K=5 (see `precede list MODEL`); may be repeated."),
-    click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
-                 help="A reading of an ambiguous step, such as KS-2b (see `precede list MODEL`); repeatable."),
+    variant_options,
 )  # fmt: skip
 
 problem_options = apply_options(
@@ -115,6 +119,12 @@ problem_options = apply_options(
                  help="A property, or path.py:name for your own; may be repeated.  [default: what the source claims, "
                  "and with faults Delivery and Integrity]"),
 )  # fmt: skip
+
+
+def parse_values(command: click.Command, words: Sequence[str]) -> dict[str, Any]:
+    """Return the values of the command's parameters, without those that name its output files."""
+    values = command.make_context(command.name, list(words)).params
+    return {name: value for name, value in values.items() if not name.endswith("_target")}
 
 
 def probe_targets(json_target: str | None, trace_target: str | None = None) -> None:

@@ -12,7 +12,7 @@ from precede.checker.core.bounds import CHANNELS, DESTS
 from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine
 from .check import parse_check
-from .modes import refuse_outside
+from .modes import reject_options
 from .options import Seconds, apply_options, console_for, json_option, probe_folder, probe_targets, time_limit_option
 from .result_output import report
 
@@ -61,18 +61,17 @@ def prove(
     """Prove an algorithm, or claims of the papers, for any number of processes and messages.
 
     MODEL is a built-in name or path/to/file.py:Class; precede finds the invariant by itself. The result is proved (exit
-    code 0), violated (11, 12 or 13), open (3), or unsupported, if the model uses Python that the prover
-    cannot translate (150).
+    code 0), violated (11, 12 or 13), open (3), or unsupported Python code (150).
 
     CLAIM is an id such as C-KS-T4, whose proof was written by hand. All claims are decided when nothing is named. The
     exit code is 0 when none is open, and 3 when one is or Ctrl-C ended the work.
     """
     if not any(map(_is_model_name, ids)):
-        refuse_outside("a model, such as rst or my_algorithm.py:Mine", "trace_target", *model_values)
+        reject_options("a model, such as rst or my_algorithm.py:Mine", "trace_target", *model_values)
         return _prove_claims(ids, seeds, condition_limit, folder, formulas, smt2, json_target)
     if len(ids) > 1:
         raise UsageError(f"{' '.join(ids)}: name one model, or any number of claims")
-    refuse_outside("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
+    reject_options("claims of the papers, such as C-KS-T4", "condition_limit", "folder", "formulas")
     options = ProveOptions(ids[0], seeds=seeds, smt2=smt2, **model_values)
     probe_targets(json_target, trace_target)
     with ProgressLine() as progress:

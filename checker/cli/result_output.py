@@ -1,11 +1,25 @@
-"""Writes the result of a command: its text, and the files of --trace and --json."""
+"""Runs the job of a command and writes its result: the text, and the files of --trace and --json."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import ExitStack
 
 from precede.checker.api.results import Report, save_trace
-from .options import console_for, write_json
+from precede.checker.api.validation import Options
+from precede.checker.support.progress import ProgressLine
+from .options import console_for, probe_targets, write_json
+
+
+def run_and_report(
+    dispatcher: Callable[[Options, ProgressLine], Report], options: Options, trace_target: str | None,
+    json_target: str | None,
+) -> int:  # fmt: skip
+    """Check that the output files can be written, run a job with a progress line, and `report` its result."""
+    probe_targets(json_target, trace_target)
+    with ProgressLine() as progress:
+        result = dispatcher(options, progress)
+    return report(result, trace_target, json_target)
 
 
 def report(result: Report, trace_target: str | None, json_target: str | None) -> int:

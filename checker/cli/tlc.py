@@ -22,7 +22,7 @@ from .options import (
     trace_option,
     write_json,
 )
-from .result_output import report
+from .result_output import run_and_report
 
 if TYPE_CHECKING:
     from precede.checker.tlc.manifest_runs import EntryResult
@@ -85,10 +85,7 @@ def tlc(trace_target: str | None, json_target: str | None, **values: Any) -> int
     options = TlcOptions(trace=trace_target, **values)
     if options.write_spec is not None and json_target:
         raise UsageError("--write-spec runs nothing, so there is no result for --json")
-    probe_targets(json_target, trace_target)
-    with ProgressLine() as progress:
-        result = run_cross_check(options, progress)
-    return report(result, trace_target, json_target)
+    return run_and_report(run_cross_check, options, trace_target, json_target)
 
 
 @click.command(name="tlc")

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
+from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.problem import Problem, build_problem
 from precede.checker.core.programs import Program
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
 from precede.checker.support.progress import ProgressLine
-from . import completion
 from .options import (
     STDOUT,
     Seconds,
@@ -23,14 +23,14 @@ from .options import (
     system_options,
     time_limit_option,
     trace_file,
+    variant_options,
     write_json,
     write_output,
 )
 from .programs import inputs, takes_program
-from .result_output import report
+from .result_output import run_and_report
 
 if TYPE_CHECKING:
-    from precede.checker.core.loading import LoadedModel
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.replay import ModelSource
 
@@ -141,11 +141,7 @@ def shrink(output: str, json_target: str | None, **values: Any) -> int:
     minimal" if that search did not finish. Fewer processes count first, then fewer sends, then fewer steps; so the
     result may have more steps than the original.
     """
-    options = ShrinkOptions(**values)
-    probe_targets(json_target, output)
-    with ProgressLine() as progress:
-        result = run_shrink(options, progress)
-    return report(result, output, json_target)
+    return run_and_report(run_shrink, ShrinkOptions(**values), output, json_target)
 
 
 @trace.command()
@@ -196,8 +192,7 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
     from precede.checker.output.interchange import export
 
     name = "Trace" if output == STDOUT else Path(output).stem
-    files = export(read_trace(file), format, name, model)
-    (main, text), *others = files.items()
+    (main, text), *others = export(read_trace(file), format, name, model).items()
     if output == STDOUT:
         click.echo(text, nl=False)
         return
@@ -212,10 +207,7 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
 @trace_file
 @click.option("-o", "--output", required=True, metavar="x.json", help="The trace to write.")
 @click.option("--model", metavar="NAME", help="The model that the file's states belong to: built in, or your own.")
-@click.option("--reading", "readings", multiple=True, shell_complete=completion.readings, metavar="ID",
-              help="A reading of that model; may be repeated.")  # fmt: skip
-@click.option("--set", "settings", multiple=True, metavar="NAME=VALUE",
-              help="A parameter of that model; may be repeated.")  # fmt: skip
+@variant_options
 @system_options
 def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     """Make a trace out of an ITF file, or of what TLC printed (saved in a file) or wrote with -dumpTrace json.
@@ -246,12 +238,8 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
 @click.option("--beside", metavar="MODEL", help="Show the same schedule under this model too, side by side.")
 @click.option("--reading", "readings", multiple=True, metavar="ID", help="A reading of the --beside model.")
 @click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of the --beside model.")
-@click.option(
-    "--max-states",
-    type=click.IntRange(min=0),
-    metavar="N",
-    help="States to branch into; fewer make the page quicker to write.  [default: as many as fit in 1 MB]",
-)
+@click.option("--max-states", type=click.IntRange(min=0), metavar="N", help="States to branch into; fewer make the "
+              "page quicker to write.  [default: as many as fit in 1 MB]")  # fmt: skip
 def html(
     files: tuple[Path, ...], output: str, model: ModelSource, beside: str | None, readings: tuple[str, ...],
     settings: tuple[str, ...], max_states: int | None,
@@ -265,7 +253,6 @@ def html(
         raise UsageError("--reading and --set describe the second model: name it with --beside MODEL")
     if output != STDOUT:
         probe_page(output, "-o")
-    from precede.checker.core.loading import load_model
     from precede.checker.core.trace import read_trace
     from precede.checker.output.viewer import render_page
     from precede.checker.output.viewer.comparison import Side, build_view, display_name, rerun, side_by_side
@@ -287,8 +274,7 @@ def html(
     for document in documents:
         if model is not None and document["notExecuted"]:
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
-    text = render_page(documents, documents[0]["called"])
-    write_output(output, text)
+    write_output(output, render_page(documents, documents[0]["called"]))
 
 
 @trace.command()

@@ -6,9 +6,12 @@ from inspect import signature
 import pytest
 
 from precede.checker.api.exploration import ExploreOptions, explore
+from precede.checker.api.log_audit import AuditOptions, audit
 from precede.checker.api.model_check import CheckOptions, check
 from precede.checker.api.problem_options import PROBLEM_FIELDS
 from precede.checker.api.proof import ProveOptions, prove
+from precede.checker.api.simulation import SimulateOptions, simulate
+from precede.checker.api.sql_query import QueryOptions, query
 from precede.checker.api.tlc_check import TlcOptions, tlc
 from precede.checker.api.validation import KEYWORDS
 from precede.checker.core.problem import build_problem
@@ -16,12 +19,20 @@ from precede.checker.core.problem import build_problem
 
 @pytest.mark.parametrize(
     ("function", "options_type"),
-    [(check, CheckOptions), (explore, ExploreOptions), (tlc, TlcOptions), (prove, ProveOptions)],
+    [
+        (check, CheckOptions),
+        (explore, ExploreOptions),
+        (tlc, TlcOptions),
+        (prove, ProveOptions),
+        (audit, AuditOptions),
+        (simulate, SimulateOptions),
+        (query, QueryOptions),
+    ],
 )
 def test_every_keyword_has_a_field(function, options_type):
-    """`build_options` would ignore a keyword without one. The functions write the `trace` themselves."""
+    """`build_options` would ignore a keyword without one. The functions handle `trace` and `on_line` themselves."""
     keywords = {KEYWORDS.get(field.name, field.name) for field in fields(options_type)}
-    assert set(signature(function).parameters) - keywords <= {"trace"}
+    assert set(signature(function).parameters) - keywords <= {"trace", "on_line"}
 
 
 @pytest.mark.parametrize("function", [check, explore])
