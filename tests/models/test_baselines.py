@@ -72,28 +72,39 @@ VERDICTS: list[tuple[str, tuple[int, int] | None, Shortest]] = [
     ("null", (13_281, 30_393), {"CausalOrder": 3, "Minimality": 1}),
     ("oracle", None, {}),
     ("ses", None, {}),
+    # A receiver does not record the copies to the other destinations.
     ("ses SES-1b", (9_810, 20_262), {"CausalOrder": 4}),
+    # The clock also ticks at deliveries (b), or ticks only after the message is stamped (c).
     ("ses SES-2b", None, {}),
     ("ses SES-2c", (12_675, 28_443), {"CausalOrder": 3}),
+    # Constraints known to be met are dropped (b); a packet carries the constraint of its own message (c).
     ("ses SES-3b", (8_904, 17_748), {}),
     ("ses SES-3c", (334, 576), {"Delivery": 1, "NoNeedlessDelay": 1}),
     ("bss", None, {}),
+    # The own component of the vector clock also ticks at deliveries.
     ("bss BSS-2b", (605, 1_434), {"Delivery": 4, "NoNeedlessDelay": 3}),
+    # Delivery tests only the sender's component (b), only the others (c), or lets the sender's skip ahead (d).
     ("bss BSS-5b", (1_400, 3_276), {"CausalOrder": 4}),
     ("bss BSS-5c", (2_648, 6_048), {"CausalOrder": 3, "NoNeedlessDelay": 6, "Delivery": 8}),
     ("bss BSS-5d", (1_664, 3_657), {"CausalOrder": 3, "NoNeedlessDelay": 3, "Delivery": 4}),
     ("prs", None, {"Minimality": 2}),
+    # Three ways to allow messages to oneself, none of which is sent here.
     ("prs PRS-1b", None, {"Minimality": 2}),
     ("prs PRS-1c", None, {"Minimality": 2}),
     ("prs PRS-1d", None, {"Minimality": 2}),
+    # A message is added to those that later ones must wait for, instead of replacing them.
     ("prs PRS-2b", None, {"Minimality": 2}),
+    # A receiver does not learn of the sender's deliveries (b), does not prune delivered messages (c), or both (d).
     ("prs PRS-3b", None, {"Minimality": 2}),
     ("prs PRS-3c", None, {"Minimality": 2}),
     ("prs PRS-3d", None, {"Minimality": 2}),
+    # A copy omits what the other destinations wait for (b); the list for the process itself counts as facts (c); both
+    # (d).
     ("prs PRS-4b", None, {"Minimality": 4}),
     ("prs PRS-4c", None, {"Minimality": 2}),
     ("prs PRS-4d", None, {"Minimality": 2}),
     ("kimkim", None, {}),
+    # A delivery also forgets the indirect predecessors of the message.
     ("kimkim KK-1b", None, {}),
 ]
 """Rows of (spec, numbers of states and transitions, violations). None stands for `CAUSAL_ORDER_COUNTS`."""

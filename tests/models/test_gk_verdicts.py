@@ -3,7 +3,7 @@ the reference explorer. One test maps its states to those of RST, the matrix alg
 
 GK orders only messages that semantically depend on each other. Its matrix PREV counts the messages that a new one must
 wait for, and travels as SP; CONC counts the other known messages. Step E1 of a send tests whether to move CONC into
-PREV. The keyword arguments of `GK` select readings; models/gk.py describes them.
+PREV. The keyword arguments of `GK` select readings.
 
 A reading is one interpretation of an ambiguous step of a paper; a letter selects the variant. The ids are listed in
 checker/papers/registry/. P1 is process 1. A copy is the packet of a message for one destination; an own copy goes to
@@ -70,29 +70,42 @@ def test_figure_3_orders_semantically_dependent_messages(
 @pytest.mark.parametrize(
     ("readings", "bounds", "violated"),
     [
+        # A dependent send stays outside the awaited prefix (b), or is counted in PREV by the sender (c) or by both
+        # sides (d).
         pytest.param({"own_message": "b"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
         pytest.param({"own_message": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
         pytest.param({"own_message": "d", "vectors": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        # Each sender's messages are delivered in order (b); the matrices hold message ids, not counts (c).
         pytest.param({"tested": "b"}, UNICAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
         pytest.param({"tested": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        # A receiver counts only its own copy (a); each copy is a send of its own (c).
         pytest.param({"multicast": "a"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
         pytest.param({"multicast": "a"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep),
         pytest.param({"multicast": "c"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep),
         pytest.param(
             {"multicast": "c", "decision": "b"}, BROADCAST, DELAYED | {"CausalOrder": 4}, marks=pytest.mark.sweep
         ),
+        # Whether CONC moves to PREV is decided for each copy.
         pytest.param({"decision": "b"}, BROADCAST, DELAYED, marks=pytest.mark.sweep),
+        # Packets also carry the vector time of the awaited prefix (b), and that of the send (c).
         pytest.param({"vectors": "b"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
         pytest.param({"vectors": "c"}, BROADCAST, DELAYED, marks=pytest.mark.sweep),
+        # A receipt merges PREV before CONC (b); a packet counts itself (c); a receipt counts in the local CONC (d).
         pytest.param({"order": "b"}, UNICAST, DELAYED | {"Delivery": 5}, marks=pytest.mark.sweep),
         ({"order": "c"}, MULTICAST, {"Delivery": 4, "NoNeedlessDelay": 4}),
         pytest.param({"order": "d"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
         pytest.param({"order": "d"}, BROADCAST, DELAYED | {"Delivery": 8}, marks=pytest.mark.sweep),
+        # A delivery may depend on any earlier local event (b), or depends on the previous one (c).
         ({"deliveries": "b"}, MULTICAST, {}),
         pytest.param({"deliveries": "c"}, UNICAST, DELAYED, marks=pytest.mark.sweep),
+        # CONC moves to PREV at every send.
         pytest.param({"precedence": "b"}, BROADCAST, {"NoNeedlessDelay": 2}, marks=pytest.mark.sweep),
         pytest.param(
-            {"matrix": "a"}, BROADCAST, {"CausalOrder": 4, "NoNeedlessDelay": 4, "Delivery": 5}, marks=pytest.mark.sweep
+            # A packet waits for the receiver's PREV instead of its own SP.
+            {"matrix": "a"},
+            BROADCAST,
+            {"CausalOrder": 4, "NoNeedlessDelay": 4, "Delivery": 5},
+            marks=pytest.mark.sweep,
         ),
     ],
 )

@@ -202,19 +202,26 @@ REDUNDANT_IN_STATE = {"Minimality": 4, "RedundantInState": 4}
 @pytest.mark.parametrize(
     ("model", "states", "violated"),
     [
+        # S2 removes the sender from the tuples, instead of the destination.
         (Jang(struck="c"), 484, {"Minimality": 2, "RedundantInState": 2, "RedundantInPacket": 2}),
+        # DLV keeps the largest number delivered (b), or all numbers (c).
         (Jang(last="b"), 484, {}),
         (Jang(last="c"), 484, {}),
+        # S2 skips the tuples of the destination's own messages.
         (Jang(own_messages="b"), 484, {}),
         (
+            # A copy carries the DC of all destinations, and waits for all of it.
             Jang(constraints="b"),
             448,
             {"Minimality": 2, "RedundantInPacket": 2, "NoNeedlessDelay": 2, "Delivery": 4},
         ),
+        # The same, but it waits only for its own part.
         (Jang(constraints="c"), 484, {"Minimality": 2, "RedundantInPacket": 2}),
+        # A receipt leaves out R6 (b), R5 (c), or both (d).
         (Jang(comparison="b"), 484, REDUNDANT_IN_STATE),
         (Jang(comparison="c"), 484, {}),
         (Jang(comparison="d"), 484, REDUNDANT_IN_STATE),
+        # R4 does not insert an empty tuple (b), or leaves the receiver in the tuple (c).
         (Jang(inserted="b"), 484, REDUNDANT_IN_STATE),
         (Jang(inserted="c"), 484, {"Minimality": 2, "RedundantInState": 2, "RedundantInPacket": 3}),
     ],

@@ -171,28 +171,37 @@ CAUSAL_ORDER_COUNTS = (8_757, 17_634)
 @pytest.mark.parametrize(
     ("readings", "counts", "violated"),
     [
+        # The default readings, with ever smaller thresholds.
         pytest.param({"K": 0}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.sweep),
         pytest.param({"K": 9}, CAUSAL_ORDER_COUNTS, {}, marks=pytest.mark.sweep),
         pytest.param({"K": 3}, (8_847, 17_797), {}, marks=pytest.mark.sweep),
         pytest.param({"K": 2}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
         pytest.param({"K": 1}, (11_049, 22_413), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        # A packet gets M after its destination's column is reset (b), or after its own message is counted too (c).
         pytest.param({"K": 9, "attached": "b"}, (9_810, 20_244), {"CausalOrder": 4}, marks=pytest.mark.sweep),
         ({"K": 9, "attached": "c"}, (334, 576), {"Delivery": 1, "NoNeedlessDelay": 1}),
+        # K entries are already too many.
         pytest.param({"K": 3, "exceeded": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        # Only one extra message is sent, even if M is still too full.
         pytest.param({"K": 2, "repeated": "a"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        # The threshold is checked only after deliveries (b), only after sends (c), or just before sends (d).
         pytest.param({"K": 2, "checked": "b"}, (10_740, 21_873), NEEDLESS_DELAY, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "checked": "c"}, (8_799, 17_700), {}, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "checked": "d"}, (8_835, 17_754), NEEDLESS_DELAY, marks=pytest.mark.sweep),
+        # Extra messages are counted nowhere (b), only in M (c), or only in DELIV (d).
         pytest.param({"K": 2, "extras_counted": "b"}, (10_932, 22_341), {"CausalOrder": 6}, marks=pytest.mark.sweep),
         pytest.param(
             {"K": 2, "extras_counted": "c"}, (10_620, 21_693), NEEDLESS_DELAY | {"Delivery": 8}, marks=pytest.mark.sweep
         ),
         pytest.param({"K": 2, "extras_counted": "d"}, (10_950, 22_383), {"CausalOrder": 6}, marks=pytest.mark.sweep),
+        # An extra message is merged into the receiver's M, carries all of M, or both.
         pytest.param({"K": 2, "extras_merged": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "carried": "b"}, (11_580, 24_285), NEEDLESS_DELAY, marks=pytest.mark.sweep),
         pytest.param({"K": 3, "carried": "b", "extras_merged": "b"}, (8_875, 17_835), {}, marks=pytest.mark.sweep),
+        # A receiver does not record the other copies of a multicast (b); the copies are successive unicasts (c).
         pytest.param({"K": 9, "multicast": "b"}, (9_738, 20_076), {"CausalOrder": 4}, marks=pytest.mark.sweep),
         pytest.param({"K": 9, "multicast": "c"}, (9_235, 18_819), {"CausalOrder": 4}, marks=pytest.mark.sweep),
+        # Of the fullest columns, that of the highest process id is sent away (b), or any (c).
         pytest.param({"K": 2, "victim": "b"}, (10_758, 21_903), NEEDLESS_DELAY, marks=pytest.mark.sweep),
         pytest.param({"K": 3, "victim": "c"}, (9_270, 18_864), {}, marks=pytest.mark.sweep),
     ],

@@ -57,23 +57,33 @@ REDUNDANT_STATE_FIRST = {"Minimality": 2, "RedundantInState": 2, "RedundantInPac
 
 READINGS = [
     ("rst", "", 8757, {}),
+    # A receiver records only its own copy of a multicast (b), or no copy (c).
     ("rst", "RST-1b", 9738, {"CausalOrder": 4}),
     ("rst", "RST-1c", 9738, {"CausalOrder": 4}),
+    # A receiver counts the message in its own matrix instead of the packet's.
     ("rst", "RST-2b", 8829, {"CausalOrder": 6}),
     ("rst", "RST-2c", 8757, {}),
     ("ks", "", 8757, {}),
+    # A receipt lets an entry that the log has deleted back in, as the paper's text prints it.
     ("ks", "KS-2a", 8757, {"Minimality": 5, "RedundantInState": 5}),
+    # All empty entries are deleted (b), none is (c), or the log starts without any (d).
     ("ks", "KS-10b", 8775, MORE_THAN_REQUIRED),
     ("ks", "KS-10c", 8757, {}),
     ("ks", "KS-10d", 8757, {}),
+    # Obsolete entries are deleted during the loop that finds them.
     ("ks", "KS-16b", 8757, {}),
     ("jang", "", 8757, {}),
+    # A send removes the sender from the logged tuples, instead of the destination.
     ("jang", "J-1b", 8757, REDUNDANT_AT_ONCE),
+    # A packet carries its own message's tuple; the receiver replaces it (b), keeps it (c) or intersects it (d).
     ("jang", "J-2b", 8757, {}),
     ("jang", "J-2c", 8775, REDUNDANT_STATE_FIRST),
     ("jang", "J-2d", 8757, {}),
+    # Obsolete tuples are deleted during the loop that finds them.
     ("jang", "J-3a", 8757, {}),
+    # Step R8, which removes a destination from the older of two tuples, is left out.
     ("jang", "J-4b", 8757, {}),
+    # All empty tuples are deleted (b), none is (c), or only those that have just become empty (d).
     ("jang", "J-7b", 8757, MORE_THAN_REQUIRED),
     ("jang", "J-7c", 8757, {}),
     ("jang", "J-7d", 8829, {}),

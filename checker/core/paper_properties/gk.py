@@ -1,10 +1,14 @@
-"""Claims of Gambhire and Kshemkalyani (GK, HiPC 2000), who order only messages that depend on each other.
+"""The claims of Gambhire and Kshemkalyani (GK, HiPC 2000), as predicates that compare the model with the paper's
+definitions (`gk_events`).
 
-The vector ECV counts the events in the causal past EC; MCV delimits the prefix MC whose messages must be delivered
-first. Both are computed from the causal past by Definition 5 (`gk_events`), not taken from the model. The matrices PREV
-and CONC (SP and SC on a packet) count the messages inside and outside MC. A *copy* is the packet to one destination. An
-id such as GK-14a is a *reading*: variant a of an ambiguity in the paper, which `precede claims ID` explains. A claim is
-about the state after an event (GK-14a); one that ends in "-msg" is about what a send attaches (GK-14b).
+GK orders only messages that depend on each other. Of the causal past EC of a send, only a prefix MC, which contains
+all its dependencies, must be delivered first. The vectors ECV and MCV count the events of each process in EC and MC.
+If process 1 sends twice, ECV is {1: 2}; MCV is {1: 2} if the second send depends on the first, and {} if not.
+
+The matrices PREV and CONC count the messages sent inside and outside MC. The paper calls them SENT_PREV and
+SENT_CONC; on a *copy* (the packet to one destination) they are SP and SC. A claim is about the state after an event,
+or, if it ends in "-msg", about what a send attaches. An id such as GK-6a names one interpretation of an ambiguous
+passage (`precede claims ID`).
 """
 
 from __future__ import annotations
@@ -161,7 +165,8 @@ def matrices_sum_to_RST_matrix(process: int, state: GKState, past: Past) -> bool
 
 @gk_claim("C-GK-RST-msg", "a copy of a send with MCV = ECV carries RST's matrix as SENT_PREV, no more")
 def copy_carries_RST_matrix(model: Any, process: int, before: GKState, event: Any, past: Past) -> bool:
-    """Section 2, with MCV by Definition 5, or by reading GK-12b. RST is Raynal, Schiper and Toueg."""
+    """Section 2: if MC is the whole causal past, GK is the algorithm of Raynal, Schiper and Toueg (RST). That is so
+    when MCV = ECV, and at every send if `model.precedence` is "b"."""
     ECV, MCV = event_clocks(process, past)[-1]
     if MCV != ECV and model.precedence == "a":
         return True

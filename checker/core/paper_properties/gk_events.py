@@ -124,7 +124,7 @@ def measure_false_causality(process: int, past: Past) -> FalseCausality:
 
 
 def count_weak_pairs(prefix: Vector, events: Mapping[Event, KnownEvent]) -> int:
-    """Count the pairs of `->w` among the first prefix[q] events of every process q."""
+    """Count the pairs of events that are causally ordered but independent, among the first prefix[q] of each q."""
     pairs = 0
     for (q, number), (_, clocks, depends_on) in events.items():
         if number <= prefix.get(q, 0):

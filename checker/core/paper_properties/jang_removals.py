@@ -47,7 +47,12 @@ def removed_by_send(model: Jang, before: JangState, message: Message) -> Iterato
 
 
 def removed_by_receive(model: Jang, before: JangState, packet: Packet) -> Iterator[tuple[str, frozenset[Fact]]]:
-    """Yield the facts that R4 (which omits the receiver), R5, R6 and R8 remove. R9 deletes only empty tuples."""
+    """Yield the facts that each step of a receipt removes.
+
+    R4 inserts the message's tuple without the receiver. R5 deletes obsolete tuples, R6 intersects two tuples of one
+    message, and R8 removes a destination from the older of two tuples. The model runs these three at once, so they
+    are told apart by merging with the later ones switched off. R9 deletes only empty tuples.
+    """
     i, _, CI, _ = before
     k, t, Dests = packet.message
     own = frozenset({(k, t, Dests if model.inserted == "c" else Dests - {i})})

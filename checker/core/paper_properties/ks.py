@@ -1,11 +1,14 @@
-"""Claims of Kshemkalyani and Singhal (KS, Distributed Computing 11(2), 1998) about states, copies and local steps.
+"""The claims of Kshemkalyani and Singhal (KS, Distributed Computing 11(2), 1998), as predicates that the checker
+evaluates on every reachable state, packet or step.
 
-A process stores entries ((sender, clock), Dests) in LOG, and a *copy* (the packet to one destination) carries them in
-O_M. Each d in Dests is a *fact*, "d must still get this message"; a causally later send to d *covers* it. The *fixed
-points* of a fact are the delivery at d (FP1) and the first covering sends (FP2). TS(i) is the newest clock of sender i
-in a set of entries, and nd_i the number of destinations that its entries name. SR has one counter for each process. An
-id such as KS-19b is a *reading*, one interpretation of an ambiguous passage (`precede claims ID`). A claim about causal
-paths is checked event by event, by comparing the entries that reach an event with those that leave it.
+A process stores entries ((sender, clock), destinations) in LOG; a *copy*, the packet to one destination, carries
+entries in O_M. The entry ((1, 2), {3}) holds one *fact*: "process 3 must still get message 2 of process 1". The fact
+is *required* until that delivery is known, or a later send to process 3, which *covers* it. The paper calls these
+two events the *fixed points* of the fact.
+
+TS(i) is the newest clock among the entries of sender i, and nd_i the number of destinations that they name. In the
+code, `st` is a pair (sender, clock), `D` its destinations, and `len(state.SR)` the number of processes. An id such
+as KS-19b names one interpretation of an ambiguous passage (`precede claims ID`).
 """
 
 from __future__ import annotations
@@ -79,7 +82,7 @@ def entries_only_shrink(process: int, before: Any, event: Any, after: Any, past:
 
 @ks_claim("C-KS-L5", "no event adds a destination to an entry, in LOG or on a copy")
 def entries_only_shrink_along_edges(model: Any, process: int, before: Any, event: Any, after: Any, past: Past) -> bool:
-    """Lemma 5, from LOG to the copies, from a copy to LOG, and from LOG to LOG. A missing entry counts as empty."""
+    """Lemma 5, one event at a time: what leaves an event is a subset of what reached it. A missing entry is empty."""
     old_log, sent = dict(before.LOG), find_sent(event, past)
     if isinstance(event, Message):
         old_log[event[:2]] = event.dests
@@ -266,7 +269,8 @@ def deliveries_are_ordered(process: int, past: Past) -> bool:
 
 @state_claim("C-KS-FP", "fixed points of one fact are concurrent: no later send to d precedes its delivery")
 def fixed_points_are_concurrent(process: int, event: Any, past: Past) -> bool:
-    """Section 3.2. By definition no fixed point precedes an FP2 (covering send), so rule out FP2 before FP1."""
+    """Section 3.2. By definition no fixed point precedes a covering send, so check only that none precedes the
+    delivery."""
     sent = find_sent(event, past)
     if not isinstance(event, Packet) or sent is None:
         return True

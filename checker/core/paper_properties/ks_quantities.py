@@ -100,12 +100,12 @@ def find_sent(event: Any, past: Past) -> Sent | None:
 
 def known_before_event(process: int, event: Any, past: Past) -> frozenset[MessageId]:
     """Return the messages in the process's causal past before the event, given `past`, its past after the event."""
-    current, local_sends = find_sent(event, past), []
+    current, sent_or_delivered_here = find_sent(event, past), []
     for s in past.sent:
         sent_here = s.message.sender == process and (s != current or isinstance(event, Packet))
         if sent_here or (s != current and (s.id, process) in past.delivered):
-            local_sends.append(s)
-    return frozenset(known.id for s in local_sends for known in s.past.sent | {s})
+            sent_or_delivered_here.append(s)
+    return frozenset(known.id for s in sent_or_delivered_here for known in s.past.sent | {s})
 
 
 def outgoing_entries(model: Any, before: Any, message: Message) -> Iterator[Entries]:

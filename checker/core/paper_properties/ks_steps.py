@@ -1,8 +1,12 @@
-"""Checks the lemmas of Kshemkalyani and Singhal between the numbered steps of their procedures SND and RCV.
+"""Checks whether the lemmas of Kshemkalyani and Singhal also hold in the middle of a send (SND) or a receipt (RCV).
 
-A process stores entries ((sender, clock), destinations) in LOG, and a packet carries them in O_M. The paper does not
-say where its lemmas hold; two *readings* (interpretations) are checked here: for LOG between the steps (KS-21b), and
-for O_M during RCV (KS-21c). Deleting entries while iterating (KS-16b) has several outcomes, and all are checked.
+A process stores entries ((sender, clock), destinations) in LOG, and a packet carries them in O_M. The model runs
+each procedure as one step, so this module recomputes the values in between. For example, Lemma 7 says that only the
+newest entry of a sender can be empty. On a second send to process 2, SND(3) empties the first entry and SND(4) adds
+a newer one, so the lemma is false until SND(5) deletes the first.
+
+The paper does not say where its lemmas hold: KS-21b takes them to hold for LOG between the steps, and KS-21c for
+O_M. A receipt has several *outcomes* if it deletes entries while iterating over them; all are checked.
 """
 
 from __future__ import annotations
@@ -47,7 +51,8 @@ def after_RCV3(before: Any, packet: Packet) -> Log:
 
 
 def after_RCV4(model: Any, before: Any, packet: Packet) -> Iterator[tuple[ReceiveSnapshot, ReceiveSnapshot]]:
-    """Yield, for each outcome, LOG and O_M after loop 1 of RCV(4), and after loop 2."""
+    """Yield, for each outcome, LOG and O_M after each loop of RCV(4): the first deletes obsolete entries, and the
+    second merges O_M into LOG."""
     LOG, O_M = dict(before.LOG), after_RCV3(before, packet)
     delete = marked if model.deletion == "a" else in_place
     for deleted in delete(model.redundant(LOG, O_M)):

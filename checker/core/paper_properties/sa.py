@@ -1,11 +1,14 @@
-"""Claims of Sanchez and Alvarez (SA, DISC 2000), who keep the matrix M small by sending *extra* control messages.
+"""The claims of Sanchez and Alvarez (SA, DISC 2000), as predicates. Most say that no step loses a constraint.
 
-Each cell is a constraint: "process b must have delivered the first M[a][b] messages of process a". So column b lists
-the deliveries that M demands of b. M also demands the columns that those messages carry, since b delivers a message
-only when its column is satisfied. One matrix *implies* another if it demands at least as much of every process. A *user
-message* is one of the application. DELIV counts the deliveries by sender, and K is the maximum number of non-zero
-entries that a process allows. An id such as SA-16a is a *reading*, one interpretation of an ambiguous passage; the
-model's fields hold the selected letters.
+A cell M[a][b] = x of a process's matrix is a *constraint*: b must first deliver x messages of a. DELIV counts those
+deliveries. When M has more than K non-zero entries, the process sends a column away in an *extra* (control) message;
+the others are *user* messages.
+
+A send to b moves column b onto the message, and leaves only the constraint that b deliver that message. Nothing is
+lost, since b does so only once the carried column is satisfied. So a matrix *demands* of b its column b and the
+columns on the messages that it counts. It *implies* another matrix if it demands at least as much of every process.
+
+An id such as SA-16a names one interpretation of an ambiguous passage (`precede claims ID`).
 """
 
 from __future__ import annotations
@@ -46,11 +49,11 @@ def delivered_implies_carried(model: SA, process: int, before: SAState, event: E
     """Lemma 3, for deliveries. At the other destinations of a multicast, m itself implies the column it carries."""
     if not isinstance(event, Packet):
         return True
-    i, Mm = event.sender, event.control
+    i, carried = event.sender, event.control
     for d in event.message.dests - {process}:
-        if after.M[i - 1][d - 1] > Mm[i - 1][d - 1]:
-            Mm = without_column(Mm, d)
-    return step_implies(Mm, model, process, before, event, after)
+        if after.M[i - 1][d - 1] > carried[i - 1][d - 1]:
+            carried = without_column(carried, d)
+    return step_implies(carried, model, process, before, event, after)
 
 
 @sa_claim("C-SA-L3-sent", "the constraints carried by m imply those before Send(m)")
@@ -72,7 +75,7 @@ def delivered_implies_extra(model: SA, process: int, event: Event, after: SAStat
     """Lemma 3 for extra messages (SA-15)."""
     if not isinstance(event, Signal):
         return True
-    if model.carried == "a":
+    if model.carried == "a":  # the extra message carries one column, not the whole matrix
         return satisfied(event.control, after.DELIV)
     return satisfied(column(event.control, process), after.DELIV) and all(
         satisfied(column(event.control, p), column(after.M, p)) for p in process_range(after.M) if p != process
@@ -104,9 +107,9 @@ def delivered_user_messages_are_counted(process: int, state: SAState, past: Past
 @sa_claim("C-SA-ACC", "if m must wait for the first x messages from k to i, the x-th of them was sent before m")
 def named_messages_are_sent(model: SA, packet: Packet, past: Past) -> bool:
     """A step of Theorem 6. Checked only while no extra message can have been sent, since causal pasts omit them."""
-    Mm: Matrix = packet.control
-    return extras_possible(model, past, len(Mm)) or all(
-        x <= len(user_messages(past, k, i)) for k, row in enumerate(Mm, 1) for i, x in enumerate(row, 1)
+    carried: Matrix = packet.control
+    return extras_possible(model, past, len(carried)) or all(
+        x <= len(user_messages(past, k, i)) for k, row in enumerate(carried, 1) for i, x in enumerate(row, 1)
     )
 
 
@@ -178,8 +181,8 @@ def demanded_deliveries(
     """Return the deliveries that `M` demands of `p`: the maximum of its column, the columns on the messages to `p`
     since `before` that `M` counts, and the vectors `known`."""
     i = before.i - 1
-    counting = [t for t in transmitted if t.to == p and (isinstance(t, Packet) or counts_extras(model))]
-    counted = counting[: max(0, M[i][p - 1] - before.M[i][p - 1])]
+    sent_to_p = [t for t in transmitted if t.to == p and (isinstance(t, Packet) or counts_extras(model))]
+    counted = sent_to_p[: max(0, M[i][p - 1] - before.M[i][p - 1])]
     columns = [column(M, p), *map(carried_column, counted), *known]
     return tuple(max(counts) for counts in zip(*columns, strict=True))
 

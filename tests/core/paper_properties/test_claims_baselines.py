@@ -1,19 +1,12 @@
-"""Tests of the papers' claims about the baseline algorithms (vector clocks, BSS, Birman-Joseph, Psync).
+"""Tests that the claims about the baseline algorithms hold in all states of small runs, and that faulty variants and
+hand-made states refute them.
 
-Each claim is evaluated on all states that the reference explorer reaches. It holds for the default model; the tests
-list the readings (interpretations of ambiguous steps) that refute it, with the length of a shortest run.
+The first test says what each claim means. A reading is one interpretation of an ambiguous step of the paper; a
+keyword argument of the model selects it. A result such as {"C-BJ-1": 3} says that a shortest run refuting that claim
+has three steps.
 
-The claims are these. C-B-4: differential vector clocks equal full ones. C-B-5: a Psync view (its graph of known
-messages) has at most one leaf for each process. C-BSS-1 and C-BSS-2: the vector clocks of groups are exact, and packets
-omit only unchanged ones. C-BJ-1: a process buffers its whole causal past. C-PS-1: the leaves are the latest messages.
-C-PS-2: a message that all processes have followed is delivered everywhere. The suffix -msg states a claim for packets,
-and -rebuilt for the vectors that a receiver reconstructs.
-
-The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
-packet of a message for one destination. The reference explorer is a naive search of all reachable states. Cases marked
-`sweep` are slow and run only with `-m sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
+P1 is process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -51,10 +44,15 @@ def explore_cached(model: Model, **bounds: Any) -> StateGraph:
 
 def test_the_expected_baseline_claims_are_registered() -> None:
     assert set(BASELINE_CLAIMS) == {
+        # Vector clocks that send only differences equal full ones: in a state, on a packet, and once rebuilt.
         *("C-B-4", "C-B-4-msg", "C-B-4-rebuilt"),
+        # Psync's view (its graph of known messages) has at most one leaf for each process; so has a packet.
         *("C-B-5", "C-B-5-msg"),
+        # The vector clock of each group counts the known messages (1); a packet omits only unchanged clocks (2).
         *("C-BSS-1", "C-BSS-2", "C-BSS-2-rebuilt"),
+        # A Birman-Joseph process buffers every message of its causal past.
         "C-BJ-1",
+        # Psync's leaves are the latest messages (1); a message that all have followed is delivered everywhere (2).
         *("C-PS-1", "C-PS-2"),
     }
 
@@ -93,27 +91,33 @@ def test_the_claims_hold(name: str, model: Model, bounds: dict[str, Any]) -> Non
 REFUTED_CASES: list[Any] = [
     (
         "differential-clocks",
+        # The counter that dates changes ignores deliveries, so packets omit components that have changed.
         DifferentialClocks(counter="b"),
         {"sends": 2},
         {"C-B-4": 6, "C-B-4-msg": 4, "C-B-4-rebuilt": 6},
     ),
     (
         "differential-clocks",
+        # Without FIFO channels, differences are applied in the wrong order.
         DifferentialClocks(),
         {"sends": 3, "processes": 2, "channel": "unordered"},
         {"C-B-4-rebuilt": 8},
     ),
+    # The clocks of groups that a process is not in are dropped (b), or kept but not merged (c).
     ("bss-groups", BSSGroups(others="b"), {"sends": 3, "dests": "unicast"}, {"C-BSS-1": 5}),
     ("bss-groups", BSSGroups(others="c"), {"sends": 3, "dests": "unicast"}, {"C-BSS-1": 3}),
     pytest.param(
         "bss-changed",
+        # Without FIFO channels, omitted clocks are filled in from the wrong packet.
         BSSChanged(),
         {"sends": 2, "channel": "unordered"},
         {"C-BSS-1": 4, "C-BSS-2-rebuilt": 4},
         marks=pytest.mark.sweep,
     ),
+    # A packet carries only messages addressed to its receiver (b), or only those not yet sent to it (c).
     ("birman-joseph", BirmanJoseph(carried="b"), {"sends": 2}, {"C-BJ-1": 3}),
     ("birman-joseph", BirmanJoseph(carried="c"), {"sends": 2}, {"C-BJ-1": 3}),
+    # A receiver ignores predecessors that are not addressed to it.
     pytest.param("psync", Psync(subsets="c"), {"sends": 3, "dests": "unicast"}, {"C-PS-1": 5}, marks=pytest.mark.sweep),
 ]
 """Rows of (model name, model, bounds, false claims with the lengths of their shortest counterexamples)."""

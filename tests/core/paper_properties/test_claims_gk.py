@@ -1,21 +1,18 @@
-"""Tests of the claims of Gambhire and Kshemkalyani (GK), for their algorithm (Figure 3) and for its repair.
+"""Tests which claims of Gambhire and Kshemkalyani (GK) hold for their algorithm (Figure 3), and that a repair makes
+Lemmas 3 and 4 true.
 
-Claims are evaluated on all states that the reference explorer reaches, under several readings (interpretations of
-ambiguous steps). Expected results map each false claim to the length of a shortest counterexample.
+GK orders only messages that depend on each other. A message waits for those sent in MC, a prefix of the run that
+contains everything on which its send depends. MCV is the vector time of MC, and ECV that of the event itself. The
+matrix PREV counts the messages sent within MC, and CONC the later ones; a packet carries PREV as SP. For example, if
+P1 sends 1.1 and then 1.2, which depends on it, MC grows to include both sends. Figure 3 still counts 1.2 in CONC,
+which is why the lemmas fail.
 
-GK orders only messages that semantically depend on each other. ECV is the vector time of an event. MCV is the vector
-time of MC, a prefix of the run that contains everything on which the event depends. The matrix PREV counts the messages
-sent within MC and travels on packets as SP; CONC counts the later ones. E1 to E7 are the steps of a send; E1 tests
-whether MCV must advance.
+A reading is one interpretation of an ambiguous step of the paper; a keyword argument of the model selects it. A
+result such as {"L3": 2} says that a shortest run refuting claim C-GK-L3 has two steps. The suffix -msg states a
+claim for packets.
 
-Claim ids omit the prefix C-GK-. L1 to L4 are lemmas, C-GK-P1 is Proposition 1, PR1 and PR2 are properties, D45 says
-that Definitions 4 and 5 agree, DS that MC is a consistent prefix, FC that nothing outside MC is awaited, SZ that
-packets have 2n^2 counters, and RST that the algorithm generalises that of Raynal, Schiper and Toueg. The suffix -msg
-states a claim for packets.
-
-The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
-packet of a message for one destination. The reference explorer is a naive search of all reachable states. Cases marked
-`sweep` are slow and run only with `-m sweep`.
+P1 is process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep`
+are slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -45,12 +42,20 @@ from reference_explorer import StateGraph, explored
 from scripted_run import receive, run_script, send
 
 IDS = claims_in(gk)
-FALSE_IN_FIGURE_3 = {"L1": 2, "PR1": 3, "L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3, "L4-msg-own": 1}
+FALSE_IN_FIGURE_3 = {
+    "L1": 2,  # MC contains all dependencies of an event, even of a delivery
+    "PR1": 3,  # the MCV that a process computes is the one that the paper defines
+    "L3": 2,  # PREV counts exactly the messages sent within MC
+    "L3-msg": 3,
+    "L4": 2,  # CONC counts exactly the known messages sent after MC
+    "L4-msg": 3,
+    "L4-msg-own": 1,  # the same, counting the packet's own message
+}
 """The claims that are false for Figure 3, each with the length of a shortest counterexample."""
 REPAIRED = GK(own_message="d", vectors="c", internal_step="b")
 """GK that counts a dependent send in PREV, sends both vectors, and updates the matrices at internal events."""
 ALWAYS_FALSE = {"L1": 2, "L4-msg-own": 1}
-"""Claims false under every reading: Lemma 1 at deliveries, and Lemma 4 at E6 with the message that E7 counts later."""
+"""False under every reading: MC need not contain the send of a delivery, and a packet does not count itself."""
 UNICAST: dict[str, Any] = {"sends": 3, "dests": "unicast"}
 
 
@@ -75,23 +80,34 @@ def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: s
 @pytest.mark.sweep
 @pytest.mark.parametrize("dests", ["unicast", "broadcast"])
 def test_all_lemmas_hold_when_prev_gets_the_message_and_copies_carry_both_vectors(dests: str) -> None:
+    """The repair has a price: with the vectors, a packet has more than the 2n^2 counters that SZ claims."""
     assert refuted_claims(REPAIRED, sends=3, dests=dests) == ALWAYS_FALSE | {"SZ": 1}
 
 
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
+        # Packets carry MCV too, so they no longer have just 2n^2 counters (SZ).
         pytest.param({"vectors": "b"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        # The sender counts a dependent send in PREV, but the receiver does not: the lemmas only fail later.
         pytest.param({"own_message": "c"}, {"L3": 3, "L3-msg": 4, "L4": 3, "L4-msg": 4}, marks=pytest.mark.sweep),
+        # The matrices hold sets of message ids instead of counters.
         pytest.param({"tested": "c"}, {"SZ": 1}, marks=pytest.mark.sweep),
+        # Each delivery depends on the previous event of its process.
         pytest.param({"deliveries": "c"}, {}, marks=pytest.mark.sweep),
+        # MC grows at every send, so packets wait for messages outside the MC of the definition (FC).
         pytest.param({"precedence": "b"}, {"PR1": 1, "L3-msg": 2, "L4-msg": 2, "FC": 2}, marks=pytest.mark.sweep),
+        # A receipt merges PREV before CONC. Their sum then no longer counts the known messages (L2), as the matrix of
+        # Raynal, Schiper and Toueg does (RST).
         pytest.param({"order": "b"}, {"L2": 4, "L2-msg": 5, "RST": 4, "FC": 5}, marks=pytest.mark.sweep),
         (
+            # A send counts its message before it attaches the matrices.
             {"order": "c"},
             {"L2": 2, "L2-msg": 1, "L4-msg": 1, "L4-msg-own": 2, "RST": 2, "RST-msg": 2, "FC": 5},
         ),
+        # A receipt counts the message in the receiver's CONC instead of the packet's.
         pytest.param({"order": "d"}, {"L2": 6, "RST": 6}, marks=pytest.mark.sweep),
+        # A packet waits for the receiver's PREV instead of its own SP.
         pytest.param({"matrix": "a"}, {}, marks=pytest.mark.sweep),
     ],
     ids=str,
@@ -105,7 +121,9 @@ def test_other_readings_refute_the_expected_claims(readings: dict[str, str], oth
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
+        # MC ends at the dependent send, as printed.
         ({"own_message": "a"}, {"L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3}),
+        # MC ends just before the dependent send.
         ({"own_message": "b"}, {"PR1": 2}),
     ],
 )
@@ -119,9 +137,13 @@ def test_sending_both_vectors_does_not_repair_lemmas_3_and_4(readings: dict[str,
 @pytest.mark.parametrize(
     ("letter", "others"),
     [
+        # An internal event does nothing.
         ("a", {"PR1": 2, "L3": 2, "L4": 2}),
+        # It advances MCV and moves CONC to PREV, as a send does.
         ("b", {}),
+        # Its dependency is remembered until the next send.
         ("c", {"PR1": 2, "L3": 2, "L4": 2}),
+        # It advances MCV, but leaves the matrices unchanged.
         ("d", {"L3": 2, "L3-msg": 3, "L4": 2, "L4-msg": 3}),
     ],
 )
@@ -137,13 +159,13 @@ def test_without_ecv_on_packets_a_message_waits_for_one_outside_mc() -> None:
         send(1, 2), receive(2, 1, 1), send(2, 1, depends_on=1), receive(1, 2, 1), send(2, 3), send(2, 1),
         receive(1, 2, 3),
     )  # fmt: skip
-    for letter, asked in (("a", 1), ("b", 1), ("c", 0)):
+    for letter, awaited_from_2 in (("a", 1), ("b", 1), ("c", 0)):
         model = GK(vectors=letter)
         before = run_script(model, *script).state.locals[0]
         after = run_script(model, *script, send(1, 3, depends_on=1)).state.locals[0]
         event = Message(1, 2, frozenset({3}))
         (control,) = gk.attached_controls(model, before.state, event, after.past)
-        assert control.SP[1][2] == asked
+        assert control.SP[1][2] == awaited_from_2
         values = {"model": model, "process": 1, "before": before.state, "event": event, "past": after.past}
         assert holds("C-GK-FC", **values) == (letter == "c")
 
@@ -164,8 +186,11 @@ def test_an_older_message_of_the_same_fifo_channel_is_no_extra_wait() -> None:
 @pytest.mark.parametrize(
     ("ECV", "MCV", "broken"),
     [
+        # Too small: MC lacks the send on which the event depends (P1; L1 and L1-sends say so of any dependency).
         ({1: 2}, {}, "P1 L1 L1-sends D45"),
+        # Too large: MCV exceeds ECV (L1), and is not the time of a prefix of the run (DS).
         ({1: 2}, {1: 3}, "L1 L1-sends D45 DS"),
+        # Large enough, but not the value that Definition 4 gives (D45).
         ({1: 2}, {1: 1}, "D45"),
         ({1: 2}, {1: 2}, ""),
     ],
@@ -208,16 +233,16 @@ def test_MCV_must_not_decrease() -> None:
     assert not holds("C-GK-PR2", before=before._replace(PREV=((0, 1), (0, 0))), after=after, **values)
 
 
-def triangle(b: int, c: int) -> Past:
-    """Return the causal past of P2 after this run: P1 sends to P3, then to P2; P2 delivers and sends to P3. P1's second
-    send depends on its local event `b`, and P2's send on its local event `c` (0 means none)."""
+def triangle(p1_dependency: int, p2_dependency: int) -> Past:
+    """Return the causal past of P2 after this run: P1 sends to P3, then to P2; P2 delivers and sends to P3. The
+    arguments number the local events on which P1's second send and P2's send depend (0 means none)."""
     at_1 = Past().after_send(Message(1, 1, frozenset({3})), 0)
-    to_2 = Sent(Message(1, 2, frozenset({2})), at_1, b)
-    return Past().after_delivery(to_2, 2, 0).after_send(Message(2, 1, frozenset({3})), c)
+    to_2 = Sent(Message(1, 2, frozenset({2})), at_1, p1_dependency)
+    return Past().after_delivery(to_2, 2, 0).after_send(Message(2, 1, frozenset({3})), p2_dependency)
 
 
 @pytest.mark.parametrize(
-    ("b", "c", "depends_on", "MCV", "pairs"),
+    ("p1_dependency", "p2_dependency", "depends_on", "MCV", "pairs"),
     [
         (0, 0, set(), {}, FalseCausality(0, 5)),
         (0, 1, {(1, 2), (2, 1)}, {1: 2, 2: 2}, FalseCausality(3, 3)),
@@ -226,10 +251,10 @@ def triangle(b: int, c: int) -> Past:
     ],
 )
 def test_dependencies_clocks_and_false_causality_match_values_computed_by_hand(
-    b: int, c: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality
+    p1_dependency: int, p2_dependency: int, depends_on: set[Event], MCV: dict[int, int], pairs: FalseCausality
 ) -> None:
     """`pairs` counts the pairs of events that are causally ordered but not dependent: in MC, and in the whole past."""
-    past = triangle(b, c)
+    past = triangle(p1_dependency, p2_dependency)
     assert semantic_past(2, past, 2) == depends_on
     assert event_clocks(2, past)[-1] == Clocks({1: 2, 2: 2}, MCV)
     assert measure_false_causality(2, past) == pairs

@@ -75,12 +75,18 @@ def test_the_published_algorithm_refutes_exactly_the_known_false_claims(dests: s
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
+        # MC ends just before a dependent send.
         ({"own_message": "b"}, {}),
+        # A dependent send is counted in PREV, so a copy can wait needlessly for two messages (FC-wait-1).
         ({"own_message": "c"}, {"FC-wait-1": 3}),
+        # The same, and the receiver counts it in PREV too.
         ({"own_message": "d", "vectors": "c"}, {"FC-wait-1": 3}),
+        # Packets carry MCV (b), or MCV and ECV (c).
         ({"vectors": "b"}, {}),
         ({"vectors": "c"}, {}),
+        # Each delivery depends on the previous event of its process.
         ({"deliveries": "c"}, {}),
+        # A packet counts its own message, so it waits for more than in RST (FC-rst-msg).
         ({"order": "c"}, {"FC-rst-msg": 3}),
     ],
     ids=str,

@@ -1,24 +1,14 @@
-"""Tests of the claims of Jang et al. about states, packets and steps.
+"""Tests that the claims of Jang et al. hold for their algorithm, except two, and fail for faulty variants of it and
+for hand-made states. The failures show that the predicates can detect an error.
 
-Claims are evaluated on all states that the reference explorer reaches, under each reading (interpretation of an
-ambiguous step), and on hand-made values that must refute them.
+A process keeps a log, CI. Its tuple (1, 2, {3}) holds one fact: "P3 must still get message 1.2". A fact is redundant
+once its delivery, or a later send to the same destination, is known. A packet carries CI, and in DC the messages
+that it must wait for. DLV holds the last number delivered from each sender. S1 to S5 are the steps of a send, and R1
+to R9 those of a receipt.
 
-CI is a process's log of tuples (sender, number, destinations that may still lack the message); a component is the part
-about one sender. DC lists the messages that a packet must wait for. DLV holds the number of the last message delivered
-from each sender. S1 to S5 are the steps of a send, and R1 to R9 those of a receipt.
-
-The claims have the prefix C-J-. I1: DLV never overstates deliveries. I2: a message listed in CI is delivered before
-later ones. I3: the latest tuple of each sender is kept. I4: step R6, which intersects the destinations of two tuples of
-one message, matters only for multicasts. I5: only one tuple of a sender names a given destination. B1: a component has
-at most n - 1 tuples. C-J-R2: each step removes its type of redundant fact. C-J-R3: none is left. The suffix -msg states
-a claim for packets.
-
-The ids are listed in checker/papers/registry/. P1 is process 1, and message 1.2 is its second message. A copy is the
-packet of a message for one destination. A fact ((sender, number), d) says that d must still get that message. The
-reference explorer is a naive search of all reachable states. Cases marked `sweep` are slow and run only with `-m
-sweep`.
-
-Where the mark `sweep` has arguments, they are the pytest ids of the slow cases.
+A reading is one interpretation of an ambiguous step of the paper; a keyword argument of the model selects it. P1 is
+process 1, message 1.2 is its second message, and a copy is the packet to one destination. Cases marked `sweep` are
+slow and run only with `-m sweep`.
 """
 
 from __future__ import annotations
@@ -35,7 +25,26 @@ from precede.models.jang import Jang, JangControl, JangState
 from reference_explorer import StateGraph, explored
 
 IDS = claims_in(jang)
-FALSE_CLAIMS = {"C-J-B1": 3, "C-J-I4": 4}
+
+# The ids of the claims, named by what they say. A fact is replaced by a later send to its destination.
+LATEST_TUPLE_KEPT = "C-J-I3"
+LATEST_TUPLE_SENT = "C-J-I3-msg"
+ONE_TUPLE_PER_DESTINATION = "C-J-I5"
+ONE_TUPLE_PER_DESTINATION_SENT = "C-J-I5-msg"
+FOUR_STEPS_REMOVE_ALL_REDUNDANCY = "C-J-R2"
+NO_FACT_DELIVERED_HERE = "C-J-R2-2"
+NO_FACT_DELIVERED_ELSEWHERE = "C-J-R2-3"
+NO_FACT_REPLACED_HERE = "C-J-R2-4"
+NO_FACT_REPLACED_ELSEWHERE = "C-J-R2-5"
+NOTHING_REDUNDANT_STORED = "C-J-R3"
+NOTHING_REDUNDANT_SENT = "C-J-R3-msg"
+DLV_NEVER_OVERSTATES = "C-J-I1"
+LOGGED_MESSAGES_COME_FIRST = "C-J-I2"
+
+FALSE_CLAIMS = {
+    "C-J-B1": 3,  # CI has at most n - 1 tuples of one sender
+    "C-J-I4": 4,  # step R6, which intersects two tuples of one message, matters only for multicasts
+}
 """The claims that are false under the default reading, each with the length of a shortest counterexample."""
 
 
@@ -60,49 +69,129 @@ def test_all_but_two_claims_hold_with_three_unicasts() -> None:
 @pytest.mark.parametrize(
     ("model", "false"),
     [
+        # DLV keeps the largest number delivered (b), or all numbers (c).
         (Jang(last="b"), set()),
         (Jang(last="c"), set()),
+        # Step R8, which removes a destination from the older of two tuples, is left out.
         (Jang(strike_older="b"), set()),
+        # No empty tuple is deleted (c), or all are, even the latest of a sender (b).
         (Jang(empty_tuples="c"), set()),
-        (Jang(empty_tuples="b"), {"C-J-I3", "C-J-I3-msg", "C-J-R2", "C-J-R2-3", "C-J-R2-5", "C-J-R3"}),
         (
+            Jang(empty_tuples="b"),
+            {
+                LATEST_TUPLE_KEPT,
+                LATEST_TUPLE_SENT,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NO_FACT_REPLACED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+            },
+        ),
+        (
+            # A send removes the sender from the tuples, instead of the destination.
             Jang(struck="b"),
-            {"C-J-I5", "C-J-R2", "C-J-R2-4", "C-J-R2-5", "C-J-R3", "C-J-R3-msg"},
+            {
+                ONE_TUPLE_PER_DESTINATION,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_REPLACED_HERE,
+                NO_FACT_REPLACED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+                NOTHING_REDUNDANT_SENT,
+            },
         ),
         (
+            # A packet carries the tuple of its own message, and the receiver keeps it beside the one that it inserts.
             Jang(own_tuple="c"),
-            {"C-J-I5", "C-J-I5-msg", "C-J-R2", "C-J-R2-2", "C-J-R2-3", "C-J-R3", "C-J-R3-msg"},
+            {
+                ONE_TUPLE_PER_DESTINATION,
+                ONE_TUPLE_PER_DESTINATION_SENT,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_HERE,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+                NOTHING_REDUNDANT_SENT,
+            },
         ),
-        (Jang(constraints="b"), {"C-J-R3-msg"}),
-        (Jang(constraints="c"), {"C-J-R3-msg"}),
+        # A packet carries the DC of all destinations, and waits for all of it (b) or for its own part (c).
+        (Jang(constraints="b"), {NOTHING_REDUNDANT_SENT}),
+        (Jang(constraints="c"), {NOTHING_REDUNDANT_SENT}),
         pytest.param(
-            Jang(comparison="b"), {"C-J-I5", "C-J-R2", "C-J-R2-3", "C-J-R2-5", "C-J-R3"}, marks=pytest.mark.sweep
+            # A receipt does not intersect two tuples of one message (b), nor delete obsolete tuples either (d).
+            Jang(comparison="b"),
+            {
+                ONE_TUPLE_PER_DESTINATION,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NO_FACT_REPLACED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+            },
+            marks=pytest.mark.sweep,
         ),
-        (Jang(comparison="d"), {"C-J-I5", "C-J-R2", "C-J-R2-3", "C-J-R2-5", "C-J-R3"}),
-        (Jang(inserted="b"), {"C-J-I3", "C-J-I3-msg", "C-J-R2", "C-J-R2-3", "C-J-R3"}),
-        (Jang(inserted="c"), {"C-J-R2", "C-J-R2-2", "C-J-R2-3", "C-J-R3", "C-J-R3-msg"}),
+        (
+            Jang(comparison="d"),
+            {
+                ONE_TUPLE_PER_DESTINATION,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NO_FACT_REPLACED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+            },
+        ),
+        # The tuple of a delivered message is not inserted if it is empty (b), or still names the receiver (c).
+        (
+            Jang(inserted="b"),
+            {
+                LATEST_TUPLE_KEPT,
+                LATEST_TUPLE_SENT,
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+            },
+        ),
+        (
+            Jang(inserted="c"),
+            {
+                FOUR_STEPS_REMOVE_ALL_REDUNDANCY,
+                NO_FACT_DELIVERED_HERE,
+                NO_FACT_DELIVERED_ELSEWHERE,
+                NOTHING_REDUNDANT_STORED,
+                NOTHING_REDUNDANT_SENT,
+            },
+        ),
     ],
 )
 def test_readings_break_the_claims_about_what_they_change(model: Jang, false: set[str]) -> None:
-    """With two multicasts, each reading refutes exactly the listed claims. B1 and I4 are left out, because they are
-    already false under the default reading."""
+    """With two multicasts, each reading refutes exactly the listed claims, apart from those in `FALSE_CLAIMS`."""
     others = [id for id in IDS if id not in FALSE_CLAIMS]
     assert set(false_claims(model, explore_cached(model), *others)) == false
 
 
 @pytest.mark.parametrize(("model", "steps"), [(Jang(struck="b"), 2), (Jang(own_messages="b"), 2)])
 def test_constraints_are_lost_with_messages_to_oneself(model: Jang, steps: int) -> None:
-    """With self-addressed messages, I1 and I2 fail if step S2 removes the sender instead of the destination (J-1b), or
-    skips the destination's own tuples (J-6b). They hold under the default reading."""
+    """Messages to oneself are misordered if a send removes the sender from the tuples instead of the destination, or
+    skips the tuples of the destination's own messages. Under the default reading they are not."""
     runs = explore_cached(model, processes=2, self_addressed="network")
-    assert false_claims(model, runs, "C-J-I1", "C-J-I2") == {"C-J-I1": 3, "C-J-I2": steps}
-    assert false_claims(Jang(), explore_cached(Jang(), processes=2, self_addressed="network"), "C-J-I1", "C-J-I2") == {}
+    assert false_claims(model, runs, DLV_NEVER_OVERSTATES, LOGGED_MESSAGES_COME_FIRST) == {
+        DLV_NEVER_OVERSTATES: 3,
+        LOGGED_MESSAGES_COME_FIRST: steps,
+    }
+    assert (
+        false_claims(
+            Jang(),
+            explore_cached(Jang(), processes=2, self_addressed="network"),
+            DLV_NEVER_OVERSTATES,
+            LOGGED_MESSAGES_COME_FIRST,
+        )
+        == {}
+    )
 
 
 @pytest.mark.parametrize(
     ("own", "in_state", "in_copy"), [pytest.param("network", 2, 3, marks=pytest.mark.sweep), ("at-send", 2, 3)]
 )
 def test_a_component_has_more_tuples_where_messages_go_to_oneself(own: str, in_state: int, in_copy: int) -> None:
+    """The bound of n - 1 tuples for one sender fails after `in_state` steps in CI, and after `in_copy` steps on a
+    packet. If messages to oneself cross the network, it fails even without counting empty tuples."""
     runs = explore_cached(Jang(), processes=2, sends=3, self_addressed=own)
     sizes = false_claims(Jang(), runs, "C-J-B1", "C-J-B1-nonempty", "C-J-B1-msg")
     assert sizes["C-J-B1"] == in_state and sizes["C-J-B1-msg"] == in_copy
@@ -124,7 +213,7 @@ def test_dlv_never_overstates_deliveries_after_a_duplicate() -> None:
     """A duplicate sets DLV back to an older number. That can block a message for ever, but does not refute C-J-I1."""
     runs = explore_cached(Jang(), processes=2, sends=3, duplicates=1)
     assert "Delivery" in runs.violated
-    assert false_claims(Jang(), runs, "C-J-I1") == {}
+    assert false_claims(Jang(), runs, DLV_NEVER_OVERSTATES) == {}
 
 
 EMPTY_PAST = Past()
@@ -156,26 +245,37 @@ def test_redundant_facts_are_classified_as_in_section_3(
 @pytest.mark.parametrize(
     ("id", "values"),
     [
-        ("C-J-I1", {"process": 2, "state": JangState(2, 0, frozenset(), (2, 0, 0)), "past": AFTER_M1}),
-        ("C-J-I1", {"process": 2, "state": JangState(2, 0, frozenset(), (frozenset({1}), 0, 0)), "past": AFTER_M1}),
-        ("C-J-I3", {"state": JangState(1, 2, frozenset({(1, 1, frozenset({2}))}), (0, 0, 0)), "past": AFTER_BOTH}),
+        # P2 has delivered nothing, but its DLV says otherwise: as a number, and as a set.
+        (DLV_NEVER_OVERSTATES, {"process": 2, "state": JangState(2, 0, frozenset(), (2, 0, 0)), "past": AFTER_M1}),
         (
-            "C-J-I5",
+            DLV_NEVER_OVERSTATES,
+            {"process": 2, "state": JangState(2, 0, frozenset(), (frozenset({1}), 0, 0)), "past": AFTER_M1},
+        ),
+        # P1 has sent 1.2, but has no tuple for it.
+        (
+            LATEST_TUPLE_KEPT,
+            {"state": JangState(1, 2, frozenset({(1, 1, frozenset({2}))}), (0, 0, 0)), "past": AFTER_BOTH},
+        ),
+        (
+            ONE_TUPLE_PER_DESTINATION,
+            # Two tuples of P1 name P3.
             {"state": JangState(1, 2, frozenset({(1, 1, frozenset({3})), (1, 2, frozenset({2, 3}))}), (0, 0, 0))},
         ),
         (
-            "C-J-R3-msg",
+            NOTHING_REDUNDANT_SENT,
             {
                 "model": Jang(),
+                # The multicast to P2 and P3 replaces the fact about P3, yet the copy to P2 carries it.
                 "packet": Packet(1, 2, M1, JangControl(frozenset({(2, 1, frozenset({3}))}), frozenset())),
                 "past": EMPTY_PAST,
             },
         ),
         (
-            "C-J-R2-2",
+            NO_FACT_DELIVERED_HERE,
             {
                 "model": Jang(),
                 "process": 2,
+                # P2 has delivered 1.1, but still lists itself for it.
                 "state": JangState(2, 0, frozenset({(1, 1, frozenset({2}))}), (1, 0, 0)),
                 "past": AT_2,
             },
@@ -203,4 +303,4 @@ def test_a_delivery_before_its_listed_predecessor_refutes_i2(first: bool) -> Non
     past = (EMPTY_PAST.after_delivery(Sent(M1, EMPTY_PAST), 3) if first else EMPTY_PAST).after_delivery(
         Sent(M2, AFTER_M1), 3
     )
-    assert holds("C-J-I2", model=Jang(), process=3, before=before, event=copy, past=past) == first
+    assert holds(LOGGED_MESSAGES_COME_FIRST, model=Jang(), process=3, before=before, event=copy, past=past) == first

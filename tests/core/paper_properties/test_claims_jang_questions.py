@@ -58,8 +58,8 @@ def refuted_claims(model: Jang, ids: tuple[str, ...], **bounds: Any) -> dict[str
     ids=str,
 )
 def test_only_the_expected_claims_are_false(bounds: dict[str, str], wrong: dict[str, int]) -> None:
-    """F3-free fails because an empty tuple takes only 4 bytes if sender ids are not counted. R2-R6 fails with
-    multicasts, because step R6 also removes facts of type 4, which the paper attributes to S2."""
+    """F3-free says that a tuple takes at least 6 bytes on average even if sender ids cost nothing; but an empty one
+    takes 4. R2-R6 says that step R6 removes only facts of types 3 and 5; with multicasts it also removes type 4."""
     ids = (*REMOVALS, *PROOFS, *SIZES)
     results = evaluate_claims(Jang(), explore_cached(Jang(), **bounds), *ids)
     assert {id[4:]: r.false_after for id, r in results.items() if r.false_after is not None} == wrong
@@ -102,18 +102,24 @@ def test_each_step_removes_the_expected_types_of_redundant_facts(
 @pytest.mark.parametrize(
     ("model", "wrong"),
     [
+        # A receipt does not intersect two tuples of one message (no R6).
         (Jang(comparison="b"), {"R2-R8": 4}),
+        # A receipt does not delete obsolete tuples (no R5).
         pytest.param(Jang(comparison="c"), {}, marks=pytest.mark.sweep),
+        # A send removes the sender from the tuples, instead of the destination.
         (Jang(struck="b"), {"R2-R6": 4, "R2-R8": 3}),
+        # The tuple of a delivered message still names the receiver.
         pytest.param(Jang(inserted="c"), {"R2-R6": 4}, marks=pytest.mark.sweep),
+        # A packet carries the tuple of its own message, and the receiver keeps it.
         pytest.param(Jang(own_tuple="c"), {"R2-R6": 4}, marks=pytest.mark.sweep),
+        # All empty tuples are deleted.
         pytest.param(Jang(empty_tuples="b"), {}, marks=pytest.mark.sweep),
     ],
     ids=["J-9b", "J-9c", "J-1b", "J-10c", "J-2c", "J-7b"],
 )
 def test_where_a_step_is_missing_another_one_removes_its_type(model: Jang, wrong: dict[str, int]) -> None:
-    """If a reading weakens a step, a later step removes the leftover facts: R8 those of R6, and R6 those of R4. That
-    refutes the claim about what the later step removes (R2-R8 or R2-R6)."""
+    """If a reading weakens a step, a later step removes the leftover facts. That refutes the claim that R8 removes
+    nothing (R2-R8), or that R6 removes only types 3 and 5 (R2-R6)."""
     assert refuted_claims(model, (*REMOVALS, *PROOFS), sends=2) == wrong
 
 

@@ -67,21 +67,25 @@ def test_exactly_the_known_false_claims_fail_with_three_multicasts() -> None:
 @pytest.mark.parametrize(
     ("readings", "others"),
     [
+        # A deleted entry can return to LOG (KS-2a): it is superfluous, and names a destination a second time.
         ({"guard": "a"}, {"T7-entries": 5, "L1-between": 5, "L4-between": 5}),
         (
+            # All empty entries are deleted (KS-10b): a sender's newest entry goes missing, and older ones return.
             {"null_entries": "b"},
             {"T7-entries": 2, "T7-entries-msg": 2, "T7-headers": 4, "T7-headers-msg": 5, "L2-between": 1}
             | {"L4-between": 4, "L7-RCV3": 4, "L7-RCV4": 4},
         ),
+        # No empty entry is deleted (KS-10c): LOG and packets have superfluous entries.
         ({"null_entries": "c"}, {"T7-entries": 1, "T7-entries-msg": 2}),
+        # There are no initial entries (KS-10d): an older empty entry first appears one step later.
         ({"null_entries": "d"}, {"L7-between": 2, "L7-RCV3": 3}),
+        # All copies share one set of entries (KS-6c): packets lack required facts and entries.
         ({"copies": "c"}, {"SUF-msg": 2, "T7-entries-msg": 3}),
     ],
     ids=str,
 )
 def test_other_readings_refute_further_claims(readings: dict[str, str], others: dict[str, int]) -> None:
-    """The cases are: the deletion test as printed (KS-2a); deleting all empty entries, deleting none, or starting
-    without any (KS-10b to d); and one set of entries shared by all copies (KS-6c)."""
+    """`others` holds the claims that the reading refutes in addition, or after another number of steps."""
     assert (
         refuted_claims(KS(**readings))
         == FALSE_AS_PRINTED | FALSE_IF_NEWER_LOSES | FALSE_FOR_HEADERS | FALSE_BETWEEN_SUBSTEPS | others

@@ -92,14 +92,20 @@ def test_the_claims_hold_with_four_unicasts() -> None:
 @pytest.mark.parametrize(
     ("readings", "false"),
     [
+        # The limit of K entries cannot be met, neither on packets (SZ) nor in M (SZ-state).
         pytest.param({"K": 1}, {"C-SA-SZ": 2, "C-SA-SZ-state": 1}, marks=pytest.mark.sweep),
+        # A packet gets M after its destination's column is reset, so constraints are lost (L2, L3-sent).
         pytest.param({"K": 2, "attached": "b"}, {"C-SA-L2": 3, "C-SA-L3-sent": 3}, marks=pytest.mark.sweep),
+        # A packet gets M after its own message is counted, so it waits for itself (ACC).
         ({"K": 2, "attached": "c"}, {"C-SA-ACC": 1}),
+        # The limit is checked only after deliveries (b), only after sends (c), or just before sends (d).
         pytest.param({"K": 2, "checked": "b"}, {"C-SA-SZ-state": 4}, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "checked": "c"}, {"C-SA-SZ": 4, "C-SA-SZ-state": 3}, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "checked": "d"}, {"C-SA-SZ-state": 3}, marks=pytest.mark.sweep),
+        # M does not count extra messages, so the constraints that they take away are lost (L2, L3).
         pytest.param({"K": 2, "extras_counted": "b"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.sweep),
         pytest.param({"K": 2, "extras_counted": "d"}, {"C-SA-L2": 4, "C-SA-L3": 4}, marks=pytest.mark.sweep),
+        # An extra message carries all of M, so more than n counts (SZ-extra).
         pytest.param({"K": 3, "carried": "b"}, {"C-SA-SZ-extra": 5}, marks=pytest.mark.sweep),
     ],
     ids=str,
@@ -129,6 +135,8 @@ def test_other_readings_refute_claims_at_the_receipt_of_extra_messages(
 
 @pytest.mark.sweep
 def test_self_addressed_messages_in_the_network_refute_three_claims() -> None:
+    """After a message to itself, a process has an entry in its own column (COL). A delivery zeroes that column and
+    so loses a constraint (L2), and DELIV can fall behind the position of a delivered message (P5-user)."""
     model = SA(K=9, own_column="b")
     false = false_claims(model, explore_cached(model, processes=2, self_addressed="network"), *IDS)
     assert false == {"C-SA-COL": 1, "C-SA-L2": 3, "C-SA-P5-user": 5}
@@ -150,6 +158,7 @@ def test_proposition_1_for_all_small_matrices() -> None:
 
 
 def test_proposition_1_and_the_pigeonhole_fail_when_columns_are_misread(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The two claims hold for every matrix, so only faulty helper functions can show that their predicates can fail."""
     before, after = SAState(1, ((0, 1), (0, 0)), (0, 0)), SAState(1, ((0, 1), (0, 1)), (0, 0))
     full = SAState(1, ((0, 1, 1), (0, 0, 1), (0, 1, 0)), (0, 0, 0))
     monkeypatch.setattr(sa, "satisfied", lambda constraints, DELIV: sum(constraints) > sum(DELIV))
@@ -180,9 +189,12 @@ def test_mutated_values_refute_the_claims() -> None:
     one = ((0, 1, 0), (0, 0, 0), (0, 0, 0))
     two = ((0, 2, 0), (0, 0, 0), (0, 0, 0))
     packet = Packet(1, 3, Message(1, 2, frozenset({3})), one)
+    # P1 has sent one message to P2, so a packet may count one, but not two. The claim is skipped once an extra message
+    # may have been sent, as with K = 1.
     assert holds("C-SA-ACC", model=model, packet=packet, past=past)
     assert not holds("C-SA-ACC", model=model, packet=packet._replace(control=two), past=past)
     assert holds("C-SA-ACC", model=replace(model, K=1, exceeded="b"), packet=packet._replace(control=two), past=past)
+    # A correct delivery keeps all constraints (L2, L3) and is counted in DELIV (P5).
     state = SAState(1, zero, (0, 0, 0))
     step = model.receive(SAState(3, zero, (0, 0, 0)), packet)
     assert isinstance(step, list)
@@ -191,6 +203,7 @@ def test_mutated_values_refute_the_claims() -> None:
         names = set(inspect.signature(CLAIMS[id].judge).parameters)
         given = dict(step_arguments(model, SAState(3, zero, (0, 0, 0)), packet, after))
         assert holds(id, **{name: given[name] for name in names})
+    # The delivery is not counted; P2 has an entry in its own column.
     lost = {"model": model, "process": 3, "event": packet, "after": after._replace(DELIV=(0, 0, 0))}
     assert not holds("C-SA-P5", **lost)
     assert not holds("C-SA-COL", process=2, state=state._replace(M=one))
