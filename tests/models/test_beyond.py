@@ -135,6 +135,8 @@ HYPOTHESIS_SETTINGS = settings(
     "ks",
     "gk",
     "jang",
+    "lamport",
+    "ks-sender-once",
 )
 @pytest.mark.parametrize("name", CATALOG)
 def test_random_runs_of_many_processes_satisfy_the_claimed_properties(name: str) -> None:

@@ -46,10 +46,12 @@ def test_stop_and_wait_without_acknowledgements_is_proved_with_a_warning(sends):
     assert theorem.warnings[0].endswith("after its first message")
 
 
+@pytest.mark.sweep
 def test_a_long_run_finds_a_window_that_never_reopens():
     assert find_blocked_sender(build_problem(Window).calls, lambda text: None).endswith("after its first 256 messages")
 
 
+@pytest.mark.sweep
 def test_a_false_lambda_is_not_proved_by_a_true_one():
     theorem = prove("bss", property=SAME_NAME, seeds=1)
     assert not theorem.proved and theorem.properties["<lambda>"].verdict != "proved"

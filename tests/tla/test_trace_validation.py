@@ -72,6 +72,7 @@ def test_a_random_run_of_every_model_is_one_of_its_specification(model):
     assert (found.exit_code, found.steps) == (0, len(schedule)), found.explanation
 
 
+@pytest.mark.sweep
 def test_a_run_of_many_sends_of_one_process_is_followed_to_its_end():
     """Each message nests all earlier ones in its causal past. Written out without sharing, the last would hold 2^24."""
     bounds = Bounds(3, 25)

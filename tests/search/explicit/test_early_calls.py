@@ -23,6 +23,7 @@ def run_check(model: str) -> tuple[dict[str, object], str]:
     return result.json | {"seconds": 0, "peak_memory_bytes": 0}, str(result.trace and result.trace.steps)
 
 
+@pytest.mark.sweep("rst", "bss")
 @pytest.mark.parametrize("model", PROBLEMS)
 def test_early_calls_change_no_count_and_no_counterexample(model: str, monkeypatch: pytest.MonkeyPatch) -> None:
     """The thresholds are lowered so that even these small searches send several batches to the worker."""

@@ -72,11 +72,8 @@ def test_an_asymmetry_that_needs_three_known_sends_is_detected(model: Model, sen
         explore_histories(calls_of(model, bounds), bounds, (property,), by_symmetry=True)
 
 
-@pytest.mark.parametrize(
-    ("model", "bounds"),
-    [("rst", Bounds(3, 4)), pytest.param("ks", Bounds(4, 3, dests="unicast"), marks=pytest.mark.sweep)],
-    ids=str,
-)
+@pytest.mark.sweep
+@pytest.mark.parametrize(("model", "bounds"), [("rst", Bounds(3, 4)), ("ks", Bounds(4, 3, dests="unicast"))], ids=str)
 def test_sampled_and_complete_symmetry_checks_give_the_same_counts(
     model: str, bounds: Bounds, monkeypatch: pytest.MonkeyPatch
 ) -> None:
