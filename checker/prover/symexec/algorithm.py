@@ -131,8 +131,8 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
                 with interpreter.assuming(DEST(ME, NUMBER, TO)):
                     action.cells += shapes.to_cells(control, action.control, CONTROL, interpreter.require)
         action.obligations = interpreter.obligations
-    start, send, receive, *more = (action for action, _ in actions)
-    internal = next((one for one in more if one.guard is not smt.FALSE), None)
+    start, send, receive, *optional = (action for action, _ in actions)
+    internal = next((one for one in optional if one.guard is not smt.FALSE), None)
     return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic)
 
 
@@ -225,8 +225,8 @@ def _extract_control(interpreter: Interpreter, packets: Value, message: SymTuple
         if are_confusable(sym.tuple_of(sender, to, copy), sym.tuple_of(RANK(ME), RANK(TO), message)):
             what = "a packet has a process or a message of another type"
             raise Unsupported(what, "pass the Message on as it was given")
-        fits = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(message.items[2], to), sym.equal(copy, message))
-        interpreter.require(smt.implies(test, fits), text)
+        is_copy = smt.and_(sym.equal(sender, RANK(ME)), sym.contains(message.items[2], to), sym.equal(copy, message))
+        interpreter.require(smt.implies(test, is_copy), text)
         solution, is_for_to = smt.solve(bound, smt.and_(test, sym.equal(to, RANK(TO))))
         if len(solution) < len(bound):
             what = "the copies are not made by one loop over the destinations"

@@ -127,9 +127,9 @@ class StepwiseInterpreter(MethodInterpreter):
                     if shape == protocol.state:
                         translator.require_storable_start(path)
             self.obligations += path.obligations
-            then = handlers[-1][0] if path.loop_location else None
+            next_loop = handlers[-1][0] if path.loop_location else None
             for move in path.moves:
-                handler.moves.append(replace(move, guard=smt.and_(path.guard, move.guard), next_loop=then))
+                handler.moves.append(replace(move, guard=smt.and_(path.guard, move.guard), next_loop=next_loop))
         return handlers
 
 
@@ -145,7 +145,7 @@ class _LoopTranslator:
         self.shapes: dict[PartPath, shapes.Shape] = {}
         """The shapes of the probes. They are widened until they cover the result of every iteration."""
         self.results = loop_variables.ResultLists()
-        self.lists: dict[PartPath, SymCollection] = {}
+        self.result_lists: dict[PartPath, SymCollection] = {}
         """Arbitrary earlier contents for each part that collects results."""
         self.homes: dict[PartPath, PartPath] = {}
         self.constants: dict[PartPath, Value] = {}
@@ -174,7 +174,7 @@ class _LoopTranslator:
         try:
             widen_shapes(self.protocol, [result := _only_move(last := call(self._execute_iterations))])
         except Unsupported:  # a supposed list of results may be a queue of the state that was always empty so far
-            self.lists = {at: replace(one, branches=()) for at, one in self.lists.items()}
+            self.result_lists = {at: replace(one, branches=()) for at, one in self.result_lists.items()}
             with suppress(Unsupported):
                 widen_shapes(self.protocol, call(self._execute_iterations).moves)
             if shape == self.protocol.state:
@@ -235,7 +235,7 @@ class _LoopTranslator:
         for at, part in carried.items():
             is_stored = isinstance(part, SymCollection) and (part.vector or any(map(_is_stored, part.branches)))
             if sym.is_a(part, tuple, list) and not is_stored:
-                self.lists[at] = loop_variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
+                self.result_lists[at] = loop_variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
             elif part not in PROCESS_CONSTANTS:
                 with suppress(Unsupported):
                     shape = self.shapes.setdefault(at, loop_variables.variable_shape(part))
@@ -247,12 +247,12 @@ class _LoopTranslator:
         """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered."""
         constants, self.constants = self.constants, {}
         for home, field in loop_variables.split_like(state, self.state, ()):
-            own = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
-            for at in (at for at, probe in self.probes.items() if own & symbols_in(probe)):
+            probe_symbols = {s for s in symbols_in(field) if s.name.startswith(VARIABLE_PREFIX)}
+            for at in (at for at, probe in self.probes.items() if probe_symbols & symbols_in(probe)):
                 if at in self.homes or not _has_same_contents(field, self.probes[at]):
                     raise Unsupported(f"{at[0]} is changed again after the loop", "store it as the loop leaves it")
                 self.homes[at] = home
-            if symbols_in(field) and not own:
+            if symbols_in(field) and not probe_symbols:
                 self.constants |= {at: self.fields[home] for at, x in constants.items() if x == field}
 
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
@@ -260,7 +260,7 @@ class _LoopTranslator:
         give the variables values that stand for the outcome of any number of iterations."""
         scope, initial = call.scope, call.initial_parts
         before, owned = dict(scope.variables), dict(scope.owned)
-        lasting = {str(at[0]) for at in (*self.homes, *self.lists)}
+        lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
         scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
         # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
@@ -269,15 +269,15 @@ class _LoopTranslator:
         dead = [name for name in modified_names(node) if name not in live]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
-        unknown: dict[PartPath, Value] = {}
-        unknown |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
+        unreadable: dict[PartPath, Value] = {}
+        unreadable |= {(n,): Unsupported(f"{n} is carried between iterations", STATE_ADVICE) for n in dead}
         start = {at: recast(self.fields[home], initial[at]) for at, home in self.homes.items()}
         any_values = {at: smt.fresh(x.sort) if isinstance(x, smt.Term) else x for at, x in self.probes.items()}
-        start = any_values | start | self.lists | flags
+        start = any_values | start | self.result_lists | flags
 
         def execute_path(decisions: list[bool]) -> Iteration:
             scope.variables, scope.owned = dict(before), dict(owned)
-            call.set_parts(self.constants | start | unknown)
+            call.set_parts(self.constants | start | unreadable)
             body = body_with_test(node) if isinstance(node, ast.While) else node.body
             iteration = Iteration(call, body, lasting, decisions)
             iteration.choices = self.interpreter.choices
@@ -309,7 +309,7 @@ class _LoopTranslator:
         self.iterations = list(explore_paths(execute_path))
         self._widen_probes()
         scope.variables, scope.owned = before, {n: min(depth, 1) * (n in lasting) for n, depth in owned.items()}
-        call.set_parts(self.probes | self._abstract_results(initial) | unknown)
+        call.set_parts(self.probes | self._abstract_results(initial) | unreadable)
 
     def _widen_probes(self) -> None:
         """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
@@ -324,14 +324,14 @@ class _LoopTranslator:
     def _abstract_results(self, first: dict[PartPath, Value]) -> dict[PartPath, Value]:
         """Return the result lists after each path of the body has run twice, so that any reordering shows."""
         found: dict[PartPath, Value] = {}
-        for at, start in self.lists.items():
+        for at, start in self.result_lists.items():
             added = [loop_variables.appended_items(start, iteration.results[at]) for iteration in self.iterations]
-            more = [self.results.abstract(b, i) for i, some in enumerate(added * 2) for b in some]
-            items = (*sym.branches(first[at]), *more) if more else ()
-            found[at] = SymCollection(start.kind, items, ordered=True) if more else first[at]
+            appended = [self.results.abstract(b, i) for i, branches in enumerate(added * 2) for b in branches]
+            items = (*sym.branches(first[at]), *appended) if appended else ()
+            found[at] = SymCollection(start.kind, items, ordered=True) if appended else first[at]
         for iteration, (at, part) in product(self.iterations, first.items()):
             value: Value = iteration.results.get(at, part)
-            if at not in self.lists and at not in self.probes and value != part:
+            if at not in self.result_lists and at not in self.probes and value != part:
                 if not (_is_empty_set(part) and sym.is_a(value, part.kind)):
                     raise Unsupported(f"the loop changes the type of {at[0]}", "keep it as it is at first")
                 if any(sym.branches(value)):
@@ -373,12 +373,14 @@ def _is_stored(branch: Branch) -> bool:
 
 
 def _only_move(call: MethodPath) -> Move:
+    """Return the one unconditional move that follows the loop. Raises Unsupported if there is no such move."""
     if not call.loop_location or [(move.bound, move.guard) for move in call.moves] != [((), smt.TRUE)]:
         raise Unsupported("the method does not always give one Step after its loop", "return one Step there")
     return call.moves[0]
 
 
 def _has_same_contents(field: Value, value: Value) -> bool:
+    """Return whether a state field provably holds the value, apart from its class (as a list stored as a tuple)."""
     are_collections = isinstance(field, SymCollection) and isinstance(value, SymCollection)
     if are_collections and len(field.branches) != len(value.branches):
         return False
@@ -406,26 +408,26 @@ def translate_with_loops(
 ) -> SymbolicProtocol:
     """Like `translate_protocol`, but each iteration of a loop over a buffer is a step. Raises Unsupported."""
     protocol, distinct = translate_protocol(model, load, interpreter), dict[object, Handler]()
-    same = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
-    protocol.handlers = [one for one in protocol.handlers if same.get(one, one) is one]
+    representative = {loop: distinct.setdefault(_canonical_form(loop), loop) for loop in protocol.loops}
+    protocol.handlers = [one for one in protocol.handlers if representative.get(one, one) is one]
     for move in (move for handler in protocol.handlers for move in handler.moves):
-        move.next_loop = move.next_loop and same[move.next_loop]
+        move.next_loop = move.next_loop and representative[move.next_loop]
     protocol.is_stepwise = True
     return protocol
 
 
 def _canonical_form(loop: Handler) -> object:
     """Return a handler's formulas up to variable names, to detect a loop that methods share through a helper."""
-    found: list[object] = [loop.location, *(one.formula for one in loop.obligations)]
+    formulas: list[object] = [loop.location, *(one.formula for one in loop.obligations)]
     for choice in loop.choices:
-        found += ["head", *choice.names, choice.formula]
+        formulas += ["head", *choice.names, choice.formula]
     for move in loop.moves:
-        found += ["move", bool(move.next_loop), *move.bound, move.guard, *(cell.value for cell in move.cells)]
+        formulas += ["move", bool(move.next_loop), *move.bound, move.guard, *(cell.value for cell in move.cells)]
         for x in move.transmissions:
-            found += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
+            formulas += [x.kind, *x.branch.bound, x.branch.test, x.to, x.number, x.origin, *(c.value for c in x.cells)]
         for one in move.deliveries:
-            found += ["delivery", *one.bound, one.test, *one.item.items]
-    terms = (term for term in found if isinstance(term, smt.Term))
+            formulas += ["delivery", *one.bound, one.test, *one.item.items]
+    terms = (term for term in formulas if isinstance(term, smt.Term))
     free = dict.fromkeys(x for term in terms for x in term.free if x not in OUTER_VARIABLES.values())
     names = {x: smt.variable(f"name{i}", x.sort) for i, x in enumerate(free) if x is not ME and x.data[:4] != "axis"}
-    return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in found)
+    return tuple(smt.substitute(x, names) if isinstance(x, smt.Term) else x for x in formulas)

@@ -40,14 +40,14 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
         for p, item in enumerate(value, 1):
             tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
     elif isinstance(shape, Entries) and value:
-        rest = non_key_shape(shape)
+        non_key = non_key_shape(shape)
         for item in value:
             key = (*at, *entry_key(shape, item))
             tabulate(Scalar(BOOL), True, path, tables, key)
-            tabulate(rest, item, f"{path}.entry", tables, key)
+            tabulate(non_key, item, f"{path}.entry", tables, key)
         for a, b in combinations(value, 2) if shape.kind is tuple else ():
-            both = at + entry_key(shape, a) + entry_key(shape, b)
-            tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, both)
+            key_pair = at + entry_key(shape, a) + entry_key(shape, b)
+            tabulate(Scalar(BOOL), True, order_symbol(shape, path).name, tables, key_pair)
 
 
 def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
@@ -114,9 +114,9 @@ class ValueReader:
             return shape.kind(self.read(shape.item, path, (*at, p)) for p in self.interpretation.domains[PROCESS])
         if shape.item is None:
             return () if shape.kind in (tuple, sorted, AnyOrder) else frozenset()
-        axes, has = self._by_name[path]
+        axes, has_key = self._by_name[path]
         known = self.interpretation.variables | dict(zip(axes, at, strict=False))
-        keys = compile_enumerator(axes[len(at) :], has, compile_term)(self.interpretation, known)
+        keys = compile_enumerator(axes[len(at) :], has_key, compile_term)(self.interpretation, known)
         present = (x for x in keys if self._evaluate(path, at + x))
         found = {x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in present}
         if shape.kind is AnyOrder:

@@ -65,6 +65,7 @@ def _definitions(decoder: Decoder) -> smt.Definitions:
 
 @lru_cache(maxsize=1 << 14)
 def _decode(decoder: Decoder, before: Any, packet: Packet, processes: int) -> Any:
+    """Evaluate the decoder's formulas on concrete Python values: the old value `before`, and a copy."""
     tables: Tables = {}
     tabulate(decoder.shape.item, before, decoder.path, tables, ((packet.sender, smt.PROCESS),))
     tabulate(decoder.control, packet.control, CONTROL, tables)
@@ -229,9 +230,9 @@ def _find_decoders(model: Model, load: str) -> Iterator[Decoder]:
         for node, value in computed.items():
             if _is_decoded(value, path, shape):
                 new = sym.merge(smt.eq(p, SENDER), value, old.at(p))
-                moves, is_own = protocol.handler("receive").moves, smt.eq(SENDER, ME)
+                moves, from_self = protocol.handler("receive").moves, smt.eq(SENDER, ME)
                 stores = ((move.guard, sym.equal(move.state.items[index].at(p), new)) for move in moves)
-                if all(is_valid(smt.implies(guard, smt.or_(is_own, is_stored))) for guard, is_stored in stores):
+                if all(is_valid(smt.implies(guard, smt.or_(from_self, is_stored))) for guard, is_stored in stores):
                     yield Decoder(index, path, shape, protocol.control, node, value)
 
 

@@ -160,8 +160,8 @@ class Expressions(Library):
     def _evaluate_element(self, node: ast.expr) -> Value:
         if not isinstance(node, ast.Starred):
             return sym.tuple_of(self.evaluate(node))
-        value = self.evaluate(node.value)
-        return value if isinstance(value, Slice) else self.iterate(value)
+        starred = self.evaluate(node.value)
+        return starred if isinstance(starred, Slice) else self.iterate(starred)
 
     def evaluate_arguments(self, nodes: Sequence[ast.expr]) -> list[Value]:
         """Evaluate the positional arguments of a call."""
@@ -170,13 +170,13 @@ class Expressions(Library):
 
     def make_closure(self, node: Definition) -> Closure:
         """Create the value of a lambda or a local function, with its defaults."""
-        a = node.args
+        spec = node.args
         if not self.scope.function.__code__.co_flags & __future__.annotations.compiler_flag:
-            annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(a)]
+            annotations = [getattr(x, "annotation", None) for x in ast.iter_child_nodes(spec)]
             for annotation in filter(None, [*annotations, getattr(node, "returns", None)]):
                 self._check_annotation(annotation)
-        defaults = [*zip(reversed([*a.posonlyargs, *a.args]), reversed(a.defaults), strict=False)]
-        defaults += [(arg, default) for arg, default in zip(a.kwonlyargs, a.kw_defaults, strict=True) if default]
+        defaults = [*zip(reversed([*spec.posonlyargs, *spec.args]), reversed(spec.defaults), strict=False)]
+        defaults += [(arg, default) for arg, default in zip(spec.kwonlyargs, spec.kw_defaults, strict=True) if default]
         return Closure(node, self.scope, {arg.arg: self.evaluate(default) for arg, default in defaults})
 
     def _check_annotation(self, node: ast.expr) -> None:
@@ -293,6 +293,7 @@ class Expressions(Library):
         raise Unsupported(f"the attribute {name} of {sym.describe(owner)} is read")
 
     def _bind_member(self, member: Any, instance: Value, kind: type) -> Value:
+        """Read a class member through `instance` (None: through the class), as Python binds methods and properties."""
         if type(member) is staticmethod:
             return to_symbolic(member.__func__)
         if type(member) is classmethod and isinstance(member.__func__, FunctionType):

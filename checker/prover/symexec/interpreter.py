@@ -74,8 +74,8 @@ class Interpreter(Statements):
 
     def _accumulators(self, node: ast.For) -> list[str]:
         """Return the collections to which the loop adds, and which it never reads."""
-        own = self.scope.variables
-        collections = (n for n in modified_names(node) if sym.is_a(own.get(n), tuple, list, *sym.SETS))
+        variables = self.scope.variables
+        collections = (n for n in modified_names(node) if sym.is_a(variables.get(n), tuple, list, *sym.SETS))
         return [n for n in collections if _only_grows(n, node, self.scope)]
 
     def _only_accumulates(self, node: ast.For) -> bool:
@@ -83,8 +83,8 @@ class Interpreter(Statements):
         changed = set(modified_names(node))
         live = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Unsupported)}
         has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
-        own = {*self._accumulators(node), *scopes.assigned_names([node.target])}
-        return not has_exit and live <= own and changed.isdisjoint(scopes.mentioned_names(node.iter))
+        harmless = {*self._accumulators(node), *scopes.assigned_names([node.target])}
+        return not has_exit and live <= harmless and changed.isdisjoint(scopes.mentioned_names(node.iter))
 
     def _execute_iteration(self, node: ast.For, item: Value) -> Flow:
         self.assign(node.target, item)
@@ -109,10 +109,10 @@ class Interpreter(Statements):
         appended = self._accumulators(node)
         targets = scopes.assigned_names([node.target])
         carried = _widen_shapes({n: None for n in changed if n in before and n not in (*appended, *targets)}, before)
-        unknown = {n: self.order_error(n) for n in changed}
+        unreadable = {n: self.order_error(n) for n in changed}
         for _ in range(8):  # until the shapes, and what may be changed in place, reach a fixed point
             del self.obligations[checkpoint:]
-            scope.variables, scope.owned = before | unknown, dict(owned)
+            scope.variables, scope.owned = before | unreadable, dict(owned)
             scope.variables |= {n: shapes.arbitrary_value(shape, prefix + n) for n, shape in carried.items()}
             for n in appended:
                 scope.variables[n] = (SymCollection if before[n].kind in sym.SETS else SymTuple)(before[n].kind, ())
@@ -124,7 +124,7 @@ class Interpreter(Statements):
             iteration = _one_branch(items)
             with self.assuming(iteration.test, loops=1):
                 flow = self._execute_iteration(node, iteration.item)
-                stops = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
+                breaks = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
                 falls_through, returns = self._join_jumps(flow, ast.Break)
             wider = _widen_shapes(dict(carried), scope.variables)
             new_owned = {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
@@ -133,18 +133,18 @@ class Interpreter(Statements):
             carried, owned = wider, new_owned
         else:
             raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
-        if (stops is not smt.FALSE and appended) or (returns and (stops is not smt.FALSE or YIELDED in appended)):
+        if (breaks is not smt.FALSE and appended) or (returns and (breaks is not smt.FALSE or YIELDED in appended)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
         after = {n: self.look_up_name(n) for n in (*carried, *appended)}
         with self.assuming(smt.and_(iteration.test, falls_through)):
             last = {n: list(shapes.to_cells(s, after[n], prefix + n, self.require)) for n, s in carried.items()}
         first = [c for n, s in carried.items() for c in shapes.to_cells(s, before[n], prefix + n, self.require)]
-        summary = LoopSummary(iteration, first, last, stops)
+        summary = LoopSummary(iteration, first, last, breaks)
         body_obligations = self.obligations[checkpoint:]
         self.obligations[checkpoint:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
         # This also checks that no iteration changes the item of another.
         test, _ = sym.map_terms(sym.tuple_of(iteration.test, iteration.item), summary.in_iteration).items
-        scope.variables, scope.owned = before | unknown, owned
+        scope.variables, scope.owned = before | unreadable, owned
         for name, shape in carried.items():
             if name in summary.summarised:
                 self.bind(name, sym.map_terms(shapes.arbitrary_value(shape, prefix + name), summary.at_end))
@@ -163,8 +163,8 @@ class Interpreter(Statements):
         if any(x in term.free for term in sym.terms_of(result) for x in iteration.bound):
             raise Unsupported("what is returned depends on the order of the loop", "return None, True or False there")
         does_return = summary.in_iteration(smt.or_(*(one.test for one in returns)))
-        leaves = smt.exists(iteration.bound, smt.and_(test, does_return))
-        return smt.not_(leaves), [Exit(ast.Return, leaves, result)]
+        any_returns = smt.exists(iteration.bound, smt.and_(test, does_return))
+        return smt.not_(any_returns), [Exit(ast.Return, any_returns, result)]
 
 
 def _one_branch(items: SymCollection) -> Branch:
@@ -255,7 +255,7 @@ class LoopSummary:
 
     def in_iteration(self, term: Term) -> Term:
         """Return a term's value at the start of any iteration. Raises Unsupported if earlier ones may affect it."""
-        if not self._reads_own(term, self.iteration.bound):
+        if not self._reads_own_indexes(term, self.iteration.bound):
             raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
         return smt.expand(term, self.first)
 
@@ -268,12 +268,12 @@ class LoopSummary:
         key: dict[Term, int] = {}
         for x in self.iteration.bound:
             for i, axis in enumerate(cell.symbol.axes):
-                free = x not in key and i not in key.values() and axis.sort == x.sort
-                if free and self._is_unchanged(cell, smt.not_(smt.eq(axis, x))):
+                is_unused = x not in key and i not in key.values() and axis.sort == x.sort
+                if is_unused and self._is_unchanged(cell, smt.not_(smt.eq(axis, x))):
                     key[x] = i
         return key
 
-    def _reads_own(self, term: Term, key: tuple[Term, ...]) -> bool:
+    def _reads_own_indexes(self, term: Term, key: tuple[Term, ...]) -> bool:
         """Return whether the term reads only indexes that no iteration with another key writes."""
         reads = smt.find_applications(term, self.changing)
         return all(x in (axes := self.keys[read.data]) and read.args[axes[x]] is x for read in reads for x in key)
@@ -282,28 +282,28 @@ class LoopSummary:
         """Return the cell's final value if iterations write their own indexes, or the greatest wins; else None."""
         axes, key, test = cell.symbol.axes, self.keys[cell.symbol], self.iteration.test
         value = smt.substitute(cell.value, {axes[i]: x for x, i in key.items()})
-        if self.stops is not smt.FALSE or not self._reads_own(value, tuple(key)):
+        if self.stops is not smt.FALSE or not self._reads_own_indexes(value, tuple(key)):
             return None
-        if rest := [x for x in self.iteration.bound if x not in key]:
-            if len(rest) > 1 or rest[0].sort != smt.INT or not self._greatest_wins(rest[0], cell.symbol, group):
+        if extra := [x for x in self.iteration.bound if x not in key]:
+            if len(extra) > 1 or extra[0].sort != smt.INT or not self._greatest_wins(extra[0], cell.symbol, group):
                 return None
-            value, test = smt.substitute(value, {rest[0]: smt.greatest(rest[0], test)}), smt.exists(rest, test)
+            value, test = smt.substitute(value, {extra[0]: smt.greatest(extra[0], test)}), smt.exists(extra, test)
         return smt.substitute(smt.ite(test, value, cell.symbol(*axes)), {x: axes[i] for x, i in key.items()})
 
     def _greatest_wins(self, number: Term, symbol: Symbol, group: list[Cell]) -> bool:
         """Return whether two iterations with one key, in either order, equal the one with the greater number alone."""
         smaller = {number: smt.fresh(smt.INT)}
-        high = {cell.symbol: cell.value for cell in group}
-        low = {s: smt.substitute(value, smaller) for s, value in high.items()}
-        others = self.changing.keys() - high.keys()
-        if any(self.keys[s].keys() != self.keys[symbol].keys() or high[s].symbols & others for s in high):
+        by_greater = {cell.symbol: cell.value for cell in group}
+        by_smaller = {s: smt.substitute(value, smaller) for s, value in by_greater.items()}
+        others = self.changing.keys() - by_greater.keys()
+        if any(self.keys[s].keys() != self.keys[symbol].keys() or by_greater[s].symbols & others for s in by_greater):
             return False
         test = self.iteration.test
         both = smt.and_(test, smt.substitute(test, smaller), smt.lt(smaller[number], number))
         same = (
             smt.implies(cell.present, smt.eq(smt.expand(second[cell.symbol], earlier), cell.value))
             for cell in group
-            for earlier, second in ((low, high), (high, low))
+            for earlier, second in ((by_smaller, by_greater), (by_greater, by_smaller))
         )
         return is_valid(smt.implies(both, smt.and_(*same)))
 
@@ -323,21 +323,22 @@ class LoopSummary:
         return None
 
     def _summarise_sum(self, cell: Cell) -> Term | None:
+        """Return the final value of a number to which each iteration adds an independent amount; else None."""
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.INT or cell.present is not smt.TRUE or self.stops is not smt.FALSE:
             return None
-        old, more = symbol(*symbol.axes), smt.expand(cell.value, {symbol: smt.ZERO})
-        adds = smt.implies(test, smt.eq(cell.value, smt.arithmetic("+", old, more)))
-        if not more.symbols.isdisjoint(self.changing) or not is_valid(adds):
+        old, increment = symbol(*symbol.axes), smt.expand(cell.value, {symbol: smt.ZERO})
+        adds = smt.implies(test, smt.eq(cell.value, smt.arithmetic("+", old, increment)))
+        if not increment.symbols.isdisjoint(self.changing) or not is_valid(adds):
             return None
-        return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, more, smt.ZERO)))
+        return smt.arithmetic("+", old, smt.sum_(bound, smt.ite(test, increment, smt.ZERO)))
 
-    def _summarise_grouping(self, cell: Cell, own: list[Cell]) -> Term | None:
+    def _summarise_grouping(self, cell: Cell, variable_cells: list[Cell]) -> Term | None:
         """Return the final membership predicate of a set or dict that iterations only add to; else None."""
         symbol, (bound, test, *_) = cell.symbol, self.iteration
         if symbol.sort != smt.BOOL or self.stops is not smt.FALSE:
             return None
-        levels = [c.symbol for c in own if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
+        levels = [c.symbol for c in variable_cells if c is cell or symbol.name.startswith(f"{c.symbol.name}.entry")]
         old, new = smt.and_(*(level(*level.axes) for level in levels)), smt.and_(cell.present, cell.value)
         adds = smt.expand(new, dict.fromkeys(levels, smt.FALSE))
         only_adds = smt.implies(test, smt.eq(new, smt.or_(old, adds)))

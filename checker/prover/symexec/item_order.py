@@ -128,10 +128,12 @@ class HeadChoices:
             self._inputs.update(names)
         return self.made[key].names
 
-    def _heads(self, found: Sequence[Branch]) -> list[tuple[Term, Value]]:
+    def _heads(self, branches: Sequence[Branch]) -> list[tuple[Term, Value]]:
         """Return for each branch the formula "it has an item", and its first item."""
-        firsts = [dict(zip(b.bound, self._head_key(b), strict=True)) for b in found]
-        return [(smt.substitute(b.test, at), sym.substitute(b.item, at)) for b, at in zip(found, firsts, strict=True)]
+        firsts = [dict(zip(b.bound, self._head_key(b), strict=True)) for b in branches]
+        return [
+            (smt.substitute(b.test, at), sym.substitute(b.item, at)) for b, at in zip(branches, firsts, strict=True)
+        ]
 
     def head(self, found: Sequence[Branch]) -> Value:
         """Return the first item of these branches, which must not all be empty."""
@@ -141,16 +143,16 @@ class HeadChoices:
         """Evaluate `queue[start:stop]`, where each end is 0 or 1, or the stop is omitted."""
         if start not in (smt.ZERO, smt.ONE) or stop not in (smt.ZERO, smt.ONE, None) or queue.kind not in (tuple, list):
             raise Unsupported("a queue is cut elsewhere than behind its head", "use Q[0], Q[1:], or a comprehension")
-        found = list(sym.branches(queue))
-        if not found or stop in (start, smt.ZERO):
+        branches = list(sym.branches(queue))
+        if not branches or stop in (start, smt.ZERO):
             return replace(queue, branches=())
         if stop is smt.ONE:
-            return replace(queue, branches=(Branch((), sym.to_bool(queue), self.head(found)),))
+            return replace(queue, branches=(Branch((), sym.to_bool(queue), self.head(branches)),))
         if start is smt.ZERO:
             return queue
         rest, head_is_earlier = [], smt.FALSE
-        for branch, (has, _) in zip(found, self._heads(found), strict=True):
+        for branch, (nonempty, _) in zip(branches, self._heads(branches), strict=True):
             stays = smt.or_(head_is_earlier, smt.not_(smt.all_equal(branch.bound, self._head_key(branch))))
             rest.append(branch._replace(test=smt.and_(branch.test, stays)))
-            head_is_earlier = smt.or_(head_is_earlier, has)
+            head_is_earlier = smt.or_(head_is_earlier, nonempty)
         return replace(queue, branches=tuple(b for b in rest if b.test is not smt.FALSE))

@@ -125,11 +125,11 @@ class Aggregates(Operators):
     def _sorted(self, iterable: Value, /, *, key: Value = None, reverse: Value = smt.FALSE) -> SymCollection:
         """Evaluate `sorted`. Only an ascending order is tracked; code that depends on another order is rejected."""
         items = self.iterate(iterable)
-        keys, found = self.sort_keys(items, key), sym.unordered_branches(items)
+        keys, branches = self.sort_keys(items, key), sym.unordered_branches(items)
         is_forward = sym.to_int(reverse) is smt.ZERO
         by_variables = is_forward and begins_with_variables(list(sym.branches(keys)))
-        ascending = not found or (key is None and is_forward) or (by_variables and begins_with_variables(found))
-        return SymCollection(list, found, ascending=ascending, by_variables=by_variables)
+        ascending = not branches or (key is None and is_forward) or (by_variables and begins_with_variables(branches))
+        return SymCollection(list, branches, ascending=ascending, by_variables=by_variables)
 
     def _min_or_max(self, op: str, /, *args: Value, default: Value = MISSING, key: Value = None) -> Value:
         """Evaluate `min` or `max` (the `op`): pairwise for a known length, else as the extreme item of a collection."""
@@ -156,6 +156,7 @@ class Aggregates(Operators):
         return best if default is MISSING else sym.merge(sym.to_bool(items), best, default)
 
     def _best_of_two(self, op: str, key: Value, a: Value, b: Value) -> Value:
+        """Evaluate `min(a, b, key=key)` or `max`; a wins a tie, as in Python."""
         if key is None and _is_integer(a) and _is_integer(b):
             return smt.arithmetic(op, a, b)
         x, y = (_require_comparable(self._key_of(one, key)) for one in (a, b))
@@ -174,7 +175,7 @@ class Aggregates(Operators):
             return self.head(SymCollection(tuple, best, by_variables=True))
         return self.head(SymCollection(tuple, best, ordered=numeric_keys and sym.is_ordered(items)))
 
-    def _end_item(self, op: str, items: SymCollection) -> Value:
+    def _first_or_last(self, op: str, items: SymCollection) -> Value:
         """Return the first (min) or the last (max) item of a sorted sequence."""
         self.require(sym.to_bool(items), "the sequence has an item")
         with self.assuming(sym.to_bool(items)):
@@ -185,12 +186,12 @@ class Aggregates(Operators):
 
     def head(self, items: Value, alone: bool = False) -> Value:
         """Return the first item of a sequence. With `alone`, require that it is the only one."""
-        return self._end_item("min", items) if _is_sorted(items) and not alone else super().head(items, alone)
+        return self._first_or_last("min", items) if _is_sorted(items) and not alone else super().head(items, alone)
 
     def item(self, value: Value, index: Value) -> Value:
         """Evaluate `value[index]`."""
         is_last = index is LAST and _is_sorted(value) and not value.vector
-        return self._end_item("max", value) if is_last else super().item(value, index)
+        return self._first_or_last("max", value) if is_last else super().item(value, index)
 
     def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
         """Evaluate `value[start:stop]`."""
@@ -198,7 +199,7 @@ class Aggregates(Operators):
         if op is None or not _is_sorted(value) or value.vector:
             return super().get_slice(value, start, stop)
         with self.assuming(has := sym.to_bool(value)):
-            end = (Branch((), has, self._end_item(op, value)),) if has is not smt.FALSE else ()
+            end = (Branch((), has, self._first_or_last(op, value)),) if has is not smt.FALSE else ()
             return replace(value, branches=end)
 
 
@@ -223,25 +224,25 @@ def _require_comparable(value: Value) -> Value:
     return value
 
 
-def _best_number(op: str, found: list[Branch]) -> Term:
+def _best_number(op: str, branches: list[Branch]) -> Term:
     """Return the least (min) or greatest (max) integer of the branches. A minimum is a negated maximum."""
 
     def signed(x: Term) -> Term:
         return x if op == "max" else smt.arithmetic("-", smt.ZERO, x)
 
     x = smt.fresh(smt.INT)
-    is_item = sym.any_item(SymCollection(object, tuple(found)), lambda item: smt.eq(x, signed(item)))
+    is_item = sym.any_item(SymCollection(object, tuple(branches)), lambda item: smt.eq(x, signed(item)))
     return signed(smt.greatest(x, is_item))
 
 
-def _keep_best(op: str, found: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
+def _keep_best(op: str, branches: list[Branch], numbers: Callable[[Branch], list[Term]]) -> list[Branch]:
     """Restrict the branches to the items whose `numbers` are lexicographically least (min) or greatest (max)."""
-    if len({len(numbers(b)) for b in found}) > 1:
+    if len({len(numbers(b)) for b in branches}) > 1:
         raise Unsupported(f"{op} compares tuples of different lengths", "give them one length")
-    for i in range(len(numbers(found[0])) if found else 0):
-        best = _best_number(op, [b._replace(item=numbers(b)[i]) for b in found])
-        found = [b._replace(test=smt.and_(b.test, smt.eq(numbers(b)[i], best))) for b in found]
-    return found
+    for i in range(len(numbers(branches[0])) if branches else 0):
+        best = _best_number(op, [b._replace(item=numbers(b)[i]) for b in branches])
+        branches = [b._replace(test=smt.and_(b.test, smt.eq(numbers(b)[i], best))) for b in branches]
+    return branches
 
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
@@ -305,8 +306,8 @@ class Library(Aggregates):
             operator.le: partial(self.compare, ast.LtE), operator.lt: partial(self.compare, ast.Lt),
             operator.ge: partial(self.compare, ast.GtE), operator.gt: partial(self.compare, ast.Gt),
         }  # fmt: skip
-        found = next((handler for builtin, handler in handlers.items() if builtin is function), None)
-        if found is None:
+        translate = next((handler for builtin, handler in handlers.items() if builtin is function), None)
+        if translate is None:
             advice = ADVICE.get(sym.describe(function), "use comprehensions with max, min, sum, any and all")
             raise Unsupported(f"{sym.describe(function)} is called", advice)
         if function is not dataclasses.replace and (unknown := keywords.keys() - KEYWORDS.get(function, set())):
@@ -314,8 +315,8 @@ class Library(Aggregates):
             raise Unsupported(what, "pass arguments by position")
         if function is zip and len(args) == 1 and isinstance(args[0], StarArgument):
             return self._transpose(args[0].items)
-        _bind_arguments(found, sym.describe(function), args, keywords)
-        return found(*args, **keywords)
+        _bind_arguments(translate, sym.describe(function), args, keywords)
+        return translate(*args, **keywords)
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""

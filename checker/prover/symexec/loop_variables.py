@@ -140,18 +140,18 @@ def diff_sequence(before: SymCollection, after: Value) -> tuple[smt.Term, list[B
 
     Raises Unsupported if the sequence has changed in another way.
     """
-    (own,), keep_tests, added = before.branches, list[smt.Term](), list[Branch]()
+    (old,), keep_tests, added = before.branches, list[smt.Term](), list[Branch]()
     error = Unsupported("the loop reorders or replaces the items of a list", "append to it, or leave items out")
     if not sym.is_a(after, before.kind):
         raise error
     for branch in sym.branches(after):
-        if branch.ahead != own.ahead or len(branch.bound) != len(own.bound):
+        if branch.ahead != old.ahead or len(branch.bound) != len(old.bound):
             added.append(branch)
             continue
-        test, item = sym.substitute(sym.tuple_of(*branch[1:3]), dict(zip(branch.bound, own.bound, strict=True))).items
-        is_preceded = smt.or_(*(smt.exists(own.bound, x) for x in keep_tests), *(b.test for b in added))
-        is_same = item is own.item or (OPAQUE_ITEM not in (item, own.item) and is_valid(sym.equal(item, own.item)))
-        if not is_same or are_confusable(item, own.item) or not is_valid(smt.not_(smt.and_(is_preceded, test))):
+        test, item = sym.substitute(sym.tuple_of(*branch[1:3]), dict(zip(branch.bound, old.bound, strict=True))).items
+        is_preceded = smt.or_(*(smt.exists(old.bound, x) for x in keep_tests), *(b.test for b in added))
+        is_same = item is old.item or (OPAQUE_ITEM not in (item, old.item) and is_valid(sym.equal(item, old.item)))
+        if not is_same or are_confusable(item, old.item) or not is_valid(smt.not_(smt.and_(is_preceded, test))):
             raise error
         keep_tests.append(test)
     return smt.or_(*keep_tests), added
@@ -216,20 +216,20 @@ class ResultLists:
         found, order = [list[Branch]() for _ in range(2 * paths)], []
         for branch in sym.branches(results):
             parts = smt.conjuncts(branch.test)
-            marks = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
-            mark = next(marks, None)
-            rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not mark)), branch.item)
+            markers = (x for x in parts if x.op == "apply" and x.data.name.removeprefix(RESULT_PREFIX).isdigit())
+            marker = next(markers, None)
+            rest = sym.tuple_of(smt.and_(*(x for x in parts if x is not marker)), branch.item)
             hidden = [symbol for symbol in symbols_in(rest) if symbol.name.startswith((RESULT_PREFIX, VARIABLE_PREFIX))]
             for read in (read for term in sym.terms_of(rest) for read in smt.find_applications(term, hidden)):
-                if not mark or read.data not in self._definitions or read.args[:1] != mark.args:
+                if not marker or read.data not in self._definitions or read.args[:1] != marker.args:
                     what = "what the step transmits or delivers depends on several iterations of the loop"
                     raise Unsupported(what, RESULT_ADVICE)
             # `order` lists the paths in the order of their items; -1: from before the loop, -2: the order was lost.
-            path = int(mark.data.name.removeprefix(RESULT_PREFIX)) if mark else -1
-            order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not mark else -2]
-            if mark:
+            path = int(marker.data.name.removeprefix(RESULT_PREFIX)) if marker else -1
+            order += [] if sym.is_a(branch.item, Signal) else [path if branch.ahead or not marker else -2]
+            if marker:
                 test, item = sym.map_terms(rest, partial(smt.expand, definitions=self._definitions)).items
-                found[path].append(Branch(tuple(x for x in branch.bound if x not in mark.args), test, item))
+                found[path].append(Branch(tuple(x for x in branch.bound if x not in marker.args), test, item))
         if order != sorted(order) or -2 in order:
             raise Unsupported("the results of the loop are put into another order", RESULT_ADVICE)
         return [SymCollection(tuple, tuple(branches)) for branches in found[:paths]]

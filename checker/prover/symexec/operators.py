@@ -67,7 +67,7 @@ class Operators:
         self.iterators: list[OneShotIterator] = []
         self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
         self.choices: HeadChoices | None = None
-        """The queue heads taken so far. It is set only for a model that is not direct, as no other may have queues."""
+        """The queue heads taken so far. None if the model has no buffers, relays or signals, and so no queues."""
 
     @contextmanager
     def assuming(self, test: Term, loops: int = 0) -> Iterator[None]:
@@ -278,9 +278,11 @@ class Operators:
         """Concatenate two slices. `V[:k] + (item,) + V[k + 1:]` stays a vector, with one item replaced."""
         if isinstance(head, Slice) and isinstance(tail, Slice) and not head.then:
             return SymCollection(tuple, head.items().branches + tail.items().branches)
-        fits = isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
-        fits = fits and head.start in (None, smt.ZERO) and not (tail.stop or tail.then)
-        if not fits or tail.start is not smt.plus(head.stop, 1) or tail.start is smt.ZERO:
+        is_update = (
+            isinstance(head, Slice) and isinstance(tail, Slice) and len(head.then) == 1 and head.stop is not None
+        )
+        is_update = is_update and head.start in (None, smt.ZERO) and not (tail.stop or tail.then)
+        if not is_update or tail.start is not smt.plus(head.stop, 1) or tail.start is smt.ZERO:
             raise Unsupported("these slices do not replace exactly one item", SLICE_ADVICE)
         k, left, right = self.process_at(head.stop), head.vector, tail.vector
         return sym.vector(

@@ -34,11 +34,11 @@ MAX_PATHS = 40
 
 
 class PathInterpreter(ScanInterpreter):
-    """Executes one path. `decisions` has the outcome of each open test on it, and `guard` is their conjunction."""
+    """Executes one path. `decisions` has the outcome of each test that may go either way; `guard` conjoins them."""
 
     def __init__(self, load: str, location: tuple[str, int], decisions: Sequence[bool]) -> None:
         super().__init__(load, location)
-        self.decisions, self.guard, self._forks = list(decisions), smt.TRUE, 0
+        self.decisions, self.guard, self._decisions_used = list(decisions), smt.TRUE, 0
 
     @property
     def is_certain(self) -> bool:
@@ -50,10 +50,10 @@ class PathInterpreter(ScanInterpreter):
         return self.is_certain
 
     def next_decision(self) -> bool:
-        """Return the outcome of the next open test; True once the given decisions are used up."""
-        self._forks += 1
-        self.decisions += [True] * (self._forks - len(self.decisions))
-        return self.decisions[self._forks - 1]
+        """Return the outcome of the next undetermined test; True once the given decisions are used up."""
+        self._decisions_used += 1
+        self.decisions += [True] * (self._decisions_used - len(self.decisions))
+        return self.decisions[self._decisions_used - 1]
 
     def fork(self, test: Term) -> bool:
         """Return the value of the test on this path. Take a decision unless the guard determines it."""
@@ -106,8 +106,8 @@ class Iteration(PathInterpreter):
         self.iterators, self.continues = list(outer.iterators), False
         self.results: dict[Any, Value] = {}
         """The value of each variable after the iteration, split into its leaf fields (`loop_variables.PartPath`)."""
-        self._chosen_heads: dict[int, tuple[Value, Value]] = {}
-        self._watched: tuple[Scope, int, set[str], list[Term]] | None = None
+        self._chosen_first_items: dict[int, tuple[Value, Value]] = {}
+        self._change_tracker: tuple[Scope, int, set[str], list[Term]] | None = None
         """For `_find_effect`: a scope, a loop depth, variables, and the conditions under which these were changed."""
 
     def forks_here(self) -> bool:
@@ -123,11 +123,13 @@ class Iteration(PathInterpreter):
 
     def _choose_any(self, items: Value) -> Value:
         """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
-        self.require(has := sym.to_bool(items), "there is a first item")
+        self.require(has_item := sym.to_bool(items), "there is a first item")
         *others, last = sym.branches(items)
         branch = next((b for b in others if self.next_decision()), last)
         is_there = smt.implies(self.path, branch.test)
-        self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not has or not self.is_certain), is_there)
+        self.guard = smt.and_(
+            *(x for x in smt.conjuncts(self.guard) if x is not has_item or not self.is_certain), is_there
+        )
         return branch.item
 
     def head(self, items: Value, alone: bool = False) -> Value:
@@ -137,11 +139,11 @@ class Iteration(PathInterpreter):
         if items.ordered:
             with suppress(Unsupported):
                 return super().head(items)
-        if id(items) not in self._chosen_heads or not self.is_certain:
+        if id(items) not in self._chosen_first_items or not self.is_certain:
             found = self._choose_any(items)
-            self._chosen_heads |= {id(items): (items, found)} if self.is_certain else {}
+            self._chosen_first_items |= {id(items): (items, found)} if self.is_certain else {}
             return found
-        return self._chosen_heads[id(items)][1]
+        return self._chosen_first_items[id(items)][1]
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
         """Evaluate `min` or `max`. Any entry may be the best one; the key only has to raise no error."""
@@ -165,10 +167,10 @@ class Iteration(PathInterpreter):
 
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement. `x = entries.pop()` and an inner loop over entries take an arbitrary entry."""
-        if self._watched:
-            scope, depth, names, paths = self._watched
-            own = node.test if isinstance(node, ast.If) else node
-            if self.scope is scope and self.depth == depth and names.intersection(modified_names(own)):
+        if self._change_tracker:
+            scope, depth, names, paths = self._change_tracker
+            header = node.test if isinstance(node, ast.If) else node
+            if self.scope is scope and self.depth == depth and names.intersection(modified_names(header)):
                 paths.append(self.path)
         match node:
             case ast.Assign(
@@ -181,8 +183,14 @@ class Iteration(PathInterpreter):
                     return FALLS_THROUGH
         if isinstance(node, ast.For) and self.is_certain:
             has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
-            acts = self.scope is self._loop_scopes[0] and sum(name in self.lasting for name in modified_names(node)) > 1
-            if (has_exit or acts) and _are_entries(items := self.evaluate(node.iter)) and len(items.branches) == 1:
+            has_effects = (
+                self.scope is self._loop_scopes[0] and sum(name in self.lasting for name in modified_names(node)) > 1
+            )
+            if (
+                (has_exit or has_effects)
+                and _are_entries(items := self.evaluate(node.iter))
+                and len(items.branches) == 1
+            ):
                 return self._execute_inner_loop(node, items)
         return super().execute(node)
 
@@ -215,15 +223,16 @@ class Iteration(PathInterpreter):
         return self.execute_block(node.orelse)
 
     def _mark_unreadable(self, names: list[str]) -> dict[str, Unsupported]:
+        """Return an error for each variable, to be stored as its value and raised if the code reads it."""
         return {name: self.order_error(name, ONE_ENTRY_ADVICE) for name in names}
 
     def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
         """Return the conditions that the body changes a watched variable or exits, and that the loop continues."""
         scope, paths = self.scope, list[Term]()
-        before, self._watched = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
+        before, self._change_tracker = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
         with self.assuming(entry.test, loops=1):
             continues, exits = self._execute_iteration(node, entry.item)
-        (scope.variables, scope.owned), self._watched = before, None
+        (scope.variables, scope.owned), self._change_tracker = before, None
         return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues
 
     def _require_independence(self, node: ast.For, items: SymCollection) -> None:

@@ -80,6 +80,7 @@ def are_confusable(a: Value, b: Value) -> bool:
 
 
 def _family(value: SymTuple | SymCollection) -> Any:
+    """Return the class within which values can be equal: tuple for any named tuple, set for a frozenset."""
     return tuple if issubclass(value.kind, tuple) else set if value.kind in SETS else value.kind
 
 
@@ -93,10 +94,10 @@ def require_one_type(a: SymCollection, b: SymCollection) -> None:
 
 def sortable_condition(items: Value) -> Term:
     """Return a condition under which comparing any two items of the collection with `<` raises no error."""
-    found = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
+    branches = list(items.branches if isinstance(items, SymCollection) else sym.branches(items))
     conditions = []
-    for i, j in combinations_with_replacement(range(len(found)), 2):
-        a, b = found[i].freshen(), found[j].freshen()
+    for i, j in combinations_with_replacement(range(len(branches)), 2):
+        a, b = branches[i].freshen(), branches[j].freshen()
         is_pair = smt.and_(a.test, b.test, smt.not_(smt.all_equal(a.bound, b.bound)) if i == j else smt.TRUE)
         conditions.append(smt.forall(a.bound + b.bound, smt.implies(is_pair, _orderable(a.item, b.item))))
     return smt.and_(*conditions)
@@ -147,7 +148,7 @@ def require_cacheable(function: Any, arguments: SymTuple) -> None:
         if not isinstance(argument, FunctionType | BuiltinFunctionType | Model):
             require_hashable(argument)
     if function not in _checked:
-        _require_current(function)
+        _require_cache_up_to_date(function)
         _checked.add(function)
     key = _record_key(function, arguments)
     if any(are_confusable(key, other) for other in list(_arguments[function].values())):
@@ -176,7 +177,7 @@ def _symbolic_or_none(value: Any) -> Value:
     return None
 
 
-def _require_current(function: Any) -> None:
+def _require_cache_up_to_date(function: Any) -> None:
     """Raise Unsupported if the cache holds a result that was changed, or computed with other globals or other code."""
     samples = {}
     for args, keywords in _cached_calls(function):
@@ -202,7 +203,7 @@ def _cached_calls(function: Any) -> Iterator[tuple[tuple[Any, ...], dict[str, An
     is_typed = function.cache_parameters()["typed"]
     tables = [x for x in gc.get_referents(function) if type(x) is dict and x is not vars(function)]
     for key in [key if type(key) is tuple else (key,) for table in tables for key in list(table)]:
-        count = next((i for i, x in enumerate(key) if type(x) is object), len(key) // (1 + is_typed))
-        keywords = (len(key) - count * (1 + is_typed)) // (2 + is_typed)
-        named = key[count + 1 : count + 1 + 2 * keywords]
-        yield key[:count], dict(zip(named[::2], named[1::2], strict=True))
+        positional = next((i for i, x in enumerate(key) if type(x) is object), len(key) // (1 + is_typed))
+        keywords = (len(key) - positional * (1 + is_typed)) // (2 + is_typed)
+        named = key[positional + 1 : positional + 1 + 2 * keywords]
+        yield key[:positional], dict(zip(named[::2], named[1::2], strict=True))

@@ -1,8 +1,13 @@
-"""Translates a *prompt* protocol: copies leave in their `send`, and `receive` delivers its copy or lets it wait.
+"""Translates a model's Python methods into formulas, assuming that the model is *prompt*: `send` transmits its message
+at once, and `receive` either delivers the copy that it gets (a message to one destination) or leaves it in the network.
 
-Assuming this gives simpler formulas, and the proof then checks the assumption. For example, no process receives its own
-copy, so `if message.sender == me:` is dead code. A copy is a message to one destination. ME takes the step; the copy
-that it receives is message NUMBER of SENDER, transmitted by FROM.
+The assumption gives simpler formulas, and the proof then checks it. For example, no process receives its own copy, so
+`if message.sender == me:` is dead code. ME takes the step; it receives message NUMBER of SENDER, transmitted by FROM.
+
+`translate_prompt` tries three interpreters in turn, until one fits the model:
+1. `_WholeMethodInterpreter`: a call of a method is one step, so a `while` loop may run at most once.
+2. `_StepPerIteration`: each iteration is a further step. A `_PromptPath` runs each path through the method.
+3. `_FirstIterationInReceive`: as 2, but `receive` includes the first iteration. A `_ReceivePath` runs its paths.
 """
 
 from __future__ import annotations
@@ -32,7 +37,7 @@ _KNOWN_COMPARISONS = {
 
 
 class _NoSelfSendInterpreter(MethodInterpreter):
-    """The interpreter for a method that receives no packet from its own process, and no copy to relay."""
+    """The common base class: it assumes that packets come from other processes, and that none is to be relayed."""
 
     guard = smt.TRUE
     """The condition of the current path, in subclasses that follow only one path."""
@@ -47,8 +52,8 @@ class _NoSelfSendInterpreter(MethodInterpreter):
     def evaluate(self, node: ast.expr) -> Value:
         """Evaluate an expression, and unwrap a value that cannot be None here, so that a signal can carry it."""
         found = super().evaluate(node)
-        is_there = isinstance(found, sym.Maybe) and is_valid(smt.implies(smt.and_(self.guard, self.path), found.test))
-        return found.value if is_there else found
+        not_none = isinstance(found, sym.Maybe) and is_valid(smt.implies(smt.and_(self.guard, self.path), found.test))
+        return found.value if not_none else found
 
 
 class _WholeMethodInterpreter(_NoSelfSendInterpreter, RecursionInterpreter):
@@ -74,10 +79,11 @@ class _ReceivePath(_PromptPath):
         return super().execute(node)
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate a call, and remember the first Packet among the arguments: the one that `receive` gets."""
         self._packet = self._packet or next((x for x in args if sym.is_a(x, Packet)), None)
         return super().call(function, args, keywords)
 
-    def _offers_packet(self, items: Value) -> bool:
+    def _chooses_new_packet(self, items: Value) -> bool:
         """Return whether the first iteration chooses among packets; if so, require that only the new one is there."""
         if not self._in_first_iteration or not all(sym.is_a(b.item, Packet) for b in sym.branches(items)):
             return False
@@ -85,24 +91,24 @@ class _ReceivePath(_PromptPath):
         return True
 
     def head(self, items: Value, alone: bool = False) -> Value:
-        return self._packet if not alone and self._offers_packet(items) else super().head(items, alone)
+        return self._packet if not alone and self._chooses_new_packet(items) else super().head(items, alone)
 
     def _best_item(self, op: str, items: Value, key: Value) -> Value:
-        if not self._offers_packet(items):
+        if not self._chooses_new_packet(items):
             return super()._best_item(op, items, key)
         if key is not None:
             self.call(key, [self._packet], {})  # it must raise no error
         return self._packet
 
 
-class _PromptLoops(StepwiseInterpreter):
+class _StepPerIteration(StepwiseInterpreter):
     """Makes each loop iteration a step of its own."""
 
     def path_class(self, handler: Handler) -> type[MethodPath]:
         return _PromptPath
 
 
-class _PromptLoopsAfterReceipt(StepwiseInterpreter):
+class _FirstIterationInReceive(StepwiseInterpreter):
     """Makes each loop iteration a step of its own, except the first one in `receive`."""
 
     def path_class(self, handler: Handler) -> type[MethodPath]:
@@ -112,12 +118,12 @@ class _PromptLoopsAfterReceipt(StepwiseInterpreter):
 def translate_prompt(model: Model, load: str) -> SymbolicProtocol:
     """Translate a prompt protocol; each recursive call or `while` iteration is a step. Raises Unsupported."""
     try:
-        found = translate_protocol(model, load, _WholeMethodInterpreter)
+        protocol = translate_protocol(model, load, _WholeMethodInterpreter)
     except Unsupported as error:
         with suppress(*() if "`while" in error.what else (Unsupported,)):  # report the error that says more
             return _translate_prompt_loops(model, load)
         raise
-    return _translate_prompt_loops(model, load) if _has_obligation(found, ONE_ITERATION) else found
+    return _translate_prompt_loops(model, load) if _has_obligation(protocol, ONE_ITERATION) else protocol
 
 
 def simplify_without_self_sends(model: Model, load: str, protocol: SymbolicProtocol) -> SymbolicProtocol:
@@ -134,6 +140,6 @@ def _has_obligation(protocol: SymbolicProtocol, text: str) -> bool:
 
 def _translate_prompt_loops(model: Model, load: str) -> SymbolicProtocol:
     """Translate with one step per iteration. If `receive` then may deliver nothing, include its first iteration."""
-    found = translate_with_loops(model, load, _PromptLoops)
-    delivers = all(move.deliveries for move in found.handler("receive").moves)
-    return found if delivers else translate_with_loops(model, load, _PromptLoopsAfterReceipt)
+    protocol = translate_with_loops(model, load, _StepPerIteration)
+    delivers = all(move.deliveries for move in protocol.handler("receive").moves)
+    return protocol if delivers else translate_with_loops(model, load, _FirstIterationInReceive)

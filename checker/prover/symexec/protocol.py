@@ -130,8 +130,8 @@ class SymbolicProtocol:
         shape = shapes.infer_shape(control)
         for kind, known in enumerate(self.signals):
             with suppress(Unsupported):
-                if not shapes.has_queue(both := shapes.join(known, shape)) and not shapes.has_optional(both):
-                    self.signals[kind] = both
+                if not shapes.has_queue(joined := shapes.join(known, shape)) and not shapes.has_optional(joined):
+                    self.signals[kind] = joined
                     return kind
         if shapes.has_queue(shape) or shapes.has_optional(shape) or len(self.signals) == MAX_SIGNAL_KINDS:
             raise Unsupported("signals have a varying length or type, or too many forms", shapes.STORABLE_ADVICE)
@@ -147,6 +147,7 @@ class MethodInterpreter(Interpreter):
         self.load, self.location, self.choices = load, location, HeadChoices((ME, SENDER, NUMBER, FROM))
 
     def _len(self, value: Value, /) -> Value:
+        """Evaluate `len`. Under unicast, the new message has exactly one destination."""
         if self.load == "unicast" and isinstance(value, SymCollection) and len(value.branches) == 1:
             bound, test, item, _ = value.branches[0]
             if test.data == DEST and test.args[1:] == (NUMBER, *bound) and item is RANK(*bound):
@@ -177,14 +178,14 @@ def translate_protocol(
     require_supported_model(model)
     protocol = SymbolicProtocol()
     for _ in range(10):  # an empty queue shows its shape only after some steps, and cannot be read until then
-        before, runs, errors = (protocol.state, protocol.control, list(protocol.signals), protocol.relays), [], []
+        before, translated, errors = (protocol.state, protocol.control, list(protocol.signals), protocol.relays), [], []
         for name, kind in _methods_to_translate(protocol):
             handler = Handler(name, kind, source_location(getattr(model, name)))
             try:
                 with locate_errors(handler.location):
-                    for part in interpreter(load, handler.location).handlers(model, handler, protocol):
-                        runs.append(part)
-                        widen_shapes(protocol, part[0].moves)
+                    for pair in interpreter(load, handler.location).handlers(model, handler, protocol):
+                        translated.append(pair)
+                        widen_shapes(protocol, pair[0].moves)
             except Unsupported as error:
                 if name == "start":
                     raise
@@ -197,7 +198,7 @@ def translate_protocol(
         raise errors[0]
     if protocol.control is None:
         raise Unsupported("no step transmits a Packet", "send one").at(source_location(model.send))
-    for handler, run in runs:
+    for handler, run in translated:
         for move in handler.moves:
             with locate_errors(handler.location), run.assuming(move.guard):
                 move.cells = list(shapes.to_cells(protocol.state, move.state, STATE, run.require))
@@ -210,6 +211,7 @@ def translate_protocol(
 
 
 def _methods_to_translate(protocol: SymbolicProtocol) -> Iterator[tuple[str, int | None]]:
+    """Yield (method, kind of signal) for each method whose arguments have a known shape by now."""
     yield from (("start", None), ("send", None))
     if protocol.control is not None:
         yield "receive", None
@@ -279,6 +281,7 @@ def _as_process(value: Value, role: str) -> Term:
 
 
 def _message_id(value: Value) -> tuple[Term, Term]:
+    """Return the sender and the number of a symbolic Message. Raises Unsupported for any other value."""
     if not sym.is_a(value, Message) or are_confusable(value, symbolic_message(ME, NUMBER)):
         what = f"{sym.describe(value)} stands in the place of a message"
         raise Unsupported(what, "pass the Message on as it was given")
@@ -297,14 +300,14 @@ def _with_original_messages(value: Value) -> Value:
 def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
     """Convert one branch of a step's packets to a Transmission, and require that its packets are well formed."""
     with run.assuming(branch.test):
-        sender, to, *copy = map(run.unwrap, branch.item.items[:-1])
+        sender, to, *message = map(run.unwrap, branch.item.items[:-1])
         control, to = branch.item.items[-1], run.process(sym.to_int(to), "the receiver of a packet is a process")
         run.require(sym.equal(sender, RANK(ME)), "a packet has this process as its sender")
-        if copy:
-            author, number = _message_id(copy[0])
+        if message:
+            author, number = _message_id(message[0])
             origin = author if protocol.relays else ME
             is_dest = smt.TRUE if protocol.relays else DEST(ME, number, to)
-            run.require(smt.and_(sym.equal(copy[0], symbolic_message(origin, number)), is_dest), OWN_COPIES)
+            run.require(smt.and_(sym.equal(message[0], symbolic_message(origin, number)), is_dest), OWN_COPIES)
             if author in branch.bound:  # the obligation implies the equation, which spares Z3 a quantifier
                 branch = branch._replace(test=smt.and_(branch.test, smt.eq(author, origin)))
             cells = list(shapes.to_cells(protocol.control, control, CONTROL, run.require))

@@ -46,16 +46,16 @@ class ScanInterpreter(MethodInterpreter):
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement. Try a `for` over a queue as a scan; if that fails, as an ordinary loop."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
-            scope, queue, mark = self.scope, self.evaluate(node.iter), len(self.obligations)
+            scope, queue, checkpoint = self.scope, self.evaluate(node.iter), len(self.obligations)
             is_fixed = sym.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
             if isinstance(queue, SymCollection) and queue.ordered and is_fixed and scopes.mutable_depth(queue) < 2:
                 before, running = (dict(scope.variables), dict(scope.owned)), smt.TRUE
                 with suppress(Unsupported):
                     for entry in sym.branches(queue):
-                        stops = _Scan(self, node, entry._replace(test=smt.and_(entry.test, running))).run()
-                        running = smt.and_(running, smt.not_(stops))
+                        breaks = _Scan(self, node, entry._replace(test=smt.and_(entry.test, running))).run()
+                        running = smt.and_(running, smt.not_(breaks))
                     return FALLS_THROUGH
-                (scope.variables, scope.owned), self.obligations[mark:] = before, []
+                (scope.variables, scope.owned), self.obligations[checkpoint:] = before, []
         return super().execute(node)
 
     def try_iteration(
@@ -78,6 +78,7 @@ class ScanInterpreter(MethodInterpreter):
 
 
 def _require(holds: bool) -> None:
+    """Reject the loop as dependent on its order, unless this Python condition holds."""
     if not holds:
         raise Unsupported("an iteration of this loop reads what another one changes", ORDER_ADVICE)
 
@@ -97,18 +98,18 @@ class _Scan:
             if name in targets or name not in run.scope.variables:
                 run.bind(name, run.order_error(name))
         first = {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)}
-        mark = len(run.obligations)
+        checkpoint = len(run.obligations)
         trial, _ = run.try_iteration(node, self.entry, first)  # only to learn which parts change, and their types
-        del run.obligations[mark:]
-        start = {at: self._havoc(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
-        after, stops = run.try_iteration(node, self.entry, start)
+        del run.obligations[checkpoint:]
+        start = {at: self._arbitrary_start(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
+        after, breaks = run.try_iteration(node, self.entry, start)
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
         changing = [at for at, x in first.items() if start[at] is not x]
         flags = [at for at in changing if not sym.is_ordered(start[at])]
         switches = {at: self._summarise_flag(first[at], start[at], after[at]) for at in flags}
-        stops = self._in_iteration(stops)
-        self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(stops))))
-        for i, one in enumerate(run.obligations[mark:], mark):
+        breaks = self._in_iteration(breaks)
+        self.entry = entry = self.entry._replace(test=smt.and_(self.entry.test, smt.not_(self._holds_earlier(breaks))))
+        for i, one in enumerate(run.obligations[checkpoint:], checkpoint):
             run.obligations[i] = one._replace(formula=smt.implies(entry.test, self._in_iteration(one.formula)))
         for at in changing:
             if at in switches:
@@ -117,9 +118,9 @@ class _Scan:
                 run.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
             else:
                 run.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
-        return smt.exists(entry.bound, smt.and_(entry.test, stops))
+        return smt.exists(entry.bound, smt.and_(entry.test, breaks))
 
-    def _havoc(self, name: str, first: Value, tried: Value) -> Value:
+    def _arbitrary_start(self, name: str, first: Value, tried: Value) -> Value:
         """Return an arbitrary value of a part at the start of an iteration; `tried` is its value after the first."""
         if isinstance(first, Term) and first.sort == smt.BOOL:
             return loop_variables.arbitrary_like(first, name)
@@ -154,35 +155,35 @@ class _Scan:
         for target in (smt.TRUE, smt.FALSE):
             value = smt.expand(new, {symbol: smt.not_(target)})
             when = value if target is smt.TRUE else smt.not_(value)
-            if self._is_known(when) and is_valid(smt.eq(new, smt.ite(when, target, symbol(*symbol.axes)))):
+            if self._has_no_unknowns(when) and is_valid(smt.eq(new, smt.ite(when, target, symbol(*symbol.axes)))):
                 self.at_start[symbol] = smt.ite(self._holds_earlier(when), target, old)
                 return symbol, when, target, old
         raise Unsupported("the loop switches a flag on and off", ORDER_ADVICE)
 
-    def _is_known(self, term: Term) -> bool:
-        """Return whether the term is free of the unknowns that `_havoc` introduced."""
+    def _has_no_unknowns(self, term: Term) -> bool:
+        """Return whether the term is free of the unknowns that `_arbitrary_start` introduced."""
         return not any(symbol.name.startswith(self.prefix) for symbol in term.symbols)
 
     def _in_iteration(self, term: Term) -> Term:
         """Replace each flag in the term by its formula about the earlier entries. No other unknown may remain."""
-        _require(self._is_known(term := smt.expand(term, self.at_start)))
+        _require(self._has_no_unknowns(term := smt.expand(term, self.at_start)))
         return term
 
     def _summarise_list(self, first: Value, start: SymCollection, after: Value, name: str) -> Value:
         """Return the value of a list after all iterations."""
-        (own,), entry, (keep_test, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
+        (old_items,), entry, (keep_test, added) = start.branches, self.entry, loop_variables.diff_sequence(start, after)
         if not added and not any(sym.branches(first)):
             return first
-        if not is_valid(smt.eq(keep_test, own.test)):
-            _require(not added and own.item is not loop_variables.OPAQUE_ITEM)
-            _require(set(smt.find_applications(keep_test, own.test.symbols)) == {own.test})
-            remaining = tuple(self._filter_branch(b, keep_test, own, name) for b in sym.branches(first))
+        if not is_valid(smt.eq(keep_test, old_items.test)):
+            _require(not added and old_items.item is not loop_variables.OPAQUE_ITEM)
+            _require(set(smt.find_applications(keep_test, old_items.test.symbols)) == {old_items.test})
+            remaining = tuple(self._filter_branch(b, keep_test, old_items, name) for b in sym.branches(first))
             return SymCollection(first.kind, remaining, ordered=sym.is_ordered(first))
         if not added:
             return first
-        if own.item is not loop_variables.OPAQUE_ITEM:
+        if old_items.item is not loop_variables.OPAQUE_ITEM:
             # Later iterations have read the new items as they read the old ones.
-            shape = shapes.infer_shape(own.item)
+            shape = shapes.infer_shape(old_items.item)
             _require(all(shapes.join(shape, shapes.infer_shape(b.item)) == shape for b in added))
         one_shape = len({shapes.infer_shape(b.item) for b in added}) == 1
         in_order = one_shape and not any(b.bound for b in added) and is_valid(smt.not_(sym.has_several(added)))
@@ -205,7 +206,7 @@ class _Scan:
         kept = self._in_iteration(smt.expand(kept, {own.test.data: smt.TRUE} | {c.symbol: c.value for c in item}))
         stays = smt.forall(entry.bound, smt.implies(entry.test, kept))
         if branch.ahead and branch.ahead == entry.ahead:  # usually only the current entry is removed
-            short = smt.substitute(smt.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
-            short = smt.expand(short, {symbol: symbol(*symbol.axes) for symbol in short.symbols})  # simplifies it
-            stays = short if is_valid(smt.implies(branch.test, smt.eq(stays, short))) else stays
+            simpler = smt.substitute(smt.implies(entry.test, kept), dict(zip(entry.bound, branch.bound, strict=True)))
+            simpler = smt.expand(simpler, {symbol: symbol(*symbol.axes) for symbol in simpler.symbols})  # simplifies it
+            stays = simpler if is_valid(smt.implies(branch.test, smt.eq(stays, simpler))) else stays
         return branch._replace(test=smt.and_(branch.test, stays))

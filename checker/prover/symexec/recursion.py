@@ -114,17 +114,17 @@ class CallSite:
 
     def __init__(self, bound: tuple[Term, ...], guard: Term, packets: Value) -> None:
         found = list(sym.branches(packets))
-        own, *more = (b for b in found if sym.is_a(b.item, object))
-        self.recursion: Recursion = own.item.items[0]
-        self.alternative, self.args = own.item.items[1], sym.tuple_of(*own.item.items[2:])
-        has = self.recursion.has_signal(self.alternative, own.bound[-1]) if own.bound else None
-        self.called = smt.and_(*(x for x in smt.conjuncts(own.test) if x is not has))
+        call, *others = (b for b in found if sym.is_a(b.item, object))
+        self.recursion: Recursion = call.item.items[0]
+        self.alternative, self.args = call.item.items[1], sym.tuple_of(*call.item.items[2:])
+        marker = self.recursion.has_signal(self.alternative, call.bound[-1]) if call.bound else None
+        self.called = smt.and_(*(x for x in smt.conjuncts(call.test) if x is not marker))
         has_result = self.recursion.has_result(self.alternative)
         self.guard = smt.and_(*(x for x in smt.conjuncts(guard) if x is not has_result))
         self.bound = tuple(x for x in bound if x is not self.alternative)
-        self.packets = SymCollection(tuple, tuple(b for b in found if b is not own))
-        is_whole = len(own.bound) == 1 and has in smt.conjuncts(own.test) and own.bound[0] not in self.called.free
-        if more or not is_whole or result_symbols(self.called, self.guard, self.args):
+        self.packets = SymCollection(tuple, tuple(b for b in found if b is not call))
+        is_whole = len(call.bound) == 1 and marker in smt.conjuncts(call.test) and call.bound[0] not in self.called.free
+        if others or not is_whole or result_symbols(self.called, self.guard, self.args):
             raise Unsupported("the step depends on the results of a recursive function in another way", STORE_ADVICE)
         self.unchanged = self.recursion.define_cells(self.args, "result", smt.variable("axis0", INT))
 
@@ -150,6 +150,7 @@ def are_equal(a: Value, b: Value) -> bool:
 
 
 def _is_idle(iteration: Value, arguments: Value) -> bool:
+    """Return whether an iteration emits no signal and changes no argument."""
     values, signals = iteration.items
     return sym.to_bool(signals) is smt.FALSE and are_equal(values, arguments)
 
@@ -173,23 +174,23 @@ def extract_iteration(recursion: Recursion, result: Branch) -> Branch:
     """Return the part of a result that precedes the inner call. Raises Unsupported if work follows that call."""
     bound, test, item, _ = result
     what = "this recursive function changes the result of its inner call, or its results differ in form"
-    wrong = Unsupported(what, FORM_ADVICE)
+    error = Unsupported(what, FORM_ADVICE)
     if not isinstance(item, SymTuple) or (item.kind, len(item.items)) != (recursion.kind, len(recursion.sources)):
-        raise wrong
+        raise error
     parts = dict(zip(recursion.sources, item.items, strict=True))
     values = sym.tuple_of(*(parts.pop(i) for i in recursion.carried))
     ((kind, signals),) = parts.items()
     shape = recursion.shape
     if not sym.is_a(signals, kind) or shapes.join(shape, shapes.infer_shape(values, PROCESS_CONSTANTS)) != shape:
-        raise wrong
+        raise error
     if has_call(signals):
         site = CallSite(bound, test, signals)
         expected = sym.merge(site.called, recursion.result_values(site.alternative), site.without_call(values))
         if not are_equal(values, expected):
-            raise wrong
+            raise error
         bound, test, values, signals = site.bound, site.guard, site.without_call(values), site.packets
     if result_symbols(test, values, signals) or not all(sym.is_a(b.item, Signal) for b in sym.branches(signals)):
-        raise wrong
+        raise error
     return Branch(bound, test, sym.tuple_of(values, replace(signals, kind=tuple)))
 
 
@@ -292,6 +293,7 @@ class RecursionInterpreter(MethodInterpreter):
         return loop
 
     def _arbitrary_result(self, recursion: Recursion, args: list[Value]) -> Value:
+        """Return unknown values that stand for the result of a recursive call, which is not executed."""
         if recursion.is_generator:
             return self.make_iterator(SymCollection(tuple, (recursion.arbitrary_results(args),)))
         self._plain_calls += 1

@@ -196,8 +196,8 @@ def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Sh
     if not (was_tuple and sym.is_a(value, tuple)) or isinstance(known, Vector):
         return join(known, infer_shape(value, fixed))
     with suppress(Unsupported):
-        if not has_queue(both := join(known, infer_shape(value))):
-            return both
+        if not has_queue(joined := join(known, infer_shape(value))):
+            return joined
     items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
     return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
 
@@ -315,9 +315,9 @@ def _make_unique(branch: Branch, require: Require) -> Branch:
     item, unsolved = sym.substitute(branch.item, solution), [x for x in branch.bound if x not in solution]
     if [x.sort for x in unsolved] != [INT] or not any(unsolved[0] in term.free for term in sym.terms_of(item)):
         return branch
-    only = smt.greatest(unsolved[0], test)
-    require(smt.implies(test, smt.eq(unsolved[0], only)), "two entries with the same key are equal")
-    return Branch((), smt.exists(unsolved, test), sym.substitute(item, {unsolved[0]: only}))
+    greatest = smt.greatest(unsolved[0], test)
+    require(smt.implies(test, smt.eq(unsolved[0], greatest)), "two entries with the same key are equal")
+    return Branch((), smt.exists(unsolved, test), sym.substitute(item, {unsolved[0]: greatest}))
 
 
 def deduplicate(value: SymCollection, require: Require) -> SymCollection:
@@ -380,6 +380,7 @@ def to_cells(
 
 
 def _restrict_to_key(shape: Entries, value: Value, key: tuple[Term, ...]) -> list[Branch]:
+    """Return the branches of a collection, restricted to the entries with this key."""
     parts = _key_values(shape, key).items()
     found = ((b, [sym.equal(get_part(b.item, at), x) for at, x in parts]) for b in sym.branches(value))
     return [b._replace(test=smt.and_(b.test, *has_key)) for b, has_key in found]

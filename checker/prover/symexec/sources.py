@@ -176,15 +176,15 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             yield ast.For(target, ast.Name(name, ast.Load()), body, [])
         case ast.Expr(
             ast.Call(
-                ast.Attribute(ast.Call(ast.Attribute(ast.Name() as whole, "setdefault"), [key, first], []), how),
+                ast.Attribute(ast.Call(ast.Attribute(ast.Name() as mapping, "setdefault"), [key, first], []), how),
                 args,
                 [],
             )
         ) if ast.unparse(first) in ("set()", "[]", "{}"):
-            made = ast.Assign([ast.Subscript(whole, key, ast.Store())], first)
-            yield ast.Assert(_call(isinstance, whole, dict))
-            yield ast.If(ast.Compare(key, [ast.NotIn()], [whole]), [made], [])
-            yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(whole, key, ast.Load()), how, ast.Load()), args, []))
+            insertion = ast.Assign([ast.Subscript(mapping, key, ast.Store())], first)
+            yield ast.Assert(_call(isinstance, mapping, dict))
+            yield ast.If(ast.Compare(key, [ast.NotIn()], [mapping]), [insertion], [])
+            yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(mapping, key, ast.Load()), how, ast.Load()), args, []))
 
 
 def _flag_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:
@@ -206,8 +206,8 @@ def _is_counting_loop(counter: str, stop: ast.expr, body: list[ast.stmt]) -> boo
     written += [n.func for n in inside if isinstance(n, ast.Call) and isinstance(n.func, ast.Attribute)]
     changed = {re.split(r"\W", ast.unparse(n))[0] for n in written}
     limit = {n.id for n in ast.walk(stop) if isinstance(n, ast.Name)}
-    plain = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
-    plain = plain and not any(isinstance(n, ast.NamedExpr) for n in ast.walk(stop))
+    is_pure = all(ast.unparse(n.func) == "len" for n in ast.walk(stop) if isinstance(n, ast.Call))
+    is_pure = is_pure and not any(isinstance(n, ast.NamedExpr) for n in ast.walk(stop))
     changed |= {n.name for n in inside if isinstance(n, ast.FunctionDef)}
-    skips = any(isinstance(n, ast.Continue) for n in inside)
-    return plain and not skips and counter not in limit and changed.isdisjoint({counter, *limit})
+    has_continue = any(isinstance(n, ast.Continue) for n in inside)
+    return is_pure and not has_continue and counter not in limit and changed.isdisjoint({counter, *limit})

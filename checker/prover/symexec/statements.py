@@ -68,6 +68,7 @@ class Statements(Expressions):
     def _execute_function(
         self, node: Definition, function: FunctionType, parameters: dict[str, Value], outer: Scope | None
     ) -> Value:
+        """Execute a function body in a new scope, and merge the values of all its `return` statements into one."""
         body = node.body if isinstance(node.body, list) else [ast.copy_location(ast.Return(node.body), node)]
         all_nodes = [n for statement in body for n in ast.walk(statement)]
         for n in all_nodes:
@@ -82,7 +83,7 @@ class Statements(Expressions):
         scope = Scope(function, parameters, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
         scope.captured = frozenset(scopes.mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
-        if generates := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
+        if is_generator := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
             scope.variables[YIELDED] = EMPTY_TUPLE
         self._calls.append(node)
         try:
@@ -95,8 +96,8 @@ class Statements(Expressions):
                 if any(isinstance(x, Closure) for x in components(result)) or (is_ambiguous):
                     raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
                 scope.variables = {}  # they are those of the last branch: a local function must not read them later
-                self._last_fresh_depth = 0 if generates else scope.fresh_result_depth
-                return self.make_iterator(result) if generates else result
+                self._last_fresh_depth = 0 if is_generator else scope.fresh_result_depth
+                return self.make_iterator(result) if is_generator else result
         finally:
             self._calls.pop()
 
@@ -106,8 +107,8 @@ class Statements(Expressions):
         for statement in statements:
             if reached is not smt.FALSE:
                 with self.assuming(reached), self.at_node(statement):
-                    falls_through, more = self.execute(statement)
-                exits += guard_exits(reached, more)
+                    falls_through, new_exits = self.execute(statement)
+                exits += guard_exits(reached, new_exits)
                 reached = smt.and_(reached, falls_through)
         return reached, exits
 
@@ -196,20 +197,21 @@ class Statements(Expressions):
         return flow
 
     def _if(self, test: Term, yes: Sequence[ast.stmt], no: Sequence[ast.stmt]) -> Flow:
+        """Execute both branches, each on a copy of the variables, and merge those that reach their end."""
         if test.op == "const":
             return self.execute_block(yes if test.data else no)
-        scope, ends, exits, flows = self.scope, [], [], []
+        scope, ends, exits, reaches_end = self.scope, [], [], []
         before = scope.variables, scope.owned
         for case, body in ((test, yes), (smt.not_(test), no)):
             scope.variables, scope.owned = dict(before[0]), dict(before[1])
             with self.assuming(case):
-                falls_through, more = self.execute_block(body)
-            flows.append(falls_through)
-            exits += guard_exits(case, more)
+                falls_through, new_exits = self.execute_block(body)
+            reaches_end.append(falls_through)
+            exits += guard_exits(case, new_exits)
             if falls_through is not smt.FALSE:
                 ends.append((case, (scope.variables, scope.owned)))
         self.merge_branches(ends)
-        return smt.ite(test, *flows), exits
+        return smt.ite(test, *reaches_end), exits
 
     def merge_branches(self, ends: list[tuple[Term, Any]]) -> None:
         """Merge the variables of several branches. Each is given as (condition, (variables, owned))."""
@@ -271,6 +273,7 @@ class Statements(Expressions):
         return int(isinstance(node, ast.Dict | ast.Set | ast.SetComp | ast.BinOp))
 
     def _assignment(self, target: ast.expr, source: ast.expr) -> None:
+        """Execute `target = source`, and record how many levels of each assigned value are new collections."""
         match target, source:
             case ast.Tuple(parts), ast.Call(ast.Name("map"), [ast.Name(kind), _]) if self.look_up_name(
                 "map"
@@ -342,12 +345,12 @@ def _is_stdlib(function: FunctionType) -> bool:
 def _bind_parameters(
     node: Definition, defaults: dict[str, Value], args: list[Value], keywords: Any
 ) -> dict[str, Value]:
-    a = node.args
-    if a.kwarg or any(isinstance(arg, StarArgument) for arg in args):
+    spec = node.args
+    if spec.kwarg or any(isinstance(arg, StarArgument) for arg in args):
         raise Unsupported("a function gets an unknown number of arguments", "name each argument")
     kinds = (
-        (a.posonlyargs, Parameter.POSITIONAL_ONLY), (a.args, Parameter.POSITIONAL_OR_KEYWORD),
-        ([a.vararg] if a.vararg else [], Parameter.VAR_POSITIONAL), (a.kwonlyargs, Parameter.KEYWORD_ONLY),
+        (spec.posonlyargs, Parameter.POSITIONAL_ONLY), (spec.args, Parameter.POSITIONAL_OR_KEYWORD),
+        ([spec.vararg] if spec.vararg else [], Parameter.VAR_POSITIONAL), (spec.kwonlyargs, Parameter.KEYWORD_ONLY),
     )  # fmt: skip
     params = [Parameter(p.arg, kind, default=defaults.get(p.arg, Parameter.empty)) for ps, kind in kinds for p in ps]
     try:

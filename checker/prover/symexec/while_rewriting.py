@@ -20,18 +20,18 @@ def body_with_test(loop: ast.While) -> list[ast.stmt]:
 
 def normalise_loops(statements: Sequence[ast.stmt], scope: Scope) -> list[ast.stmt]:
     """Return equivalent statements in which the `while` loops are in normal form."""
-    found: list[ast.stmt] = []
+    result: list[ast.stmt] = []
     for node in statements:
         if not isinstance(node, ast.While) or node.orelse:
-            found.append(node)
+            result.append(node)
             continue
         continues = any(isinstance(n, ast.Continue) for n in scopes.walk_scope(node.body))
         # `x = f(); while x: ...; x = f()` becomes `while True: x = f(); if not x: break; ...`.
-        if found and isinstance(found[-1], ast.Assign) and _same_syntax(found[-1], node.body[-1]) and not continues:
-            rotated = [found.pop(), *body_with_test(node)[:-1]]
+        if result and isinstance(result[-1], ast.Assign) and _same_syntax(result[-1], node.body[-1]) and not continues:
+            rotated = [result.pop(), *body_with_test(node)[:-1]]
             node = ast.copy_location(ast.While(_true_constant(node), rotated, []), node)
-        found += _hoist_return(ast.copy_location(ast.While(node.test, _remove_eagerly(node.body, scope), []), node))
-    return found
+        result += _hoist_return(ast.copy_location(ast.While(node.test, _remove_eagerly(node.body, scope), []), node))
+    return result
 
 
 def _true_constant(node: ast.stmt) -> ast.expr:
@@ -125,10 +125,10 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
     """Rewrite `for p in ready: ...` followed by `buffer -= set(ready)`."""
     match loop:
         case ast.For(ast.Name(p), ast.Name(ready), _, []):
-            found = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
-            is_plain = found and scope.is_builtin(found[1].split()[-1]) and len({found[2], ready, p}) == 3
-            if found and is_plain and _is_independent_of(loop, [found[2], ready], scope):
-                loop.body.insert(0, _parse_statement(f"{found[1]}([{p}])", loop))
+            removal = re.fullmatch(rf"((\w+) (?:-=|= \2 -) (?:set|frozenset))\({ready}\)", after)
+            is_plain = removal and scope.is_builtin(removal[1].split()[-1]) and len({removal[2], ready, p}) == 3
+            if removal and is_plain and _is_independent_of(loop, [removal[2], ready], scope):
+                loop.body.insert(0, _parse_statement(f"{removal[1]}([{p}])", loop))
                 return [_parse_statement(f"[*{ready}]", loop), loop]  # an iterator would be used twice, and refused
     return []
 
