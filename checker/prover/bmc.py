@@ -45,7 +45,7 @@ REASONS: dict[object, StopReason] = {KeyboardInterrupt: StopReason.INTERRUPT, De
 
 @dataclass(frozen=True)
 class BoundedResult:
-    """The finding for each property within `steps` steps, with a counterexample for each violated one."""
+    """The outcome (`Finding`) for each property within `steps` steps; `witnesses` has the counterexamples."""
 
     calls: ModelCalls
     bounds: Bounds
@@ -63,10 +63,10 @@ class BoundedResult:
 
     def nothing_judged(self, finding: Finding) -> str | None:
         """Explain why a property holds only vacuously; None if it does not, or if the search was stopped."""
-        needed = REQUIRED_EVENTS[finding.name]
-        if finding.is_violated or finding.steps < self.steps or needed in finding.happens:
+        event_kind = REQUIRED_EVENTS[finding.name]
+        if finding.is_violated or finding.steps < self.steps or event_kind in finding.happens:
             return None
-        return f"nothing was checked: there are no {needed} in runs of at most {counted(self.steps, 'step')}"
+        return f"nothing was checked: there are no {event_kind} in runs of at most {counted(self.steps, 'step')}"
 
     @property
     def verdict(self) -> str:
@@ -183,6 +183,7 @@ def execute_steps(calls: ModelCalls, bounds: Bounds, steps: Sequence[FoundStep])
 
 
 def _to_event(run: Run, step: FoundStep, transmitted: Sequence[tuple[Transit, ...]]) -> SendEvent | ReceiveEvent:
+    """Convert one of Z3's steps to an event; `transmitted` has the packets of each earlier step."""
     if step.kind == "send":
         return SendEvent(step.process, step.dests, step.depends_on)
     matching = [t for t in transmitted[step.taken_from - 1] if t.packet.to == step.process]
@@ -246,9 +247,9 @@ def format_verdict(result: BoundedResult) -> str:
         early = f"; the search ended early: {result.stopped}" if result.stopped else ""
         return f"violated: {', '.join(result.witnesses)}; in {runs}{early}"
     if result.verdict == "incomplete":
-        empty = next(filter(None, map(result.nothing_judged, result.findings)), None)
-        if empty and not result.stopped:
-            return f"incomplete: {empty}; {describe_bounds(result.bounds)}"
+        vacuous = next(filter(None, map(result.nothing_judged, result.findings)), None)
+        if vacuous and not result.stopped:
+            return f"incomplete: {vacuous}; {describe_bounds(result.bounds)}"
         return f"incomplete: {result.stopped} stopped the search; no violation found so far in {runs}"
     unchecked = unchecked_order_suffix(found.name for found in result.findings)
     return f"holds within the bound: for all {runs}; nothing is said of longer runs{unchecked}"

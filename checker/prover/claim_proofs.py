@@ -144,21 +144,21 @@ def describe_claim(claim: Theorem, with_formulas: bool = False) -> Iterator[str]
     if claim.formula:
         yield f"  the formula says: {claim.formula}"
     yield f"  stated in {_format_path(module.__file__ or '')}"
-    parts: list[tuple[str, Any, list[tuple[str, Any]]]] = []
+    sections: list[tuple[str, Any, list[tuple[str, Any]]]] = []
     if claim.refutation:
         refuted = [(c.name, c.goal) for c in claim.refutation.conditions()]
-        parts.append(("conditions to refute", claim.refutation.conditions, refuted))
-    parts.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
+        sections.append(("conditions to refute", claim.refutation.conditions, refuted))
+    sections.append(("conditions to prove", claim.conditions, [(c.name, c.goal) for c in claim.conditions(ALL_STEPS)]))
     past_facts = dict(some_pasts().facts())
-    for one in claim.rests_on:
-        facts = one.invariant(one.state)
+    for system in claim.rests_on:
+        facts = system.invariant(system.state)
         own = [(name, formula) for name, formula in facts if with_formulas or name not in past_facts]
         rest = [(f"and {len(facts) - len(own)} facts about all causal pasts ({_format_location(Pasts.facts)})", None)]
-        parts.append((f"the invariant {one.name}", one.invariant, own + rest * (len(own) < len(facts))))
-    for title, function, named in parts:
-        if named:
+        sections.append((f"the invariant {system.name}", system.invariant, own + rest * (len(own) < len(facts))))
+    for title, function, formulas in sections:
+        if formulas:
             yield f"  {title} ({_format_location(function)})"
-        for name, formula in named:
+        for name, formula in formulas:
             yield f"    {name}"
             if with_formulas:
                 yield from (f"      {line}" for line in formula.sexpr().splitlines())

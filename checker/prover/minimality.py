@@ -5,7 +5,8 @@ k must still reach d; a *holder* is a process state or a copy (a message to one 
 
 Each holder's causal past becomes a run of its own, a `Cut`. `precede.proofs.minimality.minimal_facts` finds the
 smallest sufficient set of facts for it by optimisation, without knowing the model or the definition of the required
-facts. That set is then compared with both.
+facts. That set is then compared with both. A set is *sufficient* if no continuation (further sends and deliveries)
+can violate causal order when the holder has only these facts.
 """
 
 from __future__ import annotations
@@ -69,6 +70,8 @@ def canonicalise(cut: Cut) -> tuple[Any, Permutation]:
 
 
 def _permute_cut(cut: Cut, permutation: Permutation) -> Any:
+    """Return the past with its processes renumbered, as sorted tuples that can be compared."""
+
     def copies(some: Iterable[Fact]) -> tuple[Fact, ...]:
         return tuple(sorted(permute_fact(copy, permutation) for copy in some))
 
@@ -88,9 +91,9 @@ def describe_holder(cut: Cut) -> str:
     """Describe the state or copy, with its past."""
     sent = []
     for message, sending in sorted(cut.sent.items()):
-        at = [str(d) for d in sorted(sending.dests) if (message, d) in cut.delivered]
-        got = f" (delivered at {', '.join(at)})" if at else ""
-        sent.append(f"{format_message_id(message)} to {','.join(map(str, sorted(sending.dests)))}{got}")
+        receivers = [str(d) for d in sorted(sending.dests) if (message, d) in cut.delivered]
+        deliveries = f" (delivered at {', '.join(receivers)})" if receivers else ""
+        sent.append(f"{format_message_id(message)} to {','.join(map(str, sorted(sending.dests)))}{deliveries}")
     past = "; ".join(sent) or "nothing"
     if cut.copy is None:
         return f"process {cut.at}, in whose past are {past},"
@@ -98,17 +101,17 @@ def describe_holder(cut: Cut) -> str:
 
 
 def describe_continuation(cut: Cut, moves: Iterable[Move]) -> str:
-    """Describe a continuation in words."""
-    count = Counter(message[0] for message in cut.sent)
-    words = []
+    """Describe in words the steps that extend a past to a violation of causal order."""
+    sends_by = Counter(message[0] for message in cut.sent)
+    steps = []
     for move in moves:
         if move.taken is None:
-            count[move.process] += 1
-            message = format_message_id((move.process, count[move.process]))
-            words.append(f"{move.process} sends {message} to {','.join(map(str, sorted(move.dests)))}")
+            sends_by[move.process] += 1
+            message = format_message_id((move.process, sends_by[move.process]))
+            steps.append(f"{move.process} sends {message} to {','.join(map(str, sorted(move.dests)))}")
         else:
-            words.append(f"{move.process} delivers {format_message_id(move.taken)}")
-    return ", ".join(words) + ", against causal order"
+            steps.append(f"{move.process} delivers {format_message_id(move.taken)}")
+    return ", ".join(steps) + ", against causal order"
 
 
 Facts = frozenset[Fact]
@@ -166,7 +169,7 @@ class MinimalityResult:
     more: int
     """The maximum number of sends in a continuation of a past."""
     held: Counter[str] = field(default_factory=Counter)
-    """The number of distinct holders found; `decided` counts those that Z3 examined."""
+    """The number of distinct states and copies found; `decided` counts those that Z3 examined."""
     disordered: int = 0
     """The number of states and copies that were skipped because their past already violates causal order."""
     decided: Counter[str] = field(default_factory=Counter)
@@ -184,7 +187,7 @@ class MinimalityResult:
     not_unique: int = 0
     """The number of states and copies that have more than one smallest set."""
     not_required: int = 0
-    """The number of smallest sets that differ from the set that the Propagation Constraints require."""
+    """The number of smallest sets that differ from the facts that the paper requires (`Cut.required`)."""
     wrong: dict[str, WrongFact] = field(default_factory=dict)
     """For "missing" and for "redundant", the example with the smallest past."""
     wrong_holders: Counter[str] = field(default_factory=Counter)
@@ -347,8 +350,8 @@ def check_minimality(
     problem = Problem(calls, bounds, recorder.properties, search=STATE_SEARCH, limits=Limits(None, time_limit, None))
     explored = model_check(problem, on_progress)
     result = MinimalityResult(calls, bounds, more, disordered=recorder.disordered)
-    empty = next((p.note for p in explored.properties if p.empty), None)
-    result.stopped = empty if explored.complete else explored.stopped
+    vacuous = next((p.note for p in explored.properties if p.empty), None)
+    result.stopped = vacuous if explored.complete else explored.stopped
     result.held = Counter(held.kind for held in recorder.found)
     groups = group_by_past(recorder.found)
     result.pasts = len(groups)
@@ -419,14 +422,14 @@ def _check_past(result: MinimalityResult, group: Group, deadline: float | None) 
     optimum = FactMinimiser(first.cut, result.more, deadline).find_optimum()
     result.questions += optimum.questions
     result.pasts_decided += 1
-    size = len(group)
-    result.decided[first.kind] += size
-    result.sizes[len(optimum.facts)] += size
-    result.needed[first.kind] += size * len(optimum.facts)
-    result.not_unique += size * (not optimum.is_unique)
+    holders = len(group)
+    result.decided[first.kind] += holders
+    result.sizes[len(optimum.facts)] += holders
+    result.needed[first.kind] += holders * len(optimum.facts)
+    result.not_unique += holders * (not optimum.is_unique)
     for dropped in optimum.dropped:  # one for each needed fact: what goes wrong if it is dropped
-        result.lengths[len(dropped.continuation)] += size
-        result.indistinguishable[first.kind] += size * dropped.indistinguishable
+        result.lengths[len(dropped.continuation)] += holders
+        result.indistinguishable[first.kind] += holders * dropped.indistinguishable
     smallest = {permute_fact(fact, permutation) for fact in optimum.facts}
     for holder, permutation in group:
         expected = frozenset(fact for fact in holder.cut.candidate_facts if permute_fact(fact, permutation) in smallest)
@@ -445,12 +448,12 @@ def _confirm_wrong_fact(
     without the redundant one."""
     from precede.proofs.minimality.minimal_facts import FactMinimiser
 
-    minimiser, own = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
+    minimiser, stored = FactMinimiser(held.cut, result.more, deadline), held.facts & frozenset(held.cut.candidate_facts)
     if what == REDUNDANT:
-        if minimiser.find_violation((own | held.cut.required) - {fact}) is not None:
+        if minimiser.find_violation((stored | held.cut.required) - {fact}) is not None:
             raise AssertionError(f"{fact} is not redundant in {held}")
         return WrongFact(held, what, fact)
-    continuation = minimiser.find_violation((own | held.cut.required) - {fact}, shortest=True)
+    continuation = minimiser.find_violation((stored | held.cut.required) - {fact}, shortest=True)
     if continuation is None:
         raise AssertionError(f"{fact} is not missed in {held}")
     return WrongFact(held, what, fact, continuation)

@@ -77,17 +77,17 @@ def _execute_z3_run(problem: Problem, steps: tuple[Step, ...]) -> Trace:
 
 
 def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
-    """Convert Z3's steps to events. Under semantic order, an alternative is the number of the event depended on."""
-    numbers: dict[str, tuple[int, int]] = {}
+    """Convert Z3's steps to events. Under semantic order, each names the earlier event on which it depends."""
+    ids: dict[str, tuple[int, int]] = {}
     schedule: list[Event] = []
-    by_choice = problem.calls.loaded.readings.get("GK-9") == "b"
+    receipt_chooses = problem.calls.loaded.readings.get("GK-9") == "b"
     for step in steps:
         if step.kind == "send":
-            number = 1 + sum(sender == step.process for sender, _ in numbers.values())
-            numbers[step.message] = step.process, number
+            number = 1 + sum(sender == step.process for sender, _ in ids.values())
+            ids[step.message] = step.process, number
             schedule.append(SendEvent(step.process, step.dests, step.depends_on))
         elif step.kind == "delivery":
-            schedule.append(ReceiveEvent(step.process, numbers[step.message], step.depends_on if by_choice else 0))
+            schedule.append(ReceiveEvent(step.process, ids[step.message], step.depends_on if receipt_chooses else 0))
         else:
             schedule.append(InternalEvent(step.process, step.depends_on))
     return tuple(schedule)
@@ -96,10 +96,10 @@ def to_schedule(problem: Problem, steps: tuple[Step, ...]) -> Schedule:
 def replays_violation(trace: Trace) -> bool:
     """Return whether replaying the trace reproduces it and ends in its violation, of a built-in property or of a
     claim."""
-    answer = replay(trace)
-    if not answer.same or trace.violation is None:
+    replayed = replay(trace)
+    if not replayed.same or trace.violation is None:
         return False
-    return answer.violation == "there" or (answer.violation == "not judged" and not claim_holds(trace))
+    return replayed.violation == "there" or (replayed.violation == "not judged" and not claim_holds(trace))
 
 
 def claim_holds(trace: Trace) -> bool:

@@ -25,7 +25,7 @@ MAX_TRACE, MAX_SEMANTIC_TRACE = 300, 20
 
 
 class RunSize(NamedTuple):
-    """The size that one run reached; `formats.THEOREM` describes the fields."""
+    """The size that one run reached. `backlog` is the most packets on one channel; `stopped`, why it ended early."""
 
     workload: str
     processes: int

@@ -28,21 +28,22 @@ class ModelCode:
         self.functions: list[CodeType] = []
         self.constants: set[int] = set()
         self._seen: dict[int, object] = {}
-        self._owners: list[object] = []
-        self._names = {*HANDLERS, *IMPLICIT}
-        self._inherited: set[str] = set()
+        self._user_objects: list[object] = []
+        self._names_in_code = {*HANDLERS, *IMPLICIT}
+        self._names_with_super: set[str] = set()
         self._has_powers = False
         for root in roots:
             self._visit(root)
         count = 0
         while count != len(self._seen):
             count = len(self._seen)
-            for member in [member for owner in self._owners for member in self._members(owner)]:
+            for member in [member for owner in self._user_objects for member in self._members(owner)]:
                 self._visit(member)
         if self._has_powers:  # such as 1 << BITS
             self.constants |= {2**bits for bits in self.constants if bits <= MAX_EXPONENT}
 
     def _visit(self, value: Any) -> None:
+        """Record a value if it is an integer, and visit whatever it contains or refers to."""
         if id(value) in self._seen:
             return
         self._seen[id(value)] = value
@@ -64,17 +65,17 @@ class ModelCode:
         elif isinstance(value, FunctionType):
             parts = self._read_function(value)
         elif _is_user_module(value.__name__ if isinstance(value, ModuleType) else getattr(value, "__module__", None)):
-            self._owners.append(value)
+            self._user_objects.append(value)
             parts = (type(value), *map(getattr(value, "__dict__", {}).get, ("__wrapped__", "_field_defaults")))
         for part in parts:
             self._visit(part)
 
     def _members(self, owner: object) -> Iterator[object]:
         """Yield the attributes that some code names; overridden ones only if that code uses `super`."""
-        spaces = [getattr(one, "__dict__", {}) for one in (owner.__mro__ if isinstance(owner, type) else (owner,))]
-        for name in self._names:
-            found = [space[name] for space in spaces if name in space]
-            yield from found if name in self._inherited else found[:1]
+        namespaces = [getattr(one, "__dict__", {}) for one in (owner.__mro__ if isinstance(owner, type) else (owner,))]
+        for name in self._names_in_code:
+            found = [namespace[name] for namespace in namespaces if name in namespace]
+            yield from found if name in self._names_with_super else found[:1]
 
     def _read_function(self, function: FunctionType) -> Iterator[object]:
         if _is_user_module(function.__module__):
@@ -85,11 +86,12 @@ class ModelCode:
             yield from self._read_code(function.__code__, function.__globals__)
 
     def _read_code(self, code: CodeType, namespace: dict[str, Any]) -> Iterator[object]:
+        """Record a function and the names in it; yield the constants and globals that its bytecode loads."""
         if not code.co_name.startswith("<") and code.co_filename != "<string>":
             self.functions.append(code)
-        self._names.update(code.co_names)
+        self._names_in_code.update(code.co_names)
         if "super" in code.co_names:
-            self._inherited.update(code.co_names)
+            self._names_with_super.update(code.co_names)
         previous = None
         for instruction in dis.get_instructions(code):
             value = instruction.argval
@@ -115,31 +117,31 @@ class LineCoverage:
 
     def __init__(self, functions: Iterable[CodeType]) -> None:
         self._functions = {id(code): code for code in functions}
-        self._missing = {key: lines for key, code in self._functions.items() if (lines := _body_lines(code))}
+        self._unreached = {key: lines for key, code in self._functions.items() if (lines := _body_lines(code))}
 
     def on_call(self, frame: FrameType, event: str, argument: object) -> Any:
         """Return the local trace function of a frame, as `sys.settrace` expects."""
-        return self._on_line if id(frame.f_code) in self._missing else None
+        return self._on_line if id(frame.f_code) in self._unreached else None
 
     def _on_line(self, frame: FrameType, event: str, argument: object) -> Any:
-        lines = self._missing.get(id(frame.f_code), set())
+        lines = self._unreached.get(id(frame.f_code), set())
         lines.discard(frame.f_lineno)
         if not lines:
-            self._missing.pop(id(frame.f_code), None)
-            if not self._missing:
+            self._unreached.pop(id(frame.f_code), None)
+            if not self._unreached:
                 sys.settrace(None)
         return self._on_line
 
     @contextmanager
     def record(self) -> Iterator[None]:
         """Trace the current thread inside the block."""
-        with trace_with(self.on_call if self._missing else None):
+        with trace_with(self.on_call if self._unreached else None):
             yield
 
     def missed_lines(self) -> dict[str, list[int]]:
         """Return the sorted numbers of the lines that never ran, by file."""
         files = defaultdict[str, set[int]](set)
-        for key, lines in self._missing.items():
+        for key, lines in self._unreached.items():
             files[self._functions[key].co_filename] |= lines
         return {file: sorted(lines) for file, lines in sorted(files.items())}
 

@@ -53,21 +53,21 @@ def reads_past(item: str | UserProperty) -> bool:
 
 
 class Monitor:
-    """Checks properties along one run without faults; the methods raise Violation. `call` calls the model by name."""
+    """Checks properties along one run without faults; the methods raise Violation. `call` calls a model's method."""
 
     def __init__(
         self, model: Any, call: Callable[..., Any], processes: range, properties: Sequence[str | UserProperty]
     ) -> None:
         self._model, self._call = model, call
-        self._names = {item for item in properties if isinstance(item, str)}
+        self._built_in = {item for item in properties if isinstance(item, str)}
         self._checked_every_step = [item for item in properties if not isinstance(item, str) and not reads_past(item)]
         self._sampled = list(filter(reads_past, properties))
         self._next_sample = 0.0
         self.messages: list[Message] = []
         self._records: dict[Message, _Record] = {}
-        self.undelivered = dict.fromkeys(processes, 0)
-        self._known = dict.fromkeys(processes, 0)
-        self._events = {p: [0] for p in processes}
+        self.undelivered = dict.fromkeys(processes, 0)  # for each process, the mask of the messages that it awaits
+        self._past_masks = dict.fromkeys(processes, 0)
+        self._event_masks = {p: [0] for p in processes}
         """Under semantic order, the mask of the sends on which each event of a process depends."""
         self._held: dict[int, set[Message]] = {p: set() for p in processes}
         self._pasts = dict.fromkeys(processes, Past())
@@ -93,16 +93,16 @@ class Monitor:
         if self._sampled:
             self._pasts[p] = self._pasts[p].after_internal(step.depends_on)
 
-    def _add_event(self, p: int, step: Step, learnt: int) -> int:
-        """Add an event that brings the messages `learnt`; return those that it inherits within its process."""
+    def _add_event(self, p: int, step: Step, added: int) -> int:
+        """Add an event that puts the messages `added` into the past of p; return the mask that it had without them."""
         if step.depends_on is None:
-            before = self._known[p]
-            self._known[p] = before | learnt
+            before = self._past_masks[p]
+            self._past_masks[p] = before | added
             return before
-        if not 0 <= step.depends_on < len(self._events[p]):
+        if not 0 <= step.depends_on < len(self._event_masks[p]):
             raise ModelError(f"process {p} depends on an event that has not happened there yet")
-        before = self._events[p][step.depends_on]
-        self._events[p].append(before | learnt)
+        before = self._event_masks[p][step.depends_on]
+        self._event_masks[p].append(before | added)
         return before
 
     def on_arrival(self, packet: Packet) -> None:
@@ -112,12 +112,12 @@ class Monitor:
 
     def on_refusal(self, packet: Packet) -> None:
         """Check that causal order justifies the wait of a packet."""
-        if "NoNeedlessDelay" in self._names and self._is_deliverable(packet.message, packet.to):
+        if "NoNeedlessDelay" in self._built_in and self._is_deliverable(packet.message, packet.to):
             raise Violation("NoNeedlessDelay", f"{_label(packet.message)} waits needlessly at process {packet.to}")
 
     def check_held(self, p: int, internal: Callable[[int], Sequence[Step]]) -> None:
         """Check that an `internal` step can deliver each buffered message that causal order allows to deliver."""
-        if "NoNeedlessDelay" in self._names and (ready := {m for m in self._held[p] if self._is_deliverable(m, p)}):
+        if "NoNeedlessDelay" in self._built_in and (ready := {m for m in self._held[p] if self._is_deliverable(m, p)}):
             for message in sorted(ready.difference(*(step.delivered for step in internal(p)))):
                 raise Violation("NoNeedlessDelay", f"process {p} holds {_label(message)} back needlessly")
 
@@ -141,7 +141,7 @@ class Monitor:
     def on_quiescence(self) -> None:
         """Check Delivery in a state in which only sends are possible."""
         for p, mask in self.undelivered.items():
-            if mask and "Delivery" in self._names:
+            if mask and "Delivery" in self._built_in:
                 raise Violation("Delivery", f"process {p} never delivers {self._oldest(mask)}")
 
     def _deliver(self, p: int, message: Message, step: Step) -> None:
@@ -149,9 +149,9 @@ class Monitor:
         if p not in message.dests:
             raise ModelError(f"process {p} delivers {_label(message)}, which is not addressed to it")
         if p not in record.lacking:
-            if "Integrity" in self._names:
+            if "Integrity" in self._built_in:
                 raise Violation("Integrity", f"process {p} delivers {_label(message)} twice")
-        elif "CausalOrder" in self._names and (missing := record.predecessors & self.undelivered[p]):
+        elif "CausalOrder" in self._built_in and (missing := record.predecessors & self.undelivered[p]):
             raise Violation("CausalOrder", f"process {p} delivers {_label(message)} before {self._oldest(missing)}")
         self._add_event(p, step, record.predecessors | 1 << record.index)
         self.undelivered[p] &= ~(1 << record.index)

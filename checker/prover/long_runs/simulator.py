@@ -48,9 +48,9 @@ class Simulator:
         self._inboxes: dict[int, dict[int, list[Packet | Signal]]] = {p: {} for p in self.processes}
         self._refused: dict[int, dict[int, int]] = {p: {} for p in self.processes}
         """For each receiver and sender, how many of the oldest packets the receiver's current state has refused."""
-        self._sent = dict.fromkeys(self.processes, 0)
+        self._send_counts = dict.fromkeys(self.processes, 0)
         self._has_internal = type(self.model).internal is not Model.internal
-        self._calls = 0
+        self._call_count = 0
 
     def start(self) -> None:
         """Create and check the initial states."""
@@ -58,12 +58,12 @@ class Simulator:
             self._apply(p, Step(self._call("start", p, len(self.processes))))
 
     def send(self, p: int, wanted: Iterable[int]) -> bool:
-        """Send to the `wanted` processes, or as near as the load allows; return whether the model ever permits it.
+        """Send to the `wanted` processes, adapted to a unicast or broadcast load; return whether it was sent.
 
         While the sender is blocked, the system runs: at first without the delayed channels, then with them.
         """
         dests = [d for d in (self.processes if self.load == "broadcast" else wanted) if d != p]
-        message = Message(p, self._sent[p] + 1, frozenset(dests[:1] if self.load == "unicast" else dests))
+        message = Message(p, self._send_counts[p] + 1, frozenset(dests[:1] if self.load == "unicast" else dests))
         if self._try_send(message):
             return True
         for delayed in (self.delayed, set[Channel]()):
@@ -117,7 +117,7 @@ class Simulator:
         receipts = self._rendezvous(p, step) if self._channel_rule == "rendezvous" else []
         if receipts is None:
             return False
-        self._sent[p] += 1
+        self._send_counts[p] += 1
         self.schedule.append(SendEvent(p, message.dests, alternative))
         self.monitor.on_send(message, step)
         self._apply(p, step)
@@ -148,31 +148,32 @@ class Simulator:
                 # Offering the whole backlog after every delivery would take quadratic time.
                 size = len(inbox[q])
                 scan_all = size < 6 or size >= self.backlog or size % 32 == 0
-                probes = range(size - 1, 0, -1) if scan_all else (size - 1, self.random.randrange(size), 1)
-                if any(self._offer(q, p, index) for index in probes):
+                positions = range(size - 1, 0, -1) if scan_all else (size - 1, self.random.randrange(size), 1)
+                if any(self._try_receive(q, p, index) for index in positions):
                     return True
         for q in senders:
-            if self._offer(q, p, 0):
+            if self._try_receive(q, p, 0):
                 return True
         for q in senders if self._channel_rule != "fifo-delivery" else ():
-            if any(self._offer(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
+            if any(self._try_receive(q, p, index) for index in range(refused.get(q, 1), len(inbox[q]))):
                 return True
             refused[q] = len(inbox[q])
         return False
 
-    def _offer(self, q: int, p: int, index: int) -> bool:
-        packet = self._inboxes[p][q][index]
+    def _try_receive(self, sender: int, p: int, index: int) -> bool:
+        """Offer process p the packet at `index` of the channel from `sender`; return whether p accepts it."""
+        packet = self._inboxes[p][sender][index]
         copy = packet if isinstance(packet, Packet) else None
         if not (steps := self._call_for_steps("receive" if copy else "signal", self._states[p], packet)):
             if copy:
                 self.monitor.on_refusal(copy)
             return False
-        del self._inboxes[p][q][index]
+        del self._inboxes[p][sender][index]
         alternative = self._choose(steps)
         if copy:
             self.monitor.on_arrival(copy)
-        where = (None, 0) if self.model.direct else (q, index)
-        self.schedule.append(ReceiveEvent(p, copy.message[:2] if copy else None, alternative, *where))
+        position = (None, 0) if self.model.direct else (sender, index)
+        self.schedule.append(ReceiveEvent(p, copy.message[:2] if copy else None, alternative, *position))
         self._apply(p, steps[alternative])
         return True
 
@@ -195,6 +196,7 @@ class Simulator:
         return self.random.randrange(len(steps))
 
     def _apply(self, p: int, step: Step) -> None:
+        """Store the step's new state, put its packets into the channels, and let the monitor check it."""
         self._states[p] = step.state
         self._refused[p].clear()
         for packet in step.packets:
@@ -208,8 +210,9 @@ class Simulator:
             self.monitor.check_held(p, self._internal_steps)
 
     def _call_for_steps(self, method: str, *arguments: Any) -> Sequence[Step]:
-        self._calls += 1
-        if self._calls % 16 == 0:
+        """Call a method of the model; return its alternative steps, or none if it refuses."""
+        self._call_count += 1
+        if self._call_count % 16 == 0:
             self._poll()
         try:
             answer = getattr(self.model, method)(*arguments)

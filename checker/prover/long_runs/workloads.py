@@ -80,12 +80,12 @@ def dialogue(run: Simulator, messages: int, marks: Collection[int]) -> Sends:
 
     After the first few hundred messages, 2 replies only when the count is near one of the model's constants (`marks`).
     """
-    near = {mark + offset for mark in marks for offset in range(-MARGIN, MARGIN)}
+    near_constants = {mark + offset for mark in marks for offset in range(-MARGIN, MARGIN)}
     run.reversing = {3}
     for number in range(messages):
         run.delayed = {(1, 3)} if number % 7 else set()
         yield 1, [3, 2]
-        if number < MESSAGES or number in near:
+        if number < MESSAGES or number in near_constants:
             if run.load == "unicast":
                 yield 1, [2]
             run.advance([2])

@@ -32,7 +32,7 @@ def compile_enumerator(
     def candidates(interpretation: Any, values: Assignment) -> list[tuple[int, ...]]:
         found = {tuple([one[x] for x in bound]) for one in find(interpretation, values)}
         domains = interpretation.domains
-        return sorted(at for at in found if all(y in domains[x.sort] for x, y in zip(bound, at, strict=True)))
+        return sorted(row for row in found if all(y in domains[x.sort] for x, y in zip(bound, row, strict=True)))
 
     return candidates
 
@@ -44,8 +44,8 @@ def _plan_search(
     """Build a finder of values for the `wanted` variables that may satisfy the test. It uses the first that applies: an
     equation, a function's table, a nested quantifier (whose variables join the `unknown` ones), the cases of a
     disjunction, or else all combinations."""
-    left = [x for x in wanted if x in unknown]
-    parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if left else []
+    unset = [x for x in wanted if x in unknown]
+    parts = [part for part in smt.conjuncts(test) if not unknown.isdisjoint(part.free)] if unset else []
 
     def plan_rest(known: Iterable[Term]) -> Finder:
         return _plan_search(unknown.difference(known), wanted, test, compiler)
@@ -67,7 +67,7 @@ def _plan_search(
     for part in [part for part in parts if part.op == "or"][:1]:
         parts = [x for x in parts if x.op != "or"]
         return _by_cases([plan_replacing(part, case) for case in part.args])
-    return lambda w, v: (v | dict(zip(left, at, strict=True)) for at in product(*(w.domains[x.sort] for x in left)))
+    return lambda w, v: (v | dict(zip(unset, at, strict=True)) for at in product(*(w.domains[x.sort] for x in unset)))
 
 
 def _by_equation(x: Term, value: Any, rest: Finder) -> Finder:
@@ -78,14 +78,15 @@ def _by_cases(cases: list[Finder]) -> Finder:
     return lambda interpretation, values: (found for case in cases for found in case(interpretation, values))
 
 
-def _by_table(read: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
-    new = [(i, x) for i, x in enumerate(read.args) if x in unknown]
-    known = [(i, x) for i, x in enumerate(read.args) if x.op == "var" and x not in unknown]
+def _by_table(atom: Term, unknown: frozenset[Term], rest: Finder) -> Finder:
+    """Build a finder that takes values for the unknown arguments of `atom` from the true rows of its table."""
+    to_assign = [(i, x) for i, x in enumerate(atom.args) if x in unknown]
+    to_match = [(i, x) for i, x in enumerate(atom.args) if x.op == "var" and x not in unknown]
 
     def find(interpretation: Any, values: Assignment) -> Iterator[Assignment]:
-        for at, holds in interpretation.tables.get(read.data, {}).items():
-            if holds and all(at[i] == values[x] for i, x in known):
-                yield from rest(interpretation, values | {x: at[i] for i, x in new})
+        for at, holds in interpretation.tables.get(atom.data, {}).items():
+            if holds and all(at[i] == values[x] for i, x in to_match):
+                yield from rest(interpretation, values | {x: at[i] for i, x in to_assign})
 
     return find
 
@@ -172,27 +173,28 @@ def _compile_connective(op: str, parts: list[Compiled]) -> Compiled:
 
 
 def _compile_binder(term: Term, parts: list[Compiled]) -> Compiled:
+    """Compile a quantifier, sum, set or maximum: fold an item over the assignments that satisfy a test."""
     op, binder = term.op, term.data
     case = (binder.bound, TRUE, binder.body) if op == "sum" else (binder.bound, binder.body, TRUE)
     case = (*case[:2], binder.bound[0]) if op == "group" else case
-    found = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [case]
+    ranges = smt.maximum_candidates(with_args(term, binder.params)) if op == "greatest" else [case]
     cases = []
-    for bound, test, item in found:
+    for bound, test, item in ranges:
         choices = compile_enumerator(bound, test, compile_term)
         cases.append(((*binder.params, *bound), choices, compile_term(test), compile_term(item)))
 
-    def hits(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
+    def matching_items(w: Interpretation, args: tuple[int, ...]) -> Iterator[int]:
         for names, choices, test, item in cases:
             for choice in choices(w, dict(zip(names, args, strict=False))):
-                inside = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
-                if test(w, inside):
-                    yield item(w, inside)
+                assignment = dict(zip(names, args + choice))  # noqa: B905 (the innermost loop)
+                if test(w, assignment):
+                    yield item(w, assignment)
 
     def value(w: Interpretation, v: dict[Term, int]) -> int:
         args = tuple([p(w, v) for p in parts])
         key = op, binder, args
         if key not in w.cache:
-            w.cache[key] = _FOLDS[op](hits(w, args))
+            w.cache[key] = _FOLDS[op](matching_items(w, args))
         return w.cache[key]
 
     return value

@@ -2,7 +2,8 @@
 
 A result here proves nothing. But it comes quickly and with a counterexample, so it shows which conjuncts a proof needs.
 Each term becomes a circuit with one literal per possible value: for the integers 0 and 1, `x + 1` is {1: "x is 0", 2:
-"x is 1"}. The circuit goes to Z3 as SMT-LIB text, in which g7 is variable or gate number 7.
+"x is 1"}. The circuit goes to Z3 as SMT-LIB text, in which g7 is variable or gate number 7, and r7 is
+the constraint that a free variable or table entry has exactly one value.
 """
 
 from __future__ import annotations
@@ -43,25 +44,25 @@ class SmallScope:
         self._solver = z3.SolverFor("QF_FD", ctx=z3.Context())
         self._solver.set(max_conflicts=MAX_CONFLICTS)
         self._parser = z3.ParserContext(self._solver.ctx)
-        self._one_hot: dict[Any, list[int]] = defaultdict(list)  # by unknown, its constraints "exactly one value"
+        self._one_hot: dict[Any, list[int]] = defaultdict(list)  # by symbol, the constraints "exactly one value"
         self._asserted: set[int] = set()  # those constraints that the solver has
-        self._lines, self._count = ["(define-fun g1 () Bool true)"], 1  # unparsed text; the last number used
+        self._lines, self._last_id = ["(define-fun g1 () Bool true)"], 1  # unparsed text; the last number used
         self._gates: dict[frozenset[int], int] = {}
-        self._unknowns: dict[Any, Cases] = {}
-        self._meanings: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}  # the literals "f(arguments) = value"
+        self._free_values: dict[Any, Cases] = {}
+        self._table_entries: dict[int, tuple[Symbol, tuple[int, ...], int]] = {}  # the literals "f(arguments) = value"
         self._encoded: dict[Any, Cases] = {}
         self._selectors: dict[Term, z3.BoolRef] = {}
 
     def clear_assertions(self) -> None:
         """Make the solver forget the formulas of earlier queries, which would slow it down."""
-        if self._count > MAX_GATES // 2:
+        if self._last_id > MAX_GATES // 2:
             self._reset()
         self._solver.reset()
         self._selectors, self._asserted = {}, set()
 
     def find_unsat_core(self, formulas: Sequence[Term]) -> set[Term] | None:
         """Return an unsatisfiable subset of the formulas, or None if satisfiable. Raises Undecided and TimeoutError."""
-        switches = {self._selector(formula).get_id(): formula for formula in formulas}
+        by_selector = {self._selector(formula).get_id(): formula for formula in formulas}
         names = {name for formula in formulas for name in (*formula.symbols, *formula.free)}
         missing = sorted({gate for name in names for gate in self._one_hot[name]} - self._asserted)
         self._asserted.update(missing)
@@ -73,29 +74,29 @@ class SmallScope:
                 return None
         except DeadlineExceeded:
             raise TimeoutError from None
-        return {switches[switch.get_id()] for switch in self._solver.unsat_core()}
+        return {by_selector[selector.get_id()] for selector in self._solver.unsat_core()}
 
     def extract_model(self) -> InterpretationBatch:
         """Return the interpretation that satisfies the formulas of the last query."""
         tables: Tables = defaultdict(dict)
         for number in map(int, re.findall(r"g(\d+) \(\) Bool\s+true", self._solver.model().sexpr())):
-            if number in self._meanings:
-                symbol, at, value = self._meanings[number]
+            if number in self._table_entries:
+                symbol, at, value = self._table_entries[number]
                 tables[symbol][at] = value
         return InterpretationBatch(len(self.domains[PROCESS]), self.domains[INT], [tables])
 
     def _selector(self, formula: Term) -> z3.BoolRef:
         """Return the assumption literal that switches the formula on, by which an unsat core names it."""
         if formula not in self._selectors:
-            literal, switch = self._encode(formula, {}).get(True, FALSE_LITERAL), self._new_variable()
-            self._lines.append(f"(assert (or {_format_literals((-switch, literal))}))")
-            self._selectors[formula] = z3.Bool(f"g{switch}", self._solver.ctx)
+            literal, selector = self._encode(formula, {}).get(True, FALSE_LITERAL), self._new_variable()
+            self._lines.append(f"(assert (or {_format_literals((-selector, literal))}))")
+            self._selectors[formula] = z3.Bool(f"g{selector}", self._solver.ctx)
         return self._selectors[formula]
 
     def _new_variable(self) -> int:
-        self._count += 1
-        self._lines.append(f"(declare-const g{self._count} Bool)")
-        return self._count
+        self._last_id += 1
+        self._lines.append(f"(declare-const g{self._last_id} Bool)")
+        return self._last_id
 
     def _and_gate(self, literals: Iterable[int]) -> int:
         parts = set()
@@ -106,40 +107,45 @@ class SmallScope:
         if len(key := frozenset(parts - {TRUE_LITERAL})) < 2:
             return next(iter(key), TRUE_LITERAL)
         if key not in self._gates:
-            if self._count > MAX_GATES:
+            if self._last_id > MAX_GATES:
                 raise Undecided("the question is too large")
-            self._count = self._gates[key] = self._count + 1
-            self._lines.append(f"(define-fun g{self._count} () Bool (and {_format_literals(key)}))")
+            self._last_id = self._gates[key] = self._last_id + 1
+            self._lines.append(f"(define-fun g{self._last_id} () Bool (and {_format_literals(key)}))")
         return self._gates[key]
 
     def _or_gate(self, literals: Iterable[int]) -> int:
         return -self._and_gate(-literal for literal in literals)
 
-    def _encode_unknown(self, name: Symbol | Term, at: tuple[int, ...]) -> Cases:
+    def _encode_free(self, name: Symbol | Term, at: tuple[int, ...]) -> Cases:
         """Encode a free variable, or a function at these arguments, one-hot: exactly one value's literal is true."""
-        if (name, at) not in self._unknowns:
+        if (name, at) not in self._free_values:
             found = {x: self._new_variable() for x in ((True,) if name.sort == BOOL else self.domains[name.sort])}
             if isinstance(name, Symbol):
-                self._meanings |= {literal: (name, at, value) for value, literal in found.items()}
+                self._table_entries |= {literal: (name, at, value) for value, literal in found.items()}
             if name.sort != BOOL:
                 clauses = [tuple(found.values()), *((-a, -b) for a, b in combinations(found.values(), 2))]
                 one_value = " ".join(f"(or {_format_literals(clause)})" for clause in clauses)
-                self._lines.append(f"(define-fun r{self._count} () Bool (and {one_value}))")
-                self._one_hot[name].append(self._count)
-            self._unknowns[name, at] = _boolean_cases(found[True]) if name.sort == BOOL else found
-        return self._unknowns[name, at]
+                self._lines.append(f"(define-fun r{self._last_id} () Bool (and {one_value}))")
+                self._one_hot[name].append(self._last_id)
+            self._free_values[name, at] = _boolean_cases(found[True]) if name.sort == BOOL else found
+        return self._free_values[name, at]
 
     def _merge_cases(self, sort: str, options: Iterable[tuple[Iterable[int], Cases]]) -> Cases:
-        """Return the cases of a term, from options that are mutually exclusive and exhaustive."""
-        ways = defaultdict(list)
-        for when, cases in options:
+        """Encode a case split. Each option is (literals that select it, its cases); exactly one option applies."""
+        gates_by_value = defaultdict(list)
+        for guard, cases in options:
             for value, literal in cases.items():
                 if value or sort != BOOL:
-                    ways[value].append(self._and_gate((*when, literal)))
-        found = {value: literal for value, gates in ways.items() if (literal := self._or_gate(gates)) != FALSE_LITERAL}
+                    gates_by_value[value].append(self._and_gate((*guard, literal)))
+        found = {
+            value: literal
+            for value, gates in gates_by_value.items()
+            if (literal := self._or_gate(gates)) != FALSE_LITERAL
+        }
         return _boolean_cases(found.get(True, FALSE_LITERAL)) if sort == BOOL else found
 
     def _encode(self, term: Term, values: dict[Term, int]) -> Cases:
+        """Return the cases of a term, given `values` for the variables of the enclosing quantifiers."""
         key = term, *map(values.get, term.free)
         if key not in self._encoded:
             self._encoded[key] = self._encode_uncached(term, values)
@@ -156,13 +162,13 @@ class SmallScope:
             return {len(self.domains[PROCESS]) if term is smt.PROCESS_COUNT else term.data: TRUE_LITERAL}
         if term.op == "var":
             value = values.get(term, self.fixed.get(term))
-            return self._encode_unknown(term, ()) if value is None else {value: TRUE_LITERAL}
+            return self._encode_free(term, ()) if value is None else {value: TRUE_LITERAL}
         if term.op == "ite":
             tests = self._encode(term.args[0], values).items()
             branches = (((when,), self._encode(term.args[2 - x], values)) for x, when in tests)
             return self._merge_cases(term.sort, branches)
         args = [self._encode(a, values) for a in term.args]
-        if term.op == "exists" and any(len(a) > 1 for a in args):  # or else the body is built for each value of them
+        if term.op == "exists" and any(len(a) > 1 for a in args):  # build the body once, not per argument value
             bound, body = _open_binder(term)
             choices = (dict(zip(bound, x, strict=True)) for x in product(*(self.domains[x.sort] for x in bound)))
             instances = (self._encode(body, values | choice).get(True, FALSE_LITERAL) for choice in choices)
@@ -173,10 +179,10 @@ class SmallScope:
     def _encode_at(self, term: Term, at: tuple[int, ...]) -> Cases:
         """Encode the term's outermost operator at the concrete arguments `at`, expanding quantifiers over the scope."""
         if term.data == smt.PROCESS_OF:
-            ranks = {p: self._encode_unknown(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
+            ranks = {p: self._encode_free(smt.RANK, (p,)).get(at[0], FALSE_LITERAL) for p in self.domains[PROCESS]}
             return self._last_true(PROCESS, ranks)
         if term.op == "apply":
-            return self._encode_unknown(term.data, at)
+            return self._encode_free(term.data, at)
         if term.data is None:
             function: Any = OPERATORS[term.op]
             return {function(*at): TRUE_LITERAL}
@@ -184,13 +190,13 @@ class SmallScope:
             params, bound, body = term.data
             choices = product(*(self.domains[x.sort] for x in bound))
             items = [self._encode(body, dict(zip(params + bound, at + x, strict=True))) for x in choices]
-            hits = [item.get(True, FALSE_LITERAL) for item in items]
+            truths = [item.get(True, FALSE_LITERAL) for item in items]
             if term.op == "exists":
-                self._encoded[key] = _boolean_cases(self._or_gate(hits))
+                self._encoded[key] = _boolean_cases(self._or_gate(truths))
             elif term.op == "sum":
                 self._encoded[key] = reduce(self._encode_sum, items)
             else:
-                self._encoded[key] = self._last_true(INT, dict(zip(self.domains[INT], hits, strict=True)))
+                self._encoded[key] = self._last_true(INT, dict(zip(self.domains[INT], truths, strict=True)))
         return self._encoded[key]
 
     def _encode_sum(self, a: Cases, b: Cases) -> Cases:
@@ -198,9 +204,9 @@ class SmallScope:
 
     def _last_true(self, sort: str, candidates: Cases) -> Cases:
         """Encode the last of the values whose literal is true, or else the first."""
-        hits = list(candidates.values())
-        tops = ([hits[i] if i else TRUE_LITERAL, *(-hit for hit in hits[i + 1 :])] for i in range(len(hits)))
-        return self._merge_cases(sort, zip(tops, ({x: TRUE_LITERAL} for x in candidates), strict=True))
+        tests = list(candidates.values())
+        is_last = ([tests[i] if i else TRUE_LITERAL, *(-later for later in tests[i + 1 :])] for i in range(len(tests)))
+        return self._merge_cases(sort, zip(is_last, ({x: TRUE_LITERAL} for x in candidates), strict=True))
 
 
 def _boolean_cases(literal: int) -> Cases:

@@ -37,13 +37,13 @@ def operator_axioms(term: Term) -> Iterator[Term]:
 
 def _maximum_axioms(greatest: Term) -> Iterator[Term]:
     """Instantiate the axiom of a maximum for each item, as in max(f(k) for k in ...): Z3 would not try f(k)."""
-    top = terms.with_args(greatest, [terms.fresh(a.sort) for a in greatest.args])
-    (number,), body = terms.open_binder(top)
-    is_greatest = terms.and_(terms.le(number, top), terms.substitute(body, {number: top}))
+    maximum = terms.with_args(greatest, [terms.fresh(a.sort) for a in greatest.args])
+    (number,), body = terms.open_binder(maximum)
+    is_greatest = terms.and_(terms.le(number, maximum), terms.substitute(body, {number: maximum}))
     for case in body.args if body.op == "or" else (body,):
         bound, test = terms.open_binder(case) if case.op == "exists" else ((), case)
         if terms.solve([number], test)[0]:
-            yield terms.forall([number, *top.args, *bound], terms.implies(test, is_greatest))
+            yield terms.forall([number, *maximum.args, *bound], terms.implies(test, is_greatest))
 
 
 def _sum_axioms(term: Term) -> Iterator[Term]:
@@ -53,7 +53,8 @@ def _sum_axioms(term: Term) -> Iterator[Term]:
     yield forall(total.args, implies(forall(bound, le(item, ZERO)), le(total, ZERO)))
     bounds_items = and_(le(ZERO, total), forall(bound, le(item, total)))
     yield forall(total.args, implies(forall(bound, le(ZERO, item)), bounds_items))
-    if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:  # a size
+    if [x.sort for x in bound] == [terms.PROCESS] and item.op == "ite" and set(item.args[1:]) == {ONE, ZERO}:
+        # The sum counts the processes that satisfy a test.
         q, test = terms.fresh(terms.PROCESS), item.args[0] if item.args[1] is ONE else terms.not_(item.args[0])
         two = terms.exists([*bound, q], and_(test, terms.substitute(test, {bound[0]: q}), terms.not_(eq(q, *bound))))
         yield forall(total.args, and_(le(total, PROCESS_COUNT), eq(terms.lt(ONE, total), two)))
@@ -76,24 +77,25 @@ class Script:
 
     def render(self, term: Term, bound: Sequence[Term] = ()) -> str:
         """Render a term, with each shared subterm written once, and add the declarations it needs to `lines`."""
-        done = {v: str(v.data) for v in bound}
+        texts = {v: str(v.data) for v in bound}
         lets: list[str] = []
 
         def visit(t: Term) -> str:
             if t.op == "const":
                 return str(t.data).lower() if t.sort == BOOL or t.data >= 0 else f"(- {-t.data})"
-            if t not in done:
-                done[t] = t.op if t.data is None else self._declare(t)
+            if t not in texts:
+                texts[t] = t.op if t.data is None else self._declare(t)
                 if t.args:
-                    call = f"({done[t]} {' '.join(map(visit, t.args))})"
-                    done[t] = f"s{len(lets)}"
-                    lets.append(f"(let (({done[t]} {call})) ")
-            return done[t]
+                    call = f"({texts[t]} {' '.join(map(visit, t.args))})"
+                    texts[t] = f"s{len(lets)}"
+                    lets.append(f"(let (({texts[t]} {call})) ")
+            return texts[t]
 
         last = visit(term)
         return "".join(lets) + last + ")" * len(lets)
 
     def _declare(self, term: Term) -> str:
+        """Return the name of the term's function or quantifier; at its first use, declare it with its axioms."""
         key = term.op, term.sort, term.data
         if key not in self._names:
             name = self._names[key] = f"f{len(self._names)}"
@@ -111,8 +113,8 @@ class Script:
         if op == "exists":
             return f"(define-fun {name} ({params}) Bool (exists ({bound}) {body}))"
         number = binder.bound[0].data
-        top = f"({name} {' '.join(v.data for v in binder.params)})" if params else name
-        is_greatest = f"(and (<= {number} {top}) (let (({number} {top})) {body}))"
+        maximum = f"({name} {' '.join(v.data for v in binder.params)})" if params else name
+        is_greatest = f"(and (<= {number} {maximum}) (let (({number} {maximum})) {body}))"
         return f"(assert (forall ({params} {bound}) (=> {body} {is_greatest})))"
 
 
@@ -149,6 +151,7 @@ def check_implication(
 
 
 def _run_solver(formulas: tuple[Term, ...], optional: int, deadline: float | None, **settings: int) -> SolverResult:
+    """Check that the formulas are unsatisfiable, tracking the first `optional` of them for the unsat core."""
     parsed = _parse(formulas, get_ident())
     solver = z3.SimpleSolver(ctx=parsed.ctx)
     solver.set(**settings)

@@ -142,6 +142,7 @@ def not_(a: Term) -> Term:
 
 
 def _connective(op: str, neutral: Term, terms: Iterable[Term]) -> Term:
+    """Build an `and` or an `or`: flatten it, drop repeats and the neutral element, and detect `x` with `not x`."""
     parts = {p: None for t in terms for p in (t.args if t.op == op else (t,)) if p is not neutral}
     if any(p.op == "const" or (p.op == "not" and p.args[0] in parts) for p in parts):
         return not_(neutral)
@@ -233,8 +234,8 @@ def make_binder(op: str, sort: str, bound: Sequence[Term], body: Term) -> Term:
     """Build a quantifier, a maximum, a sum or a group, without simplifying it."""
     outer = tuple(v for v in body.free if v not in bound)
     names = {v: variable(f"b{i}", v.sort) for i, v in enumerate((*outer, *bound))}
-    inside = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
-    return _intern(op, sort, outer, inside)
+    binder = Binder(tuple(names[v] for v in outer), tuple(names[v] for v in bound), substitute(body, names))
+    return _intern(op, sort, outer, binder)
 
 
 def exists(bound: Sequence[Term], body: Term) -> Term:
@@ -296,12 +297,12 @@ def with_args(term: Term, args: Sequence[Term]) -> Term:
 
 def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
     """Substitute terms for variables, simultaneously."""
-    done = dict(values)
+    rewritten = dict(values)
 
     def visit(t: Term) -> Term:
-        if t not in done:
-            done[t] = t if t.free.keys().isdisjoint(values) else with_args(t, [visit(a) for a in t.args])
-        return done[t]
+        if t not in rewritten:
+            rewritten[t] = t if t.free.keys().isdisjoint(values) else with_args(t, [visit(a) for a in t.args])
+        return rewritten[t]
 
     return visit(term)
 
@@ -365,9 +366,9 @@ def group(p: Term, test: Term) -> Term:
     """Return the group of all p that satisfy the test."""
     if test.data == MEMBER and test.args[1] is p and p not in test.args[0].free:
         return test.args[0]
-    for goes, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
-        if goes.data == DEST and goes.args[2] is p and is_sender in (eq(p, goes.args[0]), eq(goes.args[0], p)):
-            found = message_group(*goes.args[:2])  # one term, however the model writes it
+    for dest, is_sender in (test.args, test.args[::-1]) if test.op == "or" and len(test.args) == 2 else ():
+        if dest.data == DEST and dest.args[2] is p and is_sender in (eq(p, dest.args[0]), eq(dest.args[0], p)):
+            found = message_group(*dest.args[:2])  # one term, however the model writes it
             if p not in found.free:
                 return found
     return make_binder("group", GROUP, [p], test)

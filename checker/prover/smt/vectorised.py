@@ -29,7 +29,7 @@ class Assignments(NamedTuple):
         return Assignments(self.interpretation[which], {x: column[which] for x, column in self.variables.items()})
 
 
-def _fingerprints(columns: Sequence[Any]) -> Any:
+def _hash_rows(columns: Sequence[Any]) -> Any:
     found = np.zeros(len(columns[0]), np.int64)
     for column in columns:
         found = found * 0x5851F42D4C957F2D + column
@@ -41,27 +41,27 @@ class InterpretationBatch:
 
     def __init__(self, processes: int, numbers: Sequence[int], tables: Sequence[Tables]) -> None:
         self.domains = {PROCESS: np.arange(1, processes + 1), INT: np.array(numbers), BOOL: np.array([False, True])}
-        self.tables, self._sorted = tables, dict[Any, tuple[Any, Any]]()
+        self.tables, self._lookup_tables = tables, dict[Any, tuple[Any, Any]]()
 
     def find_assignments(
         self, bound: Sequence[Term], test: Term, assignments: Assignments | None = None
     ) -> Assignments:
         """Extend each of the `assignments`, or each interpretation, by all values of `bound` that satisfy `test`."""
-        assignments, parts = assignments or Assignments(np.arange(len(self.tables)), {}), list(smt.conjuncts(test))
+        assignments, untested = assignments or Assignments(np.arange(len(self.tables)), {}), list(smt.conjuncts(test))
         for x in (None, *bound):
             if x is not None:
                 count, domain = len(assignments.interpretation), self.domains[x.sort]
                 assignments = assignments.select(np.repeat(np.arange(count), len(domain)))
                 assignments.variables[x] = np.tile(domain, count)
-            for part in [part for part in parts if part.free.keys() <= assignments.variables.keys()]:
-                parts.remove(part)
+            for part in [part for part in untested if part.free.keys() <= assignments.variables.keys()]:
+                untested.remove(part)
                 assignments = assignments.select(self.evaluate([part], assignments)[0])
-            for part in (part for part in parts if part.op == "apply" and x in part.free):  # an early, partial test
+            for part in (part for part in untested if part.op == "apply" and x in part.free):  # an early, partial test
                 known = {i: a for i, a in enumerate(part.args) if a.free.keys() <= assignments.variables.keys()}
                 args = self.evaluate(list(known.values()), assignments)
                 has_entry = self._look_up(part.data, assignments.interpretation, args, tuple(known))
                 assignments = assignments.select(has_entry)
-        assert not parts
+        assert not untested
         return assignments
 
     def holds(self, formula: Term) -> bool:
@@ -70,46 +70,48 @@ class InterpretationBatch:
 
     def evaluate(self, terms: Sequence[Term], assignments: Assignments) -> list[Any]:
         """Return an array for each term, with its value under each assignment. Maxima and sums are not supported."""
-        done = dict(assignments.variables)
+        values = dict(assignments.variables)
 
         def visit(term: Term) -> Any:
-            if term not in done:
+            if term not in values:
                 args = [visit(a) for a in term.args]
                 if term.op == "const":
-                    done[term] = np.full(len(assignments.interpretation), term.data)
+                    values[term] = np.full(len(assignments.interpretation), term.data)
                 elif term.data in (smt.RANK, smt.PROCESS_OF):
-                    done[term] = np.where(np.isin(args[0], self.domains[PROCESS]), args[0], 1)
+                    values[term] = np.where(np.isin(args[0], self.domains[PROCESS]), args[0], 1)
                 elif term is smt.PROCESS_COUNT:
-                    done[term] = np.full(len(assignments.interpretation), len(self.domains[PROCESS]))
+                    values[term] = np.full(len(assignments.interpretation), len(self.domains[PROCESS]))
                 elif term.op in ("apply", "exists"):
                     compute = self._look_up if term.op == "apply" else self._exists
-                    done[term] = (compute)(term.data, assignments.interpretation, args)
+                    values[term] = compute(term.data, assignments.interpretation, args)
                 else:
-                    done[term] = FUNCTIONS[term.op](*args)
-            return done[term]
+                    values[term] = FUNCTIONS[term.op](*args)
+            return values[term]
 
         return [visit(term) for term in terms]
 
     def _look_up(
         self, symbol: Symbol, interpretation: Any, args: list[Any], axes: tuple[int, ...] | None = None
     ) -> Any:
-        """Look up a function's values; with `axes`, whether a set has an entry with these values on those axes."""
-        if (symbol, axes) not in self._sorted:
+        """Look up a function's value in each row, by binary search on the hashes of the arguments. With `axes`, the
+        `args` fill only those positions, and the result says whether a predicate is true for some choice of the others.
+        """
+        if (symbol, axes) not in self._lookup_tables:
             rows = [(i, *at, x) for i, one in enumerate(self.tables) for at, x in one.get(symbol, {}).items() if x]
             table = np.array(rows or [(0,) * (len(symbol.takes) + 2)], float).clip(-(2**53), 2**53)
             index, *columns, values = table.astype(np.int64).T
             columns = columns if axes is None else [columns[i] for i in axes]
-            keys, first = np.unique(_fingerprints([index, *columns]), return_index=True)
-            self._sorted[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
-        (keys, values), queries = self._sorted[symbol, axes], _fingerprints([interpretation, *args])
+            keys, first = np.unique(_hash_rows([index, *columns]), return_index=True)
+            self._lookup_tables[symbol, axes] = keys, values[first].astype(bool if symbol.sort == BOOL else np.int64)
+        (keys, values), queries = self._lookup_tables[symbol, axes], _hash_rows([interpretation, *args])
         at = np.searchsorted(keys[:-1], queries)
-        if symbol.sort == PROCESS and args:  # in the place of None, `shapes.to_cells` stores the process itself
+        if symbol.sort == PROCESS and args:  # a missing process defaults to the argument, as in `shapes.to_cells`
             return np.where((keys[at] == queries) & (values[at] > 0), values[at], args[0])
         return values[at] * (keys[at] == queries)
 
     def _exists(self, binder: smt.Binder, interpretation: Any, args: list[Any]) -> Any:
         """Evaluate an existential quantifier in each row, searching once for each distinct tuple of arguments."""
-        _, first, inverse = np.unique(_fingerprints([interpretation, *args]), return_index=True, return_inverse=True)
+        _, first, inverse = np.unique(_hash_rows([interpretation, *args]), return_index=True, return_inverse=True)
         distinct = Assignments(interpretation, dict(zip(binder.params, args, strict=True))).select(first)
         row = smt.fresh(INT)
         distinct.variables[row], found = np.arange(len(first)), np.zeros(len(first), bool)

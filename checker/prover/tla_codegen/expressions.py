@@ -3,6 +3,9 @@
 The formulas encode a stored value as SMT functions (see `symexec.shapes`), whereas in TLA+ it has the same structure as
 in Python. So the main work is to turn applications back into accesses: at process i, `state.clock(k)` becomes
 `clock[i][k]`, and `state.seen(k, t)` becomes `<<k, t>> \\in seen[i]`. A process is represented by its number.
+
+A *shape* is the inferred type of a stored value, and a *path* is the dotted name of a part, such as `state.clock`. A
+collection is a union of *branches*, each a comprehension {item : bound variables, test}.
 """
 
 from __future__ import annotations
@@ -73,11 +76,11 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
     if isinstance(shape, Vector):
         return format_access(read, args, path, f"{text}[{next(args)}]", shape.item)
     if isinstance(shape, Fields) and shape.kind is Maybe:  # TLC refuses to compare a number with a string
-        has = f'ToString({text}) # ToString("none")'
+        is_present = f'ToString({text}) # ToString("none")'
         if read.data.name == f"{path}.test":
-            return has
+            return is_present
         inside = format_access(read, args, f"{path}.value", text, shape.parts[1])
-        return f"(IF {has} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
+        return f"(IF {is_present} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
     if isinstance(shape, Fields) and isinstance(shape.kind, Words):
         return f"{text} = {quote(shape.kind[int(read.data.name.rpartition('.')[2])])}"
     if isinstance(shape, Fields):
@@ -109,20 +112,20 @@ def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
         yield from key_expressions(part, text + selector)
 
 
-def _format_key(shape: Any, text: str, args: Iterator[str], note: Callable[[tuple[str, str]], None]) -> str | None:
+def _format_key(shape: Any, text: str, args: Iterator[str], require: Callable[[tuple[str, str]], None]) -> str | None:
     """Format the entry (or part of one) with the key `args`, such as `<<k, t>>`. If it has more than its key, return
-    None, and pass to `note` each pair (access within `text`, required value)."""
+    None, and pass to `require` each pair (access within `text`, required value)."""
     if isinstance(shape, Scalar):
         return format_offset(next(args), shape.offset)
     if not isinstance(shape, Fields):
         return None
     fields = zip(selectors(shape), shape.parts, strict=True)
-    parts = {text + s: _format_key(part, text + s, args, note) for s, part in fields}
+    parts = {text + s: _format_key(part, text + s, args, require) for s, part in fields}
     known = {left: right for left, right in parts.items() if right}
     if len(known) == len(parts):
         return format_record(shape.kind, list(known.values()))
     for piece in known.items():
-        note(piece)
+        require(piece)
     return None
 
 
@@ -155,7 +158,7 @@ def state_variables(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape
 
 
 def is_unchanged(shape: Shape, path: str, after: Sequence[Cell]) -> bool:
-    """Return whether a step with these cells leaves a part of the state syntactically unchanged."""
+    """Return whether the formulas for the next state (`after`) leave the part at `path` syntactically unchanged."""
     return set(to_cells(shape, arbitrary_value(shape, path), path, lambda *_: None)) <= set(after)
 
 
@@ -167,21 +170,21 @@ class DefinitionWriter:
         self, roots: Mapping[str, tuple[str, Shape]], free_names: Names, dests: str, reserved: Container[str]
     ) -> None:
         self.roots, self.free_names, self.dests, self.reserved = roots, free_names, dests, reserved
-        self._helpers: dict[Term, tuple[str, str]] = {}
+        self._lets: dict[Term, tuple[str, str]] = {}
         self._sizes: dict[Term, int] = {}
 
     def format_definition(self, head: str, value: Value, choices: Sequence[HeadChoice] = ()) -> str:
         """Format `head == value`. Long subterms, and the keys of queue heads, get names in a LET."""
         for number, (bound, _, branch) in enumerate(choices, 1):
             any_key = SymTuple(tuple, tuple(smt.TRUE if x.sort == BOOL else smt.ONE for x in bound))
-            anything = Branch((), smt.TRUE, any_key)
+            fallback = Branch((), smt.TRUE, any_key)
             name = f"First_{number}"
-            keys = self._format_value(SymCollection(tuple, (branch, anything)), self.free_names)
-            self._helpers[bound[0]] = name, lay_out(f"{name} ==", enclose("Head(", keys, ")"))
+            keys = self._format_value(SymCollection(tuple, (branch, fallback)), self.free_names)
+            self._lets[bound[0]] = name, lay_out(f"{name} ==", enclose("Head(", keys, ")"))
             self.free_names = {**self.free_names, **{x: f"{name}[{i}]" for i, x in enumerate(bound, 1)}}
         body = self._format_value(value, self.free_names)
-        if self._helpers:
-            lets = "\n".join(text for _, text in self._helpers.values())
+        if self._lets:
+            lets = "\n".join(text for _, text in self._lets.values())
             body = enclose("LET ", lets, "\n") + enclose("IN  ", body, "")
         return lay_out(f"{head} ==", body, by="    ")
 
@@ -206,8 +209,8 @@ class DefinitionWriter:
         if isinstance(value, SymTuple):
             parts, msg = [self._format_value(item, names) for item in value.items], self.dests.removesuffix(".dests")
             sender = "i" if msg == "msg" else f"{msg}.sender"
-            is_given = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (sender)
-            return msg if value.kind is Message and is_given else format_record(value.kind, parts)
+            is_current = parts[1:] == [f"{msg}.number", self.dests] and parts[0] == (sender)
+            return msg if value.kind is Message and is_current else format_record(value.kind, parts)
         if isinstance(value, Maybe):
             test, inside = self._format_term(value.test, names), self._format_value(value.value, names)
             return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')
@@ -233,19 +236,19 @@ class DefinitionWriter:
     def _format_sequence(self, branch: Branch, names: Names) -> str:
         """Format a branch as a sequence. Items of a stored queue keep their order, by filtering and mapping it."""
         if not branch.bound:
-            one = enclose("<<", self._format_value(branch.item, names), ">>")
+            singleton = enclose("<<", self._format_value(branch.item, names), ">>")
             if branch.test is smt.TRUE:
-                return one
-            return lay_out(f"(IF {self._format_term(branch.test, names)}", f"THEN {one}", "ELSE <<>>)")
+                return singleton
+            return lay_out(f"(IF {self._format_term(branch.test, names)}", f"THEN {singleton}", "ELSE <<>>)")
         if branch.ahead is None:
             return enclose("Listed(", self._format_set(branch, names), ")")
         queue, shape = self._find_queue(branch.ahead)
         names = {**names, **dict(zip(branch.bound, key_expressions(shape.item, "item_"), strict=True))}
         sorts = tuple(x.sort for x in branch.bound)
-        has = smt.Symbol(branch.ahead.name.removesuffix(".ahead"), sorts, BOOL)(*branch.bound)
-        if tests := [part for part in smt.conjuncts(branch.test) if part is not has]:
+        in_queue = smt.Symbol(branch.ahead.name.removesuffix(".ahead"), sorts, BOOL)(*branch.bound)
+        if tests := [part for part in smt.conjuncts(branch.test) if part is not in_queue]:
             queue = lay_out(f"SelectSeq({queue}, LAMBDA item_ :", self._format_term(smt.and_(*tests), names), tail=")")
-        stored = arbitrary_value(shape, has.data.name).branches[0]
+        stored = arbitrary_value(shape, in_queue.data.name).branches[0]
         item = self._format_value(branch.item, names)
         renamed = {x: names[y] for x, y in zip(stored.bound, branch.bound, strict=True)}
         if item == self._format_value(stored.item, {**names, **renamed}):
@@ -253,7 +256,7 @@ class DefinitionWriter:
         return lay_out(f"Each({queue}, LAMBDA item_ :", item, tail=")")
 
     def _find_queue(self, ahead: smt.Symbol) -> tuple[str, Any]:
-        """Return the expression and the shape of the collection to which a function belongs."""
+        """Return the TLA+ expression and the shape of the stored queue whose order is the relation `ahead`."""
         path = next(path for path in self.roots if f"{ahead.name}.".startswith(f"{path}."))
         text, shape = self.roots[path]
         while isinstance(shape, Fields):
@@ -287,25 +290,26 @@ class DefinitionWriter:
         return self._size(term) > 16
 
     def _format_operand(self, term: Term, names: Names, of_junction: bool = False) -> str:
+        """Format a subterm, in parentheses if needed. With `of_junction`, comparisons and sums need none."""
         if self._is_long(term):
-            return self._extract_helper(term, names)
+            return self._extract_operator(term, names)
         text = self._format_term(term, names)
         needs_parens = term.op in ("and", "or") or text.startswith(("\\", "IF"))
         atom = term.op in ("var", "max", "min", "greatest") or not re.search(r"[\s-]", text)
         return enclose("(", text, ")") if needs_parens or not (atom or of_junction) else text
 
-    def _extract_helper(self, term: Term, names: Names) -> str:
+    def _extract_operator(self, term: Term, names: Names) -> str:
         """Move a long subterm into a LET operator, with its bound variables as parameters; return the call."""
         bound = (x for x in term.free if x not in self.free_names)
         params = {x: smt.variable(f"p{i}", x.sort) for i, x in enumerate(bound)}
         general = smt.substitute(term, params)
-        if general not in self._helpers:
+        if general not in self._lets:
             inner = self._name_variables(list(params.values()), self.free_names)
             body = self._format_term(general, inner)
-            name = f"{'Test' if term.sort == BOOL else 'Value'}_{len(self._helpers) + 1}"
+            name = f"{'Test' if term.sort == BOOL else 'Value'}_{len(self._lets) + 1}"
             head = f"{name}({', '.join(inner[x] for x in params.values())})".removesuffix("()")
-            self._helpers[general] = name, lay_out(f"{head} ==", body)
-        return f"{self._helpers[general][0]}({', '.join(names[x] for x in params)})".removesuffix("()")
+            self._lets[general] = name, lay_out(f"{head} ==", body)
+        return f"{self._lets[general][0]}({', '.join(names[x] for x in params)})".removesuffix("()")
 
     def _format_term(self, term: Term, names: Names) -> str:
         op, args = term.op, term.args
@@ -346,8 +350,8 @@ class DefinitionWriter:
         ranges = ", ".join(f"{names[x]} \\in {DOMAINS[x.sort]}" for x in bound)
         if term.op == "exists":
             return lay_out(f"\\E {ranges} :", self._format_term(body, names))
-        *given, last = smt.conjuncts(body)
-        sides = [*([smt.and_(*given)] if given else []), smt.not_(last)]
+        *premises, last = smt.conjuncts(body)
+        sides = [*([smt.and_(*premises)] if premises else []), smt.not_(last)]
         return lay_out(f"\\A {ranges} :", join_with(" =>", [self._format_operand(x, names, True) for x in sides]))
 
     def _format_application(self, term: Term, args: list[str]) -> str:

@@ -181,6 +181,7 @@ class _DirectModule:
             raise Unsupported(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.location)
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
+        """Format `name(parameters) == value`, for the receiver if the parameter is a packet, else for process i."""
         me, to, msg = ("packet.to", "packet.to", "packet.msg") if "packet" in parameters else ("i", "to", "msg")
         roots = {path: (f"{variable}[{me}]", shape) for variable, (_, path, shape) in self.variables.items()}
         roots[CONTROL] = "packet.control", self.algorithm.control
@@ -328,6 +329,7 @@ class TransportModule:
         return DefinitionWriter(roots, free_names, f"{msg}.dests", self.variables)
 
     def _step_record(self, handler: Handler, move: Move, writer: DefinitionWriter) -> sym.SymTuple:
+        """Return one possible outcome of a method as the record [state, packets, delivered]."""
         to_one = [x.branch._replace(test=smt.and_(x.branch.test, smt.eq(x.to, TO))) for x in move.transmissions]
         if self.is_fifo and not sym.is_ordered(move.packets) and not is_valid(smt.not_(sym.has_several(to_one))):
             what = "a step may transmit several packets to one process, and their order is not known"
@@ -342,15 +344,16 @@ class TransportModule:
 
     def _format_kind_test(self, kind: int, handler: Handler) -> str:
         """Format the test that a packet is a signal of this kind, by the constant strings that it contains."""
-        texts = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
-        shared = [expression for expression in texts[kind] if all(expression in other for other in texts)]
-        if sum(all(other[expression] == texts[kind][expression] for expression in shared) for other in texts) > 1:
+        tags = [dict(_constant_fields(shape, "packet.control")) for shape in self.protocol.signals]
+        shared = [expression for expression in tags[kind] if all(expression in other for other in tags)]
+        if sum(all(other[expression] == tags[kind][expression] for expression in shared) for other in tags) > 1:
             what = "TLC cannot tell the kinds of signals apart"
             raise Unsupported(what, 'begin each with a text, as in ("ack", t)').at(handler.location)
-        return " /\\ ".join(f"{expression} = {texts[kind][expression]}" for expression in shared) or "TRUE"
+        return " /\\ ".join(f"{expression} = {tags[kind][expression]}" for expression in shared) or "TRUE"
 
 
 def _constant_fields(shape: Shape, expression: str) -> Iterator[tuple[str, str]]:
+    """Yield (TLA+ access, quoted value) for each constant part of a signal, such as the "ack" of ("ack", t)."""
     if isinstance(shape, Fixed):
         yield expression, quote(shape.value)
     for part, selector in (
