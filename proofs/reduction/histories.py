@@ -114,15 +114,15 @@ def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps
     whose event has the past Q. (1) For each process, one side knows a prefix of the events that the other knows. (2)
     The copy knows no event of the receiver that is not in K. (3) If K has the copy's event, it has all of Q. (4) The
     copy is not yet received, or is duplicated. (5) The union of both pasts is within the bound on sends."""
-    theirs = with_one(Q, of(c))
-    agree = Or(has(K, n), has(theirs, m))
-    first = And(Implies(has(K, n), has(K, m)), Implies(has(theirs, n), has(theirs, m)))
+    copy_past = with_one(Q, of(c))
+    comparable = Or(has(K, n), has(copy_past, m))
+    prefixes = And(Implies(has(K, n), has(K, m)), Implies(has(copy_past, n), has(copy_past, m)))
     return (
         ("1: of each process one knows what the other knows",
-         ForAll([m, n], Implies(And(has(K, m), has(theirs, n), sender(m) == sender(n)), agree))),
-        ("1: of each process the first events are known", ForAll([m, n], Implies(before(m, n), first))),
+         ForAll([m, n], Implies(And(has(K, m), has(copy_past, n), sender(m) == sender(n)), comparable))),
+        ("1: of each process the first events are known", ForAll([m, n], Implies(before(m, n), prefixes))),
         ("2: of the receiver nothing is known that it has not made",
-         ForAll([m], Implies(And(has(theirs, m), sender(m) == to(c)), has(K, m)))),
+         ForAll([m], Implies(And(has(copy_past, m), sender(m) == to(c)), has(K, m)))),
         ("3: whoever knows of an event knows its past",
          Implies(has(K, of(c)), ForAll([m], Implies(has(Q, m), has(K, m))))),
         ("4: the copy is not received, or it is duplicated",
@@ -133,8 +133,8 @@ def compatible(K: z3.ExprRef, R: z3.ExprRef, c: z3.ExprRef, Q: z3.ExprRef, steps
 
 def at_front(R: z3.ExprRef, L: z3.ExprRef, c: z3.ExprRef, steps: Steps = ALL_STEPS) -> z3.BoolRef:
     """Return the formula: the channel lets state L, which has received R, take c. It uses local data only."""
-    gone = Or(holds(R, e), steps("losses", lost(e), z3.BoolVal(False)))
-    return ForAll([e], Implies(And(ahead(e, c), blocks(L, e)), gone))
+    left_channel = Or(holds(R, e), steps("losses", lost(e), z3.BoolVal(False)))
+    return ForAll([e], Implies(And(ahead(e, c), blocks(L, e)), left_channel))
 
 
 def formulas_of(named: NamedFormulas) -> tuple[z3.BoolRef, ...]:
@@ -154,31 +154,35 @@ def closure_rules(steps: Steps) -> NamedFormulas:
     The closure has the initial states, and the next state and the copies of every step from one of its states. A step
     may receive any copy in the closure that is compatible with the state and that no copy ahead of it blocks.
     """
-    there = in_states(p, K, R, L)
-    sent = And(there, is_next(K, p, M), sends(L, M, A))
-    after = brought(K, C, Q)
-    meet = And(
-        there, in_copies(C, Q, a), to(C) == p, *formulas_of(compatible(K, R, C, Q, steps)), at_front(R, L, C, steps)
+    in_closure = in_states(p, K, R, L)
+    sent = And(in_closure, is_next(K, p, M), sends(L, M, A))
+    K_after = brought(K, C, Q)
+    may_receive = And(
+        in_closure,
+        in_copies(C, Q, a),
+        to(C) == p,
+        *formulas_of(compatible(K, R, C, Q, steps)),
+        at_front(R, L, C, steps),
     )
-    answered = And(meet, is_next(after, p, M), answers(L, a, C, M, A))
+    answered = And(may_receive, is_next(K_after, p, M), answers(L, a, C, M, A))
     next_state, next_received = state_of(A), with_copy(R, C)
 
-    def always(condition: z3.BoolRef, conclusion: z3.BoolRef) -> z3.BoolRef:
+    def rule(condition: z3.BoolRef, conclusion: z3.BoolRef) -> z3.BoolRef:
         return ForAll([p, K, R, L, C, Q, a, M, A, c], Implies(condition, conclusion))
 
-    everything: Sequence[tuple[str, str, z3.BoolRef]] = (
+    rules: Sequence[tuple[str, str, z3.BoolRef]] = (
         ("start", "initial states", ForAll([p, L], Implies(starts(p, L), in_states(p, nothing, no_copies, L)))),
-        ("move", "a step of a process by itself", always(And(there, moves(L, A)), in_states(p, K, R, next_state))),
-        ("send", "an event: the state after it", always(sent, in_states(p, with_one(K, M), R, next_state))),
-        ("copies", "an event: its copies", always(And(sent, of(c) == M), in_copies(c, K, carried(A, c)))),
+        ("move", "a step of a process by itself", rule(And(in_closure, moves(L, A)), in_states(p, K, R, next_state))),
+        ("send", "an event: the state after it", rule(sent, in_states(p, with_one(K, M), R, next_state))),
+        ("copies", "an event: its copies", rule(And(sent, of(c) == M), in_copies(c, K, carried(A, c)))),
         ("meet", "a state and a copy that are compatible meet",
-         always(And(meet, receives(L, a, C, A)), in_states(p, after, next_received, next_state))),
+         rule(And(may_receive, receives(L, a, C, A)), in_states(p, K_after, next_received, next_state))),
         ("answer", "a receipt that is an event: the state after it",
-         always(answered, in_states(p, with_one(after, M), next_received, next_state))),
+         rule(answered, in_states(p, with_one(K_after, M), next_received, next_state))),
         ("answered copies", "a receipt that is an event: its copies",
-         always(And(answered, of(c) == M), in_copies(c, after, carried(A, c)))),
+         rule(And(answered, of(c) == M), in_copies(c, K_after, carried(A, c)))),
     )  # fmt: skip
-    return tuple((name, formula) for label, name, formula in everything if steps(label, True, False))
+    return tuple((name, formula) for label, name, formula in rules if steps(label, True, False))
 
 
 @dataclass(frozen=True)
@@ -241,10 +245,10 @@ def after_event(s: GlobalState, i: z3.ExprRef, M: z3.ExprRef) -> GlobalState:
 
 def after_receipt(s: GlobalState, C: z3.ExprRef) -> GlobalState:
     """Return the global state after the copy C is received."""
-    news = lambda p, m: And(p == to(C), Or(m == of(C), hb(m, of(C))))  # noqa: E731
+    learns = lambda p, m: And(p == to(C), Or(m == of(C), hb(m, of(C))))  # noqa: E731
     return replace(
         s,
-        past=lambda p, m: Or(news(p, m), s.past(p, m)),
+        past=lambda p, m: Or(learns(p, m), s.past(p, m)),
         known=lambda p: If(p == to(C), brought(s.known(p), C, s.known_before(of(C))), s.known(p)),
         received=lambda p: If(p == to(C), with_copy(s.received(p), C), s.received(p)),
     )
@@ -274,14 +278,14 @@ def may_arrive(s: GlobalState, c: z3.ExprRef) -> z3.BoolRef:
 
 def actions(s: GlobalState) -> tuple[Action, ...]:
     """Return the four kinds of step: with or without a receipt, and with or without an event."""
-    there, arrived = s.local(to(C)), may_arrive(s, C)
+    receiver, arrives = s.local(to(C)), may_arrive(s, C)
     after = after_receipt(s, C)
     return (
         Action("a step by itself", moves(s.local(i), A), after_step(s, i)),
         Action("an event", And(may_occur(s, i, M), sends(s.local(i), M, A)), after_step(after_event(s, i, M), i)),
-        Action("a receipt", And(arrived, receives(there, s.content(C), C, A)), after_step(after, to(C))),
+        Action("a receipt", And(arrives, receives(receiver, s.content(C), C, A)), after_step(after, to(C))),
         Action("a receipt that is an event",
-               And(arrived, may_occur(after, to(C), M), answers(there, s.content(C), C, M, A)),
+               And(arrives, may_occur(after, to(C), M), answers(receiver, s.content(C), C, M, A)),
                after_step(after_event(after, to(C), M), to(C))),
     )  # fmt: skip
 
@@ -360,32 +364,33 @@ model may hold back."""
 def coverage(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a run's states and copies are compatible, and its violations are in the closure. For
     each `bad_` predicate: if it is false throughout the closure, it is false in every reachable global state."""
-    known = coverage_induction(steps).hypotheses
+    invariant = coverage_induction(steps).hypotheses
     for name, formula in compatible(X.known(to(C)), X.received(to(C)), C, X.known_before(of(C))):
-        yield Condition(f"what is together is compatible, {name}", (*known, in_transit(X, C)), formula)
-    state, pair, bound = (p, K, R, L), (C, Q, a), (p, K, R, L, C, Q, a, M, A)
-    there = in_states(*state)
-    together = And(there, in_copies(*pair), to(C) == p, *formulas_of(compatible(K, R, C, Q)))
-    allowed = And(together, at_front(R, L, C))
-    after = brought(K, C, Q)
-    here = (i, X.known(i), X.received(i), X.local(i))
+        yield Condition(f"what is together is compatible, {name}", (*invariant, in_transit(X, C)), formula)
+    state, pair, variables = (p, K, R, L), (C, Q, a), (p, K, R, L, C, Q, a, M, A)
+    in_closure = in_states(*state)
+    coexist = And(in_closure, in_copies(*pair), to(C) == p, *formulas_of(compatible(K, R, C, Q)))
+    allowed = And(coexist, at_front(R, L, C))
+    K_after = brought(K, C, Q)
+    state_of_i = (i, X.known(i), X.received(i), X.local(i))
     receiver = (to(C), X.known(to(C)), X.received(to(C)), X.local(to(C)))
     copy = (C, X.known_before(of(C)), X.content(C))
     move, event, receipt, answer = (action.guard for action in actions(X))
-    judged = (
-        ("states", there, bad_state(*state), z3.BoolVal(True), bad_state(*here)),
-        ("steps by themselves", And(there, moves(L, A)), bad_move(*state, A), move, bad_move(*here, A)),
-        ("events", And(there, is_next(K, p, M), sends(L, M, A)), bad_event(*state, M, A), event,
-         bad_event(*here, M, A)),
-        ("pairs", together, bad_pair(*state, *pair), in_transit(X, C), bad_pair(*receiver, *copy)),
+    # Each case: its name, when the closure meets it, its violation there, when a run meets it, its violation there.
+    cases = (
+        ("states", in_closure, bad_state(*state), z3.BoolVal(True), bad_state(*state_of_i)),
+        ("steps by themselves", And(in_closure, moves(L, A)), bad_move(*state, A), move, bad_move(*state_of_i, A)),
+        ("events", And(in_closure, is_next(K, p, M), sends(L, M, A)), bad_event(*state, M, A), event,
+         bad_event(*state_of_i, M, A)),
+        ("pairs", coexist, bad_pair(*state, *pair), in_transit(X, C), bad_pair(*receiver, *copy)),
         ("receipts", And(allowed, receives(L, a, C, A)), bad_receipt(*state, *pair, A), receipt,
          bad_receipt(*receiver, *copy, A)),
-        ("receipts that are events", And(allowed, is_next(after, p, M), answers(L, a, C, M, A)),
+        ("receipts that are events", And(allowed, is_next(K_after, p, M), answers(L, a, C, M, A)),
          bad_answer(*state, *pair, M, A), answer, bad_answer(*receiver, *copy, M, A)),
     )  # fmt: skip
-    for name, met, bad, happens, is_bad in judged:
-        never = ForAll(bound, Implies(met, Not(bad)))
-        yield Condition(f"a property of {name}", (*known, never, happens), Not(is_bad))
+    for name, premise, bad, guard, bad_in_run in cases:
+        never = ForAll(variables, Implies(premise, Not(bad)))
+        yield Condition(f"a property of {name}", (*invariant, never, guard), Not(bad_in_run))
 
 
 THEOREMS = (

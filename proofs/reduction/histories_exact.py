@@ -41,13 +41,13 @@ via = Function("via", Message, Message, Copy)
 
 @dataclass(frozen=True)
 class Knowledge:
-    """The knowledge of process `owner`. past(m): it knows event m. own(c): it has received copy c. brought(m): the copy
-    through which it learned of m."""
+    """The knowledge of process `owner`. past(m): it knows event m. received(c): it has received copy c. source(m):
+    the copy through which it learned of m."""
 
     owner: z3.ExprRef
     past: Relation
-    own: Relation
-    brought: Callable[[z3.ExprRef], z3.ExprRef]
+    received: Relation
+    source: Callable[[z3.ExprRef], z3.ExprRef]
 
 
 def is_closed(past: Relation) -> z3.BoolRef:
@@ -62,20 +62,20 @@ def comes_with(c: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
 
 def well_formed(known: Knowledge) -> NamedFormulas:
     """Return the conjuncts that all knowledge in the closure satisfies."""
-    both = And(known.past(m), known.past(n), sender(m) == sender(n))
-    came = And(known.own(known.brought(m)), comes_with(known.brought(m), m))
+    same_process = And(known.past(m), known.past(n), sender(m) == sender(n))
+    from_a_copy = And(known.received(known.source(m)), comes_with(known.source(m), m))
     return (
         ("the past is closed", is_closed(known.past)),
         ("of two events of one process one happened before the other",
-         ForAll([m, n], Implies(both, Or(m == n, hb(m, n), hb(n, m))))),
+         ForAll([m, n], Implies(same_process, Or(m == n, hb(m, n), hb(n, m))))),
         ("the events of what is received are known",
-         ForAll([c], Implies(known.own(c), And(known.past(of(c)), to(c) == known.owner)))),
+         ForAll([c], Implies(known.received(c), And(known.past(of(c)), to(c) == known.owner)))),
         ("what was received before an own event is received",
-         ForAll([x, c], Implies(And(known.past(x), sender(x) == known.owner, own_before(x, c)), known.own(c)))),
+         ForAll([x, c], Implies(And(known.past(x), sender(x) == known.owner, own_before(x, c)), known.received(c)))),
         ("strict channels were received in order",
-         ForAll([e, c], Implies(And(STRICT, known.own(c), ahead(e, c)), known.own(e)))),
+         ForAll([e, c], Implies(And(STRICT, known.received(c), ahead(e, c)), known.received(e)))),
         ("what is known was made here or came with a copy",
-         ForAll([m], Implies(known.past(m), Or(sender(m) == known.owner, came)))),
+         ForAll([m], Implies(known.past(m), Or(sender(m) == known.owner, from_a_copy)))),
     )  # fmt: skip
 
 
@@ -110,13 +110,13 @@ def compatible(steps: Steps) -> NamedFormulas:
     its own process that the copy knows. (4) The copy is not yet received. Condition 3 of `histories` follows since the
     state's past is closed. Condition 5 bounds the number of events, and the replay performs only those of the union.
     """
-    agree = Or(HERE.past(n), comes_with(C, m))
-    everything = (
-        ("1", ForAll([m, n], Implies(And(HERE.past(m), comes_with(C, n), sender(m) == sender(n)), agree))),
+    comparable = Or(HERE.past(n), comes_with(C, m))
+    conditions = (
+        ("1", ForAll([m, n], Implies(And(HERE.past(m), comes_with(C, n), sender(m) == sender(n)), comparable))),
         ("2", ForAll([m], Implies(And(comes_with(C, m), sender(m) == to(C)), HERE.past(m)))),
-        ("4", Not(HERE.own(C))),
+        ("4", Not(HERE.received(C))),
     )
-    return tuple((label, formula) for label, formula in everything if steps(label, True, False))
+    return tuple((label, formula) for label, formula in conditions if steps(label, True, False))
 
 
 def axioms(steps: Steps) -> NamedFormulas:
@@ -130,33 +130,37 @@ def rule_conditions(steps: Steps) -> Iterable[Condition]:
     for name, formula in well_formed(nothing):
         yield Condition(f"at first {name}", (), formula)
     state = tuple(formula for _, formula in well_formed(HERE))
-    made = (sender(M) == to(C), ForAll([m], hb(m, M) == HERE.past(m)), ForAll([c], own_before(M, c) == HERE.own(c)))
-    this = before_event(M)
-    for name, formula in well_formed(Knowledge(this.owner, this.past, this.own, HERE.brought)):
-        yield Condition(f"before the event {name}", (*state, *made), formula)
-    new = Not(HERE.past(M))  # an event is told apart by its past, so that it cannot lie in it
-    yield Condition("no event is before itself", (*made, new), Not(hb(M, M)))
-    events = tuple(formula for _, formula in EVENT_AXIOMS)
-    after = Knowledge(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.own, HERE.brought)
-    for name, formula in well_formed(after):
-        yield Condition(f"after an event {name}", (*events, *state, *made, new), formula)
-    received = Knowledge(
-        to(C), union, lambda c: Or(c == C, HERE.own(c)), lambda m: If(HERE.past(m), HERE.brought(m), C)
+    is_new_event = (
+        sender(M) == to(C),
+        ForAll([m], hb(m, M) == HERE.past(m)),
+        ForAll([c], own_before(M, c) == HERE.received(c)),
     )
-    front = steps("front", ForAll([e], Implies(And(STRICT, ahead(e, C)), HERE.own(e))), BoolVal(True))
-    for name, formula in well_formed(received):
+    before_M = before_event(M)
+    for name, formula in well_formed(Knowledge(before_M.owner, before_M.past, before_M.received, HERE.source)):
+        yield Condition(f"before the event {name}", (*state, *is_new_event), formula)
+    not_yet_known = Not(HERE.past(M))  # an event is told apart by its past, so that it cannot lie in it
+    yield Condition("no event is before itself", (*is_new_event, not_yet_known), Not(hb(M, M)))
+    events = tuple(formula for _, formula in EVENT_AXIOMS)
+    after = Knowledge(to(C), lambda m: Or(m == M, HERE.past(m)), HERE.received, HERE.source)
+    for name, formula in well_formed(after):
+        yield Condition(f"after an event {name}", (*events, *state, *is_new_event, not_yet_known), formula)
+    after_receipt = Knowledge(
+        to(C), union, lambda c: Or(c == C, HERE.received(c)), lambda m: If(HERE.past(m), HERE.source(m), C)
+    )
+    front = steps("front", ForAll([e], Implies(And(STRICT, ahead(e, C)), HERE.received(e))), BoolVal(True))
+    for name, formula in well_formed(after_receipt):
         yield Condition(f"after a receipt {name}", (*(formula for _, formula in axioms(steps)), front), formula)
 
 
 @dataclass(frozen=True)
 class Replay:
-    """The state of a run that replays the union. made(x): event x has occurred. got(c): copy c is received. past(p, m):
-    p knows of m. brought(p, m): the copy through which p learned of m."""
+    """The state of a run that replays the union. done(x): event x has occurred. received(c): copy c is received.
+    past(p, m): p knows of m. source(p, m): the copy through which p learned of m."""
 
-    made: Relation
-    got: Relation
+    done: Relation
+    received: Relation
     past: Relation
-    brought: Relation
+    source: Relation
 
 
 def some_replay() -> Replay:
@@ -171,70 +175,72 @@ def some_replay() -> Replay:
 
 def initial(s: Replay) -> z3.BoolRef:
     """Return the initial condition: no event has occurred."""
-    return And(ForAll([m], Not(s.made(m))), ForAll([c], Not(s.got(c))), ForAll([p, m], Not(s.past(p, m))))
+    return And(ForAll([m], Not(s.done(m))), ForAll([c], Not(s.received(c))), ForAll([p, m], Not(s.past(p, m))))
 
 
 def receive(s: Replay, name: str, guard: z3.BoolRef) -> Action:
     """Return the action that receives the copy N under `guard`."""
-    news = lambda p, m: And(p == to(N), comes_with(N, m), Not(s.past(p, m)))  # noqa: E731
+    learns = lambda p, m: And(p == to(N), comes_with(N, m), Not(s.past(p, m)))  # noqa: E731
     after = Replay(
-        made=s.made,
-        got=lambda c: Or(s.got(c), c == N),
-        past=lambda p, m: Or(s.past(p, m), news(p, m)),
-        brought=lambda p, m: If(news(p, m), N, s.brought(p, m)),
+        done=s.done,
+        received=lambda c: Or(s.received(c), c == N),
+        past=lambda p, m: Or(s.past(p, m), learns(p, m)),
+        source=lambda p, m: If(learns(p, m), N, s.source(p, m)),
     )
-    return Action(name, And(Not(s.got(N)), guard), after)
+    return Action(name, And(Not(s.received(N)), guard), after)
 
 
 def is_next(s: Replay, X: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: X is an event of the union that has not occurred, although its whole past has."""
-    return And(union(X), Not(s.made(X)), ForAll([m], Implies(hb(m, X), s.made(m))))
+    return And(union(X), Not(s.done(X)), ForAll([m], Implies(hb(m, X), s.done(m))))
 
 
 def all_made(s: Replay) -> z3.BoolRef:
     """Return the formula: all events of the union have occurred."""
-    return ForAll([m], Implies(union(m), s.made(m)))
+    return ForAll([m], Implies(union(m), s.done(m)))
 
 
 def actions(s: Replay) -> tuple[Action, ...]:
     """Return the replay's actions. The process of the next event X receives the copies that preceded X, and then
     performs X. At the end, the receiver of C receives the remaining copies of its state."""
-    ready = And(is_next(s, X), ForAll([c], Implies(own_before(X, c), s.got(c))))
-    made = Replay(
-        made=lambda m: Or(s.made(m), m == X),
-        got=s.got,
+    ready = And(is_next(s, X), ForAll([c], Implies(own_before(X, c), s.received(c))))
+    after_event = Replay(
+        done=lambda m: Or(s.done(m), m == X),
+        received=s.received,
         past=lambda p, m: Or(s.past(p, m), And(p == sender(X), m == X)),
-        brought=s.brought,
+        source=s.source,
     )
     return (
         receive(s, "receipt", And(is_next(s, X), own_before(X, N))),
-        Action("event", ready, made),
-        receive(s, "last receipt", And(all_made(s), HERE.own(N))),
+        Action("event", ready, after_event),
+        receive(s, "last receipt", And(all_made(s), HERE.received(N))),
     )
 
 
 def facts(s: Replay) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant of the replay."""
-    brought = s.brought(p, m)
-    came = And(s.got(brought), to(brought) == p, comes_with(brought, m))
+    source = s.source(p, m)
+    from_a_copy = And(s.received(source), to(source) == p, comes_with(source, m))
     return [
-        ("only events of the union are made", ForAll([x], Implies(s.made(x), union(x)))),
-        ("what happened before an event is made first", is_closed(s.made)),
-        ("what is received was transmitted", ForAll([c], Implies(s.got(c), s.made(of(c))))),
+        ("only events of the union are made", ForAll([x], Implies(s.done(x), union(x)))),
+        ("what happened before an event is made first", is_closed(s.done)),
+        ("what is received was transmitted", ForAll([c], Implies(s.received(c), s.done(of(c))))),
         ("what was received before an event that is made is received",
-         ForAll([x, c], Implies(And(s.made(x), own_before(x, c)), s.got(c)))),
+         ForAll([x, c], Implies(And(s.done(x), own_before(x, c)), s.received(c)))),
         ("nothing is received that was not before an event to come",
-         ForAll([x, c], Implies(And(union(x), Not(s.made(x)), s.got(c), to(c) == sender(x)), own_before(x, c)))),
+         ForAll([x, c], Implies(And(union(x), Not(s.done(x)), s.received(c), to(c) == sender(x)), own_before(x, c)))),
         ("the receiver receives what its state has received",
-         ForAll([c], Implies(And(s.got(c), to(c) == to(C)), HERE.own(c)))),
-        ("own events are known", ForAll([m], Implies(s.made(m), s.past(sender(m), m)))),
+         ForAll([c], Implies(And(s.received(c), to(c) == to(C)), HERE.received(c)))),
+        ("own events are known", ForAll([m], Implies(s.done(m), s.past(sender(m), m)))),
         ("what comes with a copy is known",
-         ForAll([c, m], Implies(And(s.got(c), comes_with(c, m)), s.past(to(c), m)))),
-        ("nothing else is known", ForAll([p, m], Implies(s.past(p, m), Or(And(sender(m) == p, s.made(m)), came)))),
+         ForAll([c, m], Implies(And(s.received(c), comes_with(c, m)), s.past(to(c), m)))),
+        ("nothing else is known",
+         ForAll([p, m], Implies(s.past(p, m), Or(And(sender(m) == p, s.done(m)), from_a_copy)))),
     ]  # fmt: skip
 
 
 X, N = Const("X", Message), Const("N", Copy)
+"""The event that the replay performs next, and the copy that it receives next."""
 S = some_replay()
 SMALL_MODEL = And(
     ForAll([m], Or(m == of(C), m == X, m == of(N))),
@@ -254,34 +260,34 @@ def replay_induction(steps: Steps) -> WitnessedInduction[Replay]:
 def replay_succeeds(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that each replay step is possible and gives its event the right past, that a next event
     exists until all have occurred, and that the state and the copy finally coexist."""
-    known = replay_induction(steps).hypotheses
+    given = replay_induction(steps).hypotheses
     receipt, event, last = (action.guard for action in actions(S))
 
     def in_transit(c: z3.ExprRef) -> z3.BoolRef:
-        return And(S.made(of(c)), Not(S.got(c)))
+        return And(S.done(of(c)), Not(S.received(c)))
 
-    yield Condition("a receipt is possible", (*known, receipt), And(in_transit(N), to(N) == sender(X)))
-    yield Condition("an event is made with its own past", (*known, event),
+    yield Condition("a receipt is possible", (*given, receipt), And(in_transit(N), to(N) == sender(X)))
+    yield Condition("an event is made with its own past", (*given, event),
                     ForAll([m], S.past(sender(X), m) == hb(m, X)))  # fmt: skip
-    yield Condition("and after its own receipts", (*known, event),
-                    ForAll([c], Implies(to(c) == sender(X), S.got(c) == own_before(X, c))))  # fmt: skip
-    smallest = And(union(X), Not(S.made(X)), ForAll([m], Implies(And(union(m), Not(S.made(m))), Not(hb(m, X)))))
-    yield Condition("an event that no other happened before is next", (*known, smallest), is_next(S, X))
-    yield Condition("a last receipt is possible", (*known, last), And(in_transit(N), to(N) == to(C)))
-    for name, guard, wanted in (("a receipt", receipt, own_before(X, c)), ("a last receipt", last, HERE.own(c))):
-        unreceived = And(to(c) == to(N), Not(S.got(c)))
+    yield Condition("and after its own receipts", (*given, event),
+                    ForAll([c], Implies(to(c) == sender(X), S.received(c) == own_before(X, c))))  # fmt: skip
+    minimal = And(union(X), Not(S.done(X)), ForAll([m], Implies(And(union(m), Not(S.done(m))), Not(hb(m, X)))))
+    yield Condition("an event that no other happened before is next", (*given, minimal), is_next(S, X))
+    yield Condition("a last receipt is possible", (*given, last), And(in_transit(N), to(N) == to(C)))
+    for name, guard, wanted in (("a receipt", receipt, own_before(X, c)), ("a last receipt", last, HERE.received(c))):
+        unreceived = And(to(c) == to(N), Not(S.received(c)))
         yield Condition(f"at {name} the receiver's own receipts tell which copies ahead are in transit",
-                        (*known, guard), ForAll([c], Implies(ahead(c, N), in_transit(c) == unreceived)))  # fmt: skip
-        oldest = ForAll([c], Implies(And(ahead(c, N), wanted), S.got(c)))
-        yield Condition(f"{name} of the oldest copy that is wanted overtakes nothing", (*known, guard, STRICT, oldest),
+                        (*given, guard), ForAll([c], Implies(ahead(c, N), in_transit(c) == unreceived)))  # fmt: skip
+        oldest = ForAll([c], Implies(And(ahead(c, N), wanted), S.received(c)))
+        yield Condition(f"{name} of the oldest copy that is wanted overtakes nothing", (*given, guard, STRICT, oldest),
                         ForAll([c], Implies(ahead(c, N), Not(in_transit(c)))))  # fmt: skip
-    end = (*known, all_made(S), ForAll([c], Implies(HERE.own(c), S.got(c))))
+    end = (*given, all_made(S), ForAll([c], Implies(HERE.received(c), S.received(c))))
     yield Condition("in the end the receiver knows what its state knows", end,
                     ForAll([m], S.past(to(C), m) == HERE.past(m)))  # fmt: skip
     yield Condition("it has received what its state has received", end,
-                    ForAll([c], Implies(to(c) == to(C), S.got(c) == HERE.own(c))))  # fmt: skip
+                    ForAll([c], Implies(to(c) == to(C), S.received(c) == HERE.received(c))))  # fmt: skip
     yield Condition("the copy is in transit", end, in_transit(C))
-    yield Condition("no other event is made", end, ForAll([m], S.made(m) == union(m)))
+    yield Condition("no other event is made", end, ForAll([m], S.done(m) == union(m)))
 
 
 def exactness(steps: Steps) -> Iterable[Condition]:

@@ -140,17 +140,17 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """
     yield delivered_in_order("BSS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*HYPOTHESES, due)
+    given = (*HYPOTHESES, due)
     count = z3.If(a == sender(M), S.T(M, a) - 1, S.T(M, a))
-    named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
-    last = (S.senders.nth(a, count) == M1, count >= 1)
-    yield Condition("BSS: the last message that d1 waits for is a message", (*here, *last), named)
-    yield Condition("BSS: it is known at j", (*here, named), S.pasts.past(j, M1))
+    is_last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
+    pick_last = (S.senders.nth(a, count) == M1, count >= 1)
+    yield Condition("BSS: the last message that d1 waits for is a message", (*given, *pick_last), is_last)
+    yield Condition("BSS: it is known at j", (*given, is_last), S.pasts.past(j, M1))
     clock = (fact for name, fact in facts(S) if name in ("V counts messages sent", "V is the past"))
-    hypotheses = (*clock, Implies(count >= 1, And(named, S.pasts.past(j, M1))))
+    hypotheses = (*clock, Implies(count >= 1, And(is_last, S.pasts.past(j, M1))))
     yield Condition("BSS: what is due is delivered by the count", hypotheses, count <= S.V(j, a))
-    own = S.V(j, sender(M)) < S.T(M, sender(M))
-    yield Condition("BSS: the copy itself is not", here, own)
+    M_not_counted = S.V(j, sender(M)) < S.T(M, sender(M))
+    yield Condition("BSS: the copy itself is not", given, M_not_counted)
     others = ForAll([a], Implies(a != sender(M), S.T(M, a) <= S.V(j, a)))
     next_one = S.V(j, sender(M)) == S.T(M, sender(M)) - 1
     guard = rcv(S, j, M, steps).guard
@@ -163,10 +163,10 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 def clocks_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the clocks count exactly the messages in the causal past."""
-    known = S.pasts.past(p, m) == (number(m) <= S.V(p, sender(m)))
-    yield Condition("BSS: V", (*HYPOTHESES, S.pasts.sent(m)), known)
-    known = Or(m == x, hb(m, x)) == (number(m) <= S.T(x, sender(m)))
-    yield Condition("BSS: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), known)
+    exact = S.pasts.past(p, m) == (number(m) <= S.V(p, sender(m)))
+    yield Condition("BSS: V", (*HYPOTHESES, S.pasts.sent(m)), exact)
+    exact = Or(m == x, hb(m, x)) == (number(m) <= S.T(x, sender(m)))
+    yield Condition("BSS: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), exact)
 
 
 def send_step(process: z3.ExprRef, message: z3.ExprRef) -> Step[BSS]:

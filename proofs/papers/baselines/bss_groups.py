@@ -176,19 +176,19 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     past = S.pasts.past
     yield delivered_in_order("BSS groups: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*HYPOTHESES, due, member(g, j))
-    own = And(g == group(M), a == sender(M))
-    count = If(own, S.T(M, g, a) - 1, S.T(M, g, a))
-    named = And(S.pasts.sent(M1), sender(M1) == a, group(M1) == g, place(M1) == count)
-    last = (S.nth(a, g, count) == M1, count >= 1)
-    yield Condition("BSS groups: the last message that d1 waits for is a message", (*here, *last), named)
-    yield Condition("BSS groups: it is known at j", (*here, named), past(j, M1))
+    given = (*HYPOTHESES, due, member(g, j))
+    sender_entry = And(g == group(M), a == sender(M))
+    count = If(sender_entry, S.T(M, g, a) - 1, S.T(M, g, a))
+    is_last = And(S.pasts.sent(M1), sender(M1) == a, group(M1) == g, place(M1) == count)
+    pick_last = (S.nth(a, g, count) == M1, count >= 1)
+    yield Condition("BSS groups: the last message that d1 waits for is a message", (*given, *pick_last), is_last)
+    yield Condition("BSS groups: it is known at j", (*given, is_last), past(j, M1))
     clock = (f for name, f in facts(S) if name in ("V counts messages sent", "V counts the known messages"))
-    hypotheses = (*clock, Implies(count >= 1, And(named, past(j, M1))))
+    hypotheses = (*clock, Implies(count >= 1, And(is_last, past(j, M1))))
     yield Condition("BSS groups: what is due is delivered by the count", hypotheses, count <= S.V(j, g, a))
-    itself = S.V(j, group(M), sender(M)) < S.T(M, group(M), sender(M))
-    yield Condition("BSS groups: the copy itself is not", here, itself)
-    others = ForAll([g, a], Implies(And(member(g, j), Not(own)), S.T(M, g, a) <= S.V(j, g, a)))
+    M_not_counted = S.V(j, group(M), sender(M)) < S.T(M, group(M), sender(M))
+    yield Condition("BSS groups: the copy itself is not", given, M_not_counted)
+    others = ForAll([g, a], Implies(And(member(g, j), Not(sender_entry)), S.T(M, g, a) <= S.V(j, g, a)))
     next_one = S.V(j, group(M), sender(M)) == S.T(M, group(M), sender(M)) - 1
     guard = rcv(S, j, M, steps).guard
     yield Condition("BSS groups: a copy is delivered once", (guard,), undelivered(S.pasts, j, M))
@@ -199,23 +199,23 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 def clocks_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the clocks count exactly the messages in the causal past, in all groups."""
-    known = S.pasts.past(p, m) == (place(m) <= S.V(p, group(m), sender(m)))
-    yield Condition("BSS groups: V", (*HYPOTHESES, S.pasts.sent(m)), known)
-    known = Or(m == x, hb(m, x)) == (place(m) <= S.T(x, group(m), sender(m)))
-    yield Condition("BSS groups: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), known)
+    exact = S.pasts.past(p, m) == (place(m) <= S.V(p, group(m), sender(m)))
+    yield Condition("BSS groups: V", (*HYPOTHESES, S.pasts.sent(m)), exact)
+    exact = Or(m == x, hb(m, x)) == (place(m) <= S.T(x, group(m), sender(m)))
+    yield Condition("BSS groups: T", (*HYPOTHESES, S.pasts.sent(m), S.pasts.sent(x)), exact)
 
 
 G12, G13, G23 = Consts("G12 G13 G23", Group)
 
 
-def members(name: z3.ExprRef, ins: list[z3.ExprRef], out: z3.ExprRef) -> z3.BoolRef:
-    """Return the formula: the group `name` contains the processes `ins`, and not `out`."""
-    return And(*(member(name, one) for one in ins), Not(member(name, out)))
+def members(name: z3.ExprRef, inside: list[z3.ExprRef], outside: z3.ExprRef) -> z3.BoolRef:
+    """Return the formula: the group `name` contains the processes `inside`, and not `outside`."""
+    return And(*(member(name, process) for process in inside), Not(member(name, outside)))
 
 
 def refute_partial_merge() -> list[Condition]:
     """Refute BSS-3c: P1 sends A to P3 and B to P2. P2 ignores the vector of A's group, and its C overtakes A."""
-    three = (members(G12, [P1, P2], P3), members(G13, [P1, P3], P2), members(G23, [P2, P3], P1))
+    groups = (members(G12, [P1, P2], P3), members(G13, [P1, P3], P2), members(G23, [P2, P3], P1))
     domain = replace(interpretation_of(A=(1, {3}), B=(1, {2}), C=(2, {3})), others={Group: (G12, G13, G23)})
     steps: list[Step[BSSGroups]] = [
         lambda s: snd(s, P1, A), lambda s: snd(s, P1, B),
@@ -223,7 +223,7 @@ def refute_partial_merge() -> list[Condition]:
         lambda s: snd(s, P2, C),
         lambda s: rcv(s, P3, C, ALL_STEPS, lambda g: member(g, P3)),
     ]  # fmt: skip
-    given = [("the members of a group", formula) for formula in three]
+    given = [("the members of a group", formula) for formula in groups]
     return order_refutation(INDUCTION, domain, steps, "BSS-3c: P3 does not deliver C before A", given)()
 
 

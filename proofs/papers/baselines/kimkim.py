@@ -176,15 +176,15 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     past = S.pasts.past
     yield delivered_in_order("Kim-Kim: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*HYPOTHESES, due)
-    yield Condition("Kim-Kim: what is due is known", (*here, hb(M1, M)), past(j, M1))
+    given = (*HYPOTHESES, due)
+    yield Condition("Kim-Kim: what is due is known", (*given, hb(M1, M)), past(j, M1))
     counted = S.V(j, sender(M1)) >= number(M1)
     yield Condition("Kim-Kim: and counted", (*HYPOTHESES, S.pasts.sent(M1), past(j, M1)), counted)
-    yield Condition("Kim-Kim: so are the messages of DPM", (*here, S.DPM(M, M1)), hb(M1, M))
-    last = (S.senders.nth(sender(M), number(M) - 1) == M1, number(M) >= 2)
+    yield Condition("Kim-Kim: so are the messages of DPM", (*given, S.DPM(M, M1)), hb(M1, M))
+    pick_previous = (S.senders.nth(sender(M), number(M) - 1) == M1, number(M) >= 2)
     previous = And(hb(M1, M), sender(M1) == sender(M), number(M1) == number(M) - 1)
-    yield Condition("Kim-Kim: the sender's message before M happened before it", (*here, *last), previous)
-    yield Condition("Kim-Kim: and M is not counted", here, S.V(j, sender(M)) < number(M))
+    yield Condition("Kim-Kim: the sender's message before M happened before it", (*given, *pick_previous), previous)
+    yield Condition("Kim-Kim: and M is not counted", given, S.V(j, sender(M)) < number(M))
     others = ForAll([m], Implies(S.DPM(M, m), S.V(j, sender(m)) >= number(m)))
     next_one = S.V(j, sender(M)) == number(M) - 1
     guard = rcv(S, j, M, steps).guard
@@ -199,20 +199,22 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 def sender_test_redundant(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy whose direct predecessors are counted is its sender's next message."""
     direct = ForAll([m], Implies(S.DPM(M, m), S.V(j, sender(m)) >= number(m)))
-    here = (*HYPOTHESES, in_transit(S, j, M), direct)
-    above = top_before(M, M1)
-    named = And(S.DPM(M, above), S.pasts.sent(above), Or(above == M1, hb(M1, above)))
-    yield Condition("Kim-Kim: DPM has the same or a later message", (*HYPOTHESES, S.pasts.sent(M), hb(M1, M)), named)
-    yield Condition("Kim-Kim: which is known", (*here, named), S.pasts.past(j, above))
+    given = (*HYPOTHESES, in_transit(S, j, M), direct)
+    direct_one = top_before(M, M1)
+    follows_M1 = And(S.DPM(M, direct_one), S.pasts.sent(direct_one), Or(direct_one == M1, hb(M1, direct_one)))
+    yield Condition(
+        "Kim-Kim: DPM has the same or a later message", (*HYPOTHESES, S.pasts.sent(M), hb(M1, M)), follows_M1
+    )
+    yield Condition("Kim-Kim: which is known", (*given, follows_M1), S.pasts.past(j, direct_one))
     closed = (fact for name, fact in invariant(S) if name == "pasts are closed")
-    suffices = (*closed, named, S.pasts.past(j, above))
+    suffices = (*closed, follows_M1, S.pasts.past(j, direct_one))
     yield Condition("Kim-Kim: DPM suffices", suffices, S.pasts.past(j, M1))
 
 
 def predecessors_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that DP holds exactly the maximal messages of the causal past."""
-    last = And(S.pasts.past(p, m), ForAll([n], Not(And(S.pasts.past(p, n), hb(m, n)))))
-    yield Condition("Kim-Kim: DP", HYPOTHESES, S.DP(p, m) == last)
+    maximal = And(S.pasts.past(p, m), ForAll([n], Not(And(S.pasts.past(p, n), hb(m, n)))))
+    yield Condition("Kim-Kim: DP", HYPOTHESES, S.DP(p, m) == maximal)
 
 
 SOURCE = "Kim, Kim 1996, in the form of models/pseudocode.md"

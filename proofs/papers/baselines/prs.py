@@ -103,7 +103,8 @@ def ready(s: PRS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Return the action in which j receives and delivers M."""
+    """Return the action in which j delivers M. It counts M (d2), learns what the sender had delivered (d3), adds M to
+    the carried barrier (d4), merges that into CB (d5), and drops what it knows to be delivered elsewhere (d6)."""
     i = sender(M)
 
     def counted(k: z3.ExprRef, l: z3.ExprRef) -> z3.ArithRef:
@@ -118,12 +119,12 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
     CBM: Number = steps("d4", barrier_after(carried, M), carried)
 
-    def united(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
+    def merged(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
         return steps("d5", larger(s.CB(j, d, a), CBM(d, a)), s.CB(j, d, a))
 
     def CB(d: z3.ExprRef, a: z3.ExprRef) -> z3.ArithRef:
-        pruned = If(And(d != j, DELIV(a, d) >= united(d, a)), 0, united(d, a))
-        return steps("d6", pruned, united(d, a))
+        pruned = If(And(d != j, DELIV(a, d) >= merged(d, a)), 0, merged(d, a))
+        return steps("d6", pruned, merged(d, a))
 
     after = replace(
         s,
@@ -137,7 +138,7 @@ def rcv(s: PRS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 def facts(s: PRS) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that relate CB and DELIV to the causal pasts."""
     sent, past, delivered, count = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.senders.count
-    named, named_x = s.senders.nth(a, s.CB(p, d, a)), s.senders.nth(a, s.CBM(x, d, a))
+    in_CB, in_CBM = s.senders.nth(a, s.CB(p, d, a)), s.senders.nth(a, s.CBM(x, d, a))
     copy = And(sent(m), dest(m, d))
     return [
         *s.senders.facts(sent),
@@ -147,9 +148,9 @@ def facts(s: PRS) -> list[tuple[str, z3.BoolRef]]:
         ("CBM has messages sent",
          ForAll([x, d, a], Implies(sent(x), And(s.CBM(x, d, a) >= 0, s.CBM(x, d, a) <= count(a))))),
         ("CB[d] has known messages to d",
-         ForAll([p, d, a], Implies(s.CB(p, d, a) >= 1, And(past(p, named), dest(named, d))))),
+         ForAll([p, d, a], Implies(s.CB(p, d, a) >= 1, And(past(p, in_CB), dest(in_CB, d))))),
         ("CBM[d] has messages to d that were known before",
-         ForAll([x, d, a], Implies(And(sent(x), s.CBM(x, d, a) >= 1), And(hb(named_x, x), dest(named_x, d))))),
+         ForAll([x, d, a], Implies(And(sent(x), s.CBM(x, d, a) >= 1), And(hb(in_CBM, x), dest(in_CBM, d))))),
         ("CB misses nothing that is required",
          ForAll([p, m, d], Implies(s.pasts.required(p, m, d), s.CB(p, d, sender(m)) == number(m)))),
         ("CBM misses nothing that was required",
@@ -204,14 +205,14 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """
     yield delivered_in_order("PRS: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*HYPOTHESES, due)
+    given = (*HYPOTHESES, due)
     count = S.CBM(M, j, a)
-    named = And(hb(M1, M), dest(M1, j), sender(M1) == a, number(M1) == count)
-    last = (S.senders.nth(a, count) == M1, count >= 1)
-    yield Condition("PRS: the pair that d1 waits for is that of a message to j", (*here, *last), named)
-    yield Condition("PRS: which is counted", (*here, named), number(M1) <= S.DELIV(j, a, j))
-    sums = (fact for name, fact in facts(S) if name == "DELIV counts messages sent")
-    hypotheses = (*sums, Implies(count >= 1, count <= S.DELIV(j, a, j)))
+    is_last = And(hb(M1, M), dest(M1, j), sender(M1) == a, number(M1) == count)
+    pick_last = (S.senders.nth(a, count) == M1, count >= 1)
+    yield Condition("PRS: the pair that d1 waits for is that of a message to j", (*given, *pick_last), is_last)
+    yield Condition("PRS: which is counted", (*given, is_last), number(M1) <= S.DELIV(j, a, j))
+    bounds = (fact for name, fact in facts(S) if name == "DELIV counts messages sent")
+    hypotheses = (*bounds, Implies(count >= 1, count <= S.DELIV(j, a, j)))
     yield Condition("PRS: so it is reached", hypotheses, count <= S.DELIV(j, a, j))
     reached = ForAll([a], S.CBM(M, j, a) <= S.DELIV(j, a, j))
     guard = rcv(S, j, M, steps).guard
@@ -237,9 +238,11 @@ def barrier_suffices(steps: Steps) -> Iterable[Condition]:
 def delivered_pruned(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a delivery prunes from CB the messages that the copy shows to be delivered."""
     delivery = rcv(S, j, M, steps)
-    shown, left = S.CBM(M, sender(M), a), delivery.after.CB(j, sender(M), a)
+    carried, remaining = S.CBM(M, sender(M), a), delivery.after.CB(j, sender(M), a)
     yield Condition(
-        "PRS: what is learned is pruned", (*HYPOTHESES, delivery.guard, shown >= 1), Or(left == 0, left > shown)
+        "PRS: what is learned is pruned",
+        (*HYPOTHESES, delivery.guard, carried >= 1),
+        Or(remaining == 0, remaining > carried),
     )
     grows = delivery.after.DELIV(p, a, d) >= S.DELIV(p, a, d)
     yield Condition("PRS: DELIV never decreases", (*HYPOTHESES, delivery.guard), grows)
@@ -258,8 +261,8 @@ def refute_optimality() -> list[Condition]:
     domain = interpretation_of(A=(2, {1, 3}), B=(1, {2, 3}))
     run = start_run(domain, S, initial, INDUCTION.given).extend(steps)
     end = run.state
-    has = And(end.pasts.sent(m), d != p, end.CB(p, d, sender(m)) == number(m))
-    optimal = ForAll([p, m, d], Implies(has, end.pasts.required(p, m, d)))
+    in_CB = And(end.pasts.sent(m), d != p, end.CB(p, d, sender(m)) == number(m))
+    optimal = ForAll([p, m, d], Implies(in_CB, end.pasts.required(p, m, d)))
     return [run.condition("PRS: in this run of broadcasts, CB has required pairs only", optimal)]
 
 

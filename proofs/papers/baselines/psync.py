@@ -67,13 +67,13 @@ def leaf(s: Psync, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
 
 def send(s: Psync, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which i broadcasts M with the leaves of its view. M becomes the only leaf."""
-    named = lambda m: steps("s1", leaf(s, i, m), BoolVal(False))  # noqa: E731
+    is_leaf = lambda m: steps("s1", leaf(s, i, m), BoolVal(False))  # noqa: E731
     after = replace(
         s,
         pasts=s.pasts.after_send(i, M),
         G=lambda p, m: Or(s.G(p, m), steps("s2", And(p == i, m == M), BoolVal(False))),
-        edge=lambda p, n, m: If(And(p == i, n == M), named(m), s.edge(p, n, m)),
-        names=lambda x, m: If(x == M, named(m), s.names(x, m)),
+        edge=lambda p, n, m: If(And(p == i, n == M), is_leaf(m), s.edge(p, n, m)),
+        names=lambda x, m: If(x == M, is_leaf(m), s.names(x, m)),
         above=lambda p, m: If(p == i, M, s.above(p, m)),
     )
     remembered = ForAll([m], above_before(M, m) == s.above(i, m))
@@ -104,7 +104,7 @@ def receive(s: Psync, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that a view is the causal past and a copy names its leaves."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
-    leaf_above, named_above = s.above(p, m), above_before(x, m)
+    leaf_above, leaf_of_x = s.above(p, m), above_before(x, m)
     return [
         ("every message goes to all others", ForAll([x, d], Implies(sent(x), dest(x, d) == (d != sender(x))))),
         ("the view is the past", ForAll([p, m], s.G(p, m) == past(p, m))),
@@ -117,8 +117,8 @@ def facts(s: Psync) -> list[tuple[str, z3.BoolRef]]:
          ForAll([p, m], Implies(past(p, m), And(past(p, leaf_above), Or(m == leaf_above, hb(m, leaf_above)),
                                                 ForAll([n], Implies(past(p, n), Not(s.names(n, leaf_above)))))))),
         ("a named message is above each message of the past",
-         ForAll([x, m], Implies(And(sent(x), hb(m, x)), And(s.names(x, named_above),
-                                                            Or(m == named_above, hb(m, named_above)))))),
+         ForAll([x, m], Implies(And(sent(x), hb(m, x)), And(s.names(x, leaf_of_x),
+                                                            Or(m == leaf_of_x, hb(m, leaf_of_x)))))),
         ("what a process knows to be sent to it is delivered",
          ForAll([p, m], Implies(And(past(p, m), dest(m, p)), delivered(p, m, p)))),
         ("causal order", s.pasts.causal_order()),
@@ -155,12 +155,12 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 def size_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy names only concurrent messages, and so at most one per sender."""
-    named = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m))
-    yield Condition("Psync: a named message is a latest one", (*named, hb(n, x)), Not(hb(m, n)))
+    x_names_m = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m))
+    yield Condition("Psync: a named message is a latest one", (*x_names_m, hb(n, x)), Not(hb(m, n)))
     yield Condition("Psync: the latest are named", (*HYPOTHESES, S.pasts.sent(x), hb(m, x), Not(S.names(x, m))),
                     Exists([n], And(hb(n, x), hb(m, n))))  # fmt: skip
-    two = (*named, S.names(x, n), sender(m) == sender(n))
-    yield Condition("B-5: a copy names one message of each participant at most", two, m == n)
+    same_sender = (*x_names_m, S.names(x, n), sender(m) == sender(n))
+    yield Condition("B-5: a copy names one message of each participant at most", same_sender, m == n)
 
 
 def bound_is_tight() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:

@@ -111,7 +111,7 @@ def rcv(
     def theirs(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         return s.ST(M, a, d)
 
-    def united(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
+    def merged(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         return larger(ours(a, d), theirs(a, d))
 
     def SENT(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
@@ -119,7 +119,7 @@ def rcv(
             return steps("d5", larger(ours(a, d), counted(theirs, a, d)), ours(a, d))
         if order == "b":
             return steps("d5", larger(counted(ours, a, d), theirs(a, d)), counted(ours, a, d))
-        return counted(steps("d5", united, ours), a, d)
+        return counted(steps("d5", merged, ours), a, d)
 
     DELIV = lambda p, a: plus_one(s.DELIV(p, a), And(p == j, a == i))  # noqa: E731
     after = replace(
@@ -184,11 +184,11 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     yield delivered_in_order("RST: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
     count = S.ST(M, a, j)
-    last = And(S.pasts.sent(M1), dest(M1, j), sender(M1) == a, index(M1, j) == count)
-    named = (*HYPOTHESES, due, S.channels.nth(a, j, count) == M1, count >= 1)
-    yield Condition("RST: the last message that d1 waits for is a message", named, last)
+    is_last = And(S.pasts.sent(M1), dest(M1, j), sender(M1) == a, index(M1, j) == count)
+    pick_last = (*HYPOTHESES, due, S.channels.nth(a, j, count) == M1, count >= 1)
+    yield Condition("RST: the last message that d1 waits for is a message", pick_last, is_last)
     counters = (fact for name, fact in facts(S) if name in COUNTER_FACTS)
-    hypotheses = (*counters, due, Implies(count >= 1, last))
+    hypotheses = (*counters, due, Implies(count >= 1, is_last))
     yield Condition("RST: it is delivered when a copy is due", hypotheses, S.DELIV(j, a) >= count)
     reached = ForAll([a], S.DELIV(j, a) >= S.ST(M, a, j))
     guard = rcv(S, j, M, steps).guard
@@ -196,22 +196,22 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     yield Condition("RST: what is due is ready", (due, reached), guard)
     sends = (S.pasts.may_send(i, M), S.channels.takes(i, M), Not(dest(M, i)))
     yield Condition("RST: no send waits", sends, snd(S, i, M, steps).guard)
-    first = And(S.pasts.sent(M1), S.pasts.sent(M2), sender(M1) == sender(M2), index(M1, j) < index(M2, j))
-    fifo = (*HYPOTHESES, first, dest(M1, j), delivered(j, M2, j))
+    M1_is_older = And(S.pasts.sent(M1), S.pasts.sent(M2), sender(M1) == sender(M2), index(M1, j) < index(M2, j))
+    fifo = (*HYPOTHESES, M1_is_older, dest(M1, j), delivered(j, M2, j))
     yield Condition("RST: a channel's messages are delivered in their order", fifo, delivered(j, M1, j))
 
 
 def counters_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the counters count exactly the known messages of each channel."""
     copy = And(S.pasts.sent(m), dest(m, d))
-    known = S.pasts.past(p, m) == (index(m, d) <= S.SENT(p, sender(m), d))
-    yield Condition("RST: SENT", (*HYPOTHESES, copy), known)
-    known = hb(m, x) == (index(m, d) <= S.ST(x, sender(m), d))
-    yield Condition("RST: ST", (*HYPOTHESES, copy, S.pasts.sent(x)), known)
+    exact = S.pasts.past(p, m) == (index(m, d) <= S.SENT(p, sender(m), d))
+    yield Condition("RST: SENT", (*HYPOTHESES, copy), exact)
+    exact = hb(m, x) == (index(m, d) <= S.ST(x, sender(m), d))
+    yield Condition("RST: ST", (*HYPOTHESES, copy, S.pasts.sent(x)), exact)
 
 
 def update_orders_agree(steps: Steps) -> Iterable[Condition]:
-    """Yield the condition that the maximum and the increments commute: an undelivered message is uncounted."""
+    """Yield the condition that the maximum and the increments commute: an undelivered message is not yet counted."""
     one, other = rcv(S, j, M, steps), rcv(S, j, M, steps, order="c")
     yield Condition("RST-2: a and c", (*HYPOTHESES, one.guard), one.after.SENT(p, a, d) == other.after.SENT(p, a, d))
 

@@ -103,6 +103,7 @@ def ready(s: SES, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 Pairs = tuple[Callable[[z3.ExprRef], z3.BoolRef], Callable[[z3.ExprRef, z3.ExprRef], z3.ArithRef]]
+"""A set of (destination, vector) pairs: whether it has one for d, and component a of the vector for d."""
 
 
 def merge_pairs(ours: Pairs, theirs: Pairs) -> Pairs:
@@ -140,12 +141,13 @@ def rcv(s: SES, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Actio
 
 
 def facts(s: SES) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts that relate the clocks and pairs to the causal pasts."""
+    """Return the invariant conjuncts that relate the clocks and pairs to the causal pasts. A message m is "covered"
+    for d if a known send to d follows it."""
     sent, past, delivered, covered = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.pasts.covered
     count = s.senders.count
     in_V = And(s.has(p, d), number(m) <= s.V(p, d, sender(m)))
-    open_V = And(past(p, m), dest(m, d), Not(delivered(d, m, d)))
-    open_VM = And(sent(x), hb(m, x), dest(m, d), Not(delivered(d, m, d)))
+    pending = And(past(p, m), dest(m, d), Not(delivered(d, m, d)))
+    pending_x = And(sent(x), hb(m, x), dest(m, d), Not(delivered(d, m, d)))
     in_VM = And(s.has_M(x, d), number(m) <= s.VM(x, d, sender(m)))
     return [
         *s.senders.facts(sent),
@@ -167,11 +169,11 @@ def facts(s: SES) -> list[tuple[str, z3.BoolRef]]:
         ("VM counts what was sent to d or was before a send to d",
          ForAll([x, m, d], Implies(And(sent(x), sent(m), in_VM),
                                    Or(And(hb(m, x), dest(m, d)), covered_before(x, m, d))))),
-        ("V has a pair for what may be undelivered", ForAll([p, m, d], Implies(open_V, s.has(p, d)))),
-        ("V counts what may be undelivered", ForAll([p, m, d], Implies(open_V, number(m) <= s.V(p, d, sender(m))))),
-        ("VM has a pair for what may be undelivered", ForAll([x, m, d], Implies(open_VM, s.has_M(x, d)))),
+        ("V has a pair for what may be undelivered", ForAll([p, m, d], Implies(pending, s.has(p, d)))),
+        ("V counts what may be undelivered", ForAll([p, m, d], Implies(pending, number(m) <= s.V(p, d, sender(m))))),
+        ("VM has a pair for what may be undelivered", ForAll([x, m, d], Implies(pending_x, s.has_M(x, d)))),
         ("VM counts what may be undelivered",
-         ForAll([x, m, d], Implies(open_VM, number(m) <= s.VM(x, d, sender(m))))),
+         ForAll([x, m, d], Implies(pending_x, number(m) <= s.VM(x, d, sender(m))))),
         ("no process has a pair for itself", ForAll([p], Not(s.has(p, p)))),
         ("what is covered is followed by a send",
          ForAll([p, m, d], Implies(covered(p, m, d), Exists([n], And(past(p, n), hb(m, n), dest(n, d)))))),
@@ -200,20 +202,20 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     Liveness: let M be due at j, and M1 the last message of a that M's vector for j counts. M1 went to j or precedes a
     message to j, so it is in the past of j. Hence j's clock has reached the vector, which is d1.
     """
-    known = S.pasts.past
+    past = S.pasts.past
     yield delivered_in_order("SES: M2 is delivered at j, M1 goes to j and was sent before M2", INDUCTION)
     due = is_due(S.pasts, j, M)
-    here = (*HYPOTHESES, due)
+    given = (*HYPOTHESES, due)
     counted = Or(And(hb(M1, M), dest(M1, j)), covered_before(M, M1, j))
-    yield Condition("SES: what was sent to j, or before a send to j, is known at j", (*here, counted), known(j, M1))
+    yield Condition("SES: what was sent to j, or before a send to j, is known at j", (*given, counted), past(j, M1))
     count = S.VM(M, j, a)
-    named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
-    last = (S.has_M(M, j), S.senders.nth(a, count) == M1, count >= 1)
-    yield Condition("SES: the last message that d1 waits for is a message", (*here, *last), named)
-    hypotheses = (*here, S.has_M(M, j), count >= 1, named)
+    is_last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == count)
+    pick_last = (S.has_M(M, j), S.senders.nth(a, count) == M1, count >= 1)
+    yield Condition("SES: the last message that d1 waits for is a message", (*given, *pick_last), is_last)
+    hypotheses = (*given, S.has_M(M, j), count >= 1, is_last)
     yield Condition("SES: it was sent to j, or before a send to j", hypotheses, counted)
     clock = (fact for name, fact in facts(S) if name in ("T counts messages sent", "T is the past"))
-    hypotheses = (*clock, Implies(count >= 1, And(named, known(j, M1))))
+    hypotheses = (*clock, Implies(count >= 1, And(is_last, past(j, M1))))
     yield Condition("SES: so it is reached", hypotheses, count <= S.T(j, a))
     reached = Implies(S.has_M(M, j), ForAll([a], S.VM(M, j, a) <= S.T(j, a)))
     guard = rcv(S, j, M, steps).guard

@@ -113,32 +113,33 @@ def precedes(s: GK, i: z3.ExprRef, F: z3.ExprRef, variant: Variant) -> z3.BoolRe
 
 
 def local_event(s: GK, i: z3.ExprRef, F: z3.ExprRef, sends: bool, variant: Variant, steps: Steps) -> Action:
-    """Return the action in which i performs the event F: a send if `sends`, otherwise an internal event."""
+    """Return the action in which i performs the event F: a send if `sends`, otherwise an internal event.
+    `advances` is the outcome of E1, and `new_message` is what E7 adds to PREV or to CONC for F's own message."""
     pasts = after_local_event(s.pasts, i, F, sends, steps)
-    is_true = precedes(s, i, F, variant) if sends or variant.internal == "b" else BoolVal(False)
-    is_true = steps("E1", is_true, BoolVal(False))
+    advances = precedes(s, i, F, variant) if sends or variant.internal == "b" else BoolVal(False)
+    advances = steps("E1", advances, BoolVal(False))
 
     def PREV(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
-        return steps("E4", If(is_true, s.PREV(i, k, d) + s.CONC(i, k, d), s.PREV(i, k, d)), s.PREV(i, k, d))
+        return steps("E4", If(advances, s.PREV(i, k, d) + s.CONC(i, k, d), s.PREV(i, k, d)), s.PREV(i, k, d))
 
     def CONC(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
-        return steps("E5", If(is_true, 0, s.CONC(i, k, d)), s.CONC(i, k, d))
+        return steps("E5", If(advances, 0, s.CONC(i, k, d)), s.CONC(i, k, d))
 
-    def own(k: z3.ExprRef, d: z3.ExprRef, in_PREV: bool) -> z3.ArithRef:
+    def new_message(k: z3.ExprRef, d: z3.ExprRef, in_PREV: bool) -> z3.ArithRef:
         if not sends or (in_PREV and variant.own_message != "d"):
             return IntVal(0)
-        here = BoolVal(True) if variant.own_message != "d" else is_true if in_PREV else Not(is_true)
-        return steps("E7", If(And(k == i, to(F, d), here), 1, 0), IntVal(0))
+        applies = BoolVal(True) if variant.own_message != "d" else advances if in_PREV else Not(advances)
+        return steps("E7", If(And(k == i, to(F, d), applies), 1, 0), IntVal(0))
 
-    nothing = IntVal(0)
+    zero = IntVal(0)
     after = GK(
         pasts,
-        PREV=lambda p, k, d: If(p == i, PREV(k, d) + own(k, d, True), s.PREV(p, k, d)),
-        CONC=lambda p, k, d: If(p == i, CONC(k, d) + own(k, d, False), s.CONC(p, k, d)),
+        PREV=lambda p, k, d: If(p == i, PREV(k, d) + new_message(k, d, True), s.PREV(p, k, d)),
+        CONC=lambda p, k, d: If(p == i, CONC(k, d) + new_message(k, d, False), s.CONC(p, k, d)),
         DELIV=s.DELIV,
-        known=lambda p: If(And(p == i, is_true), num(F), s.known(p)),
-        SP=lambda y, k, d: If(y == F, steps("E6", PREV(k, d), nothing), s.SP(y, k, d)) if sends else s.SP(y, k, d),
-        SC=lambda y, k, d: If(y == F, steps("E6", CONC(k, d), nothing), s.SC(y, k, d)) if sends else s.SC(y, k, d),
+        known=lambda p: If(And(p == i, advances), num(F), s.known(p)),
+        SP=lambda y, k, d: If(y == F, steps("E6", PREV(k, d), zero), s.SP(y, k, d)) if sends else s.SP(y, k, d),
+        SC=lambda y, k, d: If(y == F, steps("E6", CONC(k, d), zero), s.SC(y, k, d)) if sends else s.SC(y, k, d),
     )
     name = "send" if sends else "internal event"
     return Action(name, And(may_happen(s.pasts, i, F, pasts), has_kind(F, name)), after)
@@ -168,18 +169,19 @@ def channel_allows(s: GK, j: z3.ExprRef, x: z3.ExprRef, variant: Variant) -> z3.
 
 
 def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant, steps: Steps = ALL_STEPS) -> Action:
-    """Return the action in which j delivers the message of x, as event F."""
+    """Return the action in which j delivers the message of x, as event F. Step R3 first counts that message in the
+    carried SP or SC; R7 and R8 then merge these into CONC and PREV."""
     i, pasts = proc(x), after_delivery(s.pasts, j, F, x, steps)
-    in_MC = ecv(x, i) == mcv(x, i) if variant.own_message == "d" else BoolVal(False)
+    in_PREV = ecv(x, i) == mcv(x, i) if variant.own_message == "d" else BoolVal(False)
 
-    def one(k: z3.ExprRef, d: z3.ExprRef, here: z3.BoolRef) -> z3.ArithRef:
-        return steps("R3", If(And(k == i, to(x, d), here), 1, 0), IntVal(0))
+    def this_message(k: z3.ExprRef, d: z3.ExprRef, applies: z3.BoolRef) -> z3.ArithRef:
+        return steps("R3", If(And(k == i, to(x, d), applies), 1, 0), IntVal(0))
 
     def SP(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
-        return s.SP(x, k, d) + one(k, d, in_MC)
+        return s.SP(x, k, d) + this_message(k, d, in_PREV)
 
     def SC(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
-        return s.SC(x, k, d) + one(k, d, Not(in_MC))
+        return s.SC(x, k, d) + this_message(k, d, Not(in_PREV))
 
     def CONC(k: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
         total = larger(s.CONC(j, k, d) + s.PREV(j, k, d), SP(k, d) + SC(k, d))
@@ -207,7 +209,7 @@ def receive(s: GK, j: z3.ExprRef, F: z3.ExprRef, x: z3.ExprRef, variant: Variant
 def counter_facts(s: GK) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts that PREV + CONC and SP + SC count the causal past, in every variant."""
     pasts = s.pasts
-    first = And(pasts.happened(x), to(x, d))
+    sent_to_d = And(pasts.happened(x), to(x, d))
     total, carried = s.PREV(p, k, d) + s.CONC(p, k, d), s.SP(f, k, d) + s.SC(f, k, d)
     before = happens_before(x, f)
     return [
@@ -217,7 +219,7 @@ def counter_facts(s: GK) -> list[tuple[str, z3.BoolRef]]:
          ForAll([f, k, d], Implies(has_sent(s, f),
                                    And(s.SP(f, k, d) >= 0, s.SC(f, k, d) >= 0, carried <= pasts.count(k, d))))),
         ("PREV and CONC count the messages of the past",
-         ForAll([p, x, d], Implies(first, (index(x, d) <= s.PREV(p, proc(x), d) + s.CONC(p, proc(x), d))
+         ForAll([p, x, d], Implies(sent_to_d, (index(x, d) <= s.PREV(p, proc(x), d) + s.CONC(p, proc(x), d))
                                    == pasts.past(p, x)))),
         ("PREV and CONC count all own messages",
          ForAll([p, d], Implies(d != p, s.PREV(p, p, d) + s.CONC(p, p, d) == pasts.count(p, d)))),
@@ -225,7 +227,7 @@ def counter_facts(s: GK) -> list[tuple[str, z3.BoolRef]]:
          ForAll([f, d], Implies(And(has_sent(s, f), to(f, d)),
                                 s.SP(f, proc(f), d) + s.SC(f, proc(f), d) == index(f, d) - 1))),
         ("SP and SC count the messages of the past",
-         ForAll([f, x, d], Implies(And(first, has_sent(s, f)),
+         ForAll([f, x, d], Implies(And(sent_to_d, has_sent(s, f)),
                                    (index(x, d) <= s.SP(f, proc(x), d) + s.SC(f, proc(x), d)) == before))),
     ]  # fmt: skip
 
@@ -237,13 +239,13 @@ def has_sent(s: GK, f: z3.ExprRef) -> z3.BoolRef:
 
 def delivery_facts(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts about deliveries that follow from R1 and the channel."""
-    first = And(s.pasts.happened(x), to(x, d))
+    sent_to_d = And(s.pasts.happened(x), to(x, d))
     semantic = And(s.pasts.delivered(d, f), sem(x, f), to(x, d))
     return [
         ("DELIV counts messages sent",
          ForAll([d, k], And(s.DELIV(d, k) >= 0, s.DELIV(d, k) <= s.pasts.count(k, d)))),
         ("the first DELIV[k] messages of k are delivered",
-         ForAll([d, x], Implies(first, s.pasts.delivered(d, x) == (index(x, d) <= s.DELIV(d, proc(x)))))),
+         ForAll([d, x], Implies(sent_to_d, s.pasts.delivered(d, x) == (index(x, d) <= s.DELIV(d, proc(x)))))),
         ("semantic causal order", ForAll([x, f, d], Implies(semantic, s.pasts.delivered(d, x)))),
     ]  # fmt: skip
 
@@ -251,20 +253,20 @@ def delivery_facts(s: GK, variant: Variant) -> list[tuple[str, z3.BoolRef]]:
 def facts_of_figure_3(s: GK) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts for GK-1a. PREV counts the dependencies of p's events up to `known`, except that event's own
     message. So SP counts a send's dependencies, except its sender's messages, which arrive in order."""
-    pasts, mine = s.pasts, s.known(p)
+    pasts, last_advance = s.pasts, s.known(p)
     sent, in_PREV = And(pasts.happened(x), to(x, d)), index(x, d) <= s.PREV(p, proc(x), d)
-    local = And(pasts.happened(g), proc(g) == p, num(g) <= mine, Or(x == g, happens_before(x, g)))
-    itself = And(proc(x) == p, num(x) == mine)
-    same = And(has_sent(s, e), has_sent(s, f), proc(e) == proc(f), num(e) < num(f))
+    before_advance = And(pasts.happened(g), proc(g) == p, num(g) <= last_advance, Or(x == g, happens_before(x, g)))
+    itself = And(proc(x) == p, num(x) == last_advance)
+    e_then_f = And(has_sent(s, e), has_sent(s, f), proc(e) == proc(f), num(e) < num(f))
     return [
-        ("known is a number of an event", ForAll([p], And(mine >= 0, mine <= pasts.ECV(p, p)))),
-        ("PREV counts what events up to known depend on", ForAll([p, g, x, d], Implies(And(sent, local),
+        ("known is a number of an event", ForAll([p], And(last_advance >= 0, last_advance <= pasts.ECV(p, p)))),
+        ("PREV counts what events up to known depend on", ForAll([p, g, x, d], Implies(And(sent, before_advance),
                                                                                      Or(in_PREV, itself)))),
         ("SP counts what a send depends on",
          ForAll([f, x, d], Implies(And(has_sent(s, f), sem(x, f), to(x, d)),
                                    Or(index(x, d) <= s.SP(f, proc(x), d), proc(x) == proc(f))))),
         ("SP does not exceed PREV", ForAll([f, k, d], Implies(has_sent(s, f), s.SP(f, k, d) <= s.PREV(proc(f), k, d)))),
-        ("SP of a sender grows", ForAll([e, f, k, d], Implies(same, s.SP(e, k, d) <= s.SP(f, k, d)))),
+        ("SP of a sender grows", ForAll([e, f, k, d], Implies(e_then_f, s.SP(e, k, d) <= s.SP(f, k, d)))),
     ]  # fmt: skip
 
 

@@ -87,10 +87,10 @@ def proposition_1(steps: Steps) -> Iterable[Condition]:
     """Yield Proposition 1: for any vector that meets Definition 3 at a send F, if the messages up to the vector are
     delivered before that of F, then so are all messages on which F depends."""
     vector = Function("any_MCV", Process, Int)
-    meets = ForAll([x], Implies(sem(x, F), num(x) <= vector(proc(x))))
+    covers_dependencies = ForAll([x], Implies(sem(x, F), num(x) <= vector(proc(x))))
     sent = And(happens_before(x, F), to(x, d), num(x) <= vector(proc(x)))
     in_order = ForAll([x, d], Implies(And(S.delivered(d, F), sent), S.delivered(d, x)))
-    hypotheses = (*HYPOTHESES, S.happened(F), meets, in_order, S.delivered(j, F), sem(X, F), to(X, j))
+    hypotheses = (*HYPOTHESES, S.happened(F), covers_dependencies, in_order, S.delivered(j, F), sem(X, F), to(X, j))
     yield Condition("GK P1", hypotheses, S.delivered(j, X))
 
 
@@ -113,12 +113,14 @@ def refute_lemma_1() -> list[Condition]:
 def definitions_agree(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that Definition 4 (events of all processes) equals Definition 5 (own events)."""
     for action, known in local_events(steps):
-        after = And(sem(E, F), num(E) > S.MCV(i, proc(E)))
-        moved = depends_after(S, i, F)
-        yield Condition(f"GK D45: {action.name}: 4 implies 5", (*known, after), moved)
+        beyond_MCV = And(sem(E, F), num(E) > S.MCV(i, proc(E)))
+        advances = depends_after(S, i, F)
+        yield Condition(f"GK D45: {action.name}: 4 implies 5", (*known, beyond_MCV), advances)
         last = latest(F)
         yield Condition(
-            f"GK D45: {action.name}: 5 implies 4", (*known, moved), And(sem(last, F), num(last) > S.MCV(i, proc(last)))
+            f"GK D45: {action.name}: 5 implies 4",
+            (*known, advances),
+            And(sem(last, F), num(last) > S.MCV(i, proc(last))),
         )
 
 
@@ -126,13 +128,13 @@ def property_1(steps: Steps) -> Iterable[Condition]:
     """Yield Property 1: testing the latest local dependency is equivalent to Definition 5.2, and a process can compute
     the new vectors from its own two and those on the copy."""
     for action, known in local_events(steps):
-        after = And(sem(E, F), proc(E) == i, num(E) > S.MCV(i, i))
-        moved, last = depends_after(S, i, F), latest(F)
-        yield Condition(f"GK PR1: {action.name}: some event implies the latest", (*known, after), moved)
-        some = And(sem(last, F), proc(last) == i, num(last) > S.MCV(i, i))
-        yield Condition(f"GK PR1: {action.name}: the latest is some event", (*known, moved), some)
+        beyond_MCV = And(sem(E, F), proc(E) == i, num(E) > S.MCV(i, i))
+        advances, last = depends_after(S, i, F), latest(F)
+        yield Condition(f"GK PR1: {action.name}: some event implies the latest", (*known, beyond_MCV), advances)
+        latest_is_beyond = And(sem(last, F), proc(last) == i, num(last) > S.MCV(i, i))
+        yield Condition(f"GK PR1: {action.name}: the latest is some event", (*known, advances), latest_is_beyond)
         ECV = S.ECV(i, q) + If(q == i, 1, 0)
-        yield Condition(f"GK PR1: {action.name}: MCV", known, mcv(F, q) == If(moved, ECV, S.MCV(i, q)))
+        yield Condition(f"GK PR1: {action.name}: MCV", known, mcv(F, q) == If(advances, ECV, S.MCV(i, q)))
     delivered = actions(S, steps)[2]
     largest = If(S.MCV(j, q) >= mcv(X, q), S.MCV(j, q), mcv(X, q))
     yield Condition("GK PR1: delivery: MCV", (*HYPOTHESES, delivered.guard), mcv(F, q) == largest)
@@ -146,8 +148,8 @@ def refute_without_ECV() -> list[Condition]:
     ECV: a process's second event, which depends on its first, may be a send or a delivery."""
     MCV, ECV1, ECV2 = (Function(name, Process, Int) for name in ("MCV_before", "ECV_1", "ECV_2"))
     contained = And(MCV(p) <= ECV1(p), MCV(p) <= ECV2(p), MCV(p) >= 0, ECV1(i) == ECV2(i))
-    moved = latest_number(F) > MCV(i)
-    first, second = If(moved, ECV1(p), MCV(p)), If(moved, ECV2(p), MCV(p))
+    advances = latest_number(F) > MCV(i)
+    first, second = If(advances, ECV1(p), MCV(p)), If(advances, ECV2(p), MCV(p))
     return [Condition("GK PR1: refuted", (contained, latest_number(F) < ECV1(i)), first == second)]
 
 
@@ -155,9 +157,9 @@ def closed_prefix(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the prefix MC has the sends of its deliveries, and MCV is a maximum of ECVs."""
     known = (*HYPOTHESES, S.happened(F), is_delivery(F), num(F) <= S.MCV(p, proc(F)))
     yield Condition("GK DS: sends of deliveries", known, num(of(F)) <= S.MCV(p, proc(of(F))))
-    top = S.source(p, q)
+    source = S.source(p, q)
     r = z3.Const("r", Process)
-    is_maximum = And(S.past(p, top), ecv(top, q) == S.MCV(p, q), ForAll([r], ecv(top, r) <= S.MCV(p, r)))
+    is_maximum = And(S.past(p, source), ecv(source, q) == S.MCV(p, q), ForAll([r], ecv(source, r) <= S.MCV(p, r)))
     yield Condition("GK DS: a maximum", (*HYPOTHESES, S.MCV(p, q) > 0), is_maximum)
 
 

@@ -101,14 +101,15 @@ def initial(s: GKKS) -> z3.BoolRef:
 
 def send(s: GKKS, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action g1 to g5: i sends M."""
-    moved = steps("g2", moves(M), BoolVal(False))
+    g1_is_true = steps("g2", moves(M), BoolVal(False))
     PREV = Log(
-        lambda m: If(moved, s.LOG(i, m), s.PREV(i, m)), lambda m, d: If(moved, s.LOG_D(i, m, d), s.PREV_D(i, m, d))
+        lambda m: If(g1_is_true, s.LOG(i, m), s.PREV(i, m)),
+        lambda m, d: If(g1_is_true, s.LOG_D(i, m, d), s.PREV_D(i, m, d)),
     )
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        struck = steps("g3", And(dest(M, d), Or(PREV.knows(m), sender(m) == i)), BoolVal(False))
-        return If(m == M, steps("g4", dest(M, d), BoolVal(False)), And(s.LOG_D(i, m, d), Not(struck)))
+        covered_by_M = steps("g3", And(dest(M, d), Or(PREV.knows(m), sender(m) == i)), BoolVal(False))
+        return If(m == M, steps("g4", dest(M, d), BoolVal(False)), And(s.LOG_D(i, m, d), Not(covered_by_M)))
 
     LOG = Log(lambda m: Or(m == M, s.LOG(i, m)), D)
     after = s.with_log("PREV", i, PREV).with_log("LOG", i, LOG).with_log("SP", M, PREV).with_log("SL", M, LOG)
@@ -160,21 +161,21 @@ def receive(s: GKKS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     return Action("a delivery", guard, replace(after, pasts=s.pasts.after_delivery(j, M)))
 
 
-def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, exists: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
+def facts_of_log(s: GKKS, name: str, owner: z3.ExprRef, has_log: z3.BoolRef) -> list[tuple[str, z3.BoolRef]]:
     """Return the Propagation Constraints of KS for a log: it lists d for a known message to d unless that message is
-    delivered, or is covered by a known message to d that follows it in the `enforced` order. `exists` is the condition
+    delivered, or is covered by a known message to d that follows it in the `enforced` order. `has_log` is the condition
     under which the owner has the log."""
     knows, D = s.log(name, owner)
     covers = And(knows(n), s.enforced(m, n), dest(n, d))
-    left_out = And(exists, knows(m), dest(m, d), Not(D(m, d)), Not(s.has(d, m)))
+    left_out = And(has_log, knows(m), dest(m, d), Not(D(m, d)), Not(s.has(d, m)))
     return [
-        (f"{name} knows a prefix", ForAll([owner, m, n], Implies(And(exists, knows(n), hb(m, n)), knows(m)))),
-        (f"{name} is true", ForAll([owner, m, d], Implies(And(exists, D(m, d)), And(knows(m), dest(m, d))))),
+        (f"{name} knows a prefix", ForAll([owner, m, n], Implies(And(has_log, knows(n), hb(m, n)), knows(m)))),
+        (f"{name} is true", ForAll([owner, m, d], Implies(And(has_log, D(m, d)), And(knows(m), dest(m, d))))),
         (
             f"{name} leaves out only delivered and covered copies",
             ForAll([owner, m, d], Implies(left_out, Exists([n], covers))),
         ),
-        (f"{name} has no covered copy", ForAll([owner, m, n, d], Implies(And(exists, covers), Not(D(m, d))))),
+        (f"{name} has no covered copy", ForAll([owner, m, n, d], Implies(And(has_log, covers), Not(D(m, d))))),
     ]
 
 
@@ -238,8 +239,8 @@ def correctness(steps: Steps) -> Iterable[Condition]:
     )
     for name, owner in (("PREV", i), ("LOG", i), ("SP", M), ("SL", M)):
         D = S.log(name, owner).D
-        two = (S.pasts.sent(M), sender(M1) == sender(M2), D(M1, j), D(M2, j))
-        yield Condition(f"{name} names a destination once for each sender", (*HYPOTHESES, *two), M1 == M2)
+        both_listed = (S.pasts.sent(M), sender(M1) == sender(M2), D(M1, j), D(M2, j))
+        yield Condition(f"{name} names a destination once for each sender", (*HYPOTHESES, *both_listed), M1 == M2)
 
 
 sem = Function("semantically_before", Message, Message, Bool)
@@ -295,12 +296,12 @@ def necessary_and_sufficient(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that waiting for the `required` messages is sufficient and necessary for semantic order. For
     necessity, j delivers all of M's predecessors except M1, and then M."""
 
-    def others(m: z3.ExprRef) -> z3.BoolRef:
+    def all_but_M1(m: z3.ExprRef) -> z3.BoolRef:
         return Or(delivered_before(M, m, j), And(precedes(m), m != M1))
 
     yield Condition("the required messages are enough", ENOUGH, S.has(j, M1))
-    yield Condition("the others can be delivered without a required one", LACKING, in_order(others))
-    yield Condition("then M overtakes it", LACKING, And(passes(others), precedes(M1), Not(others(M1))))
+    yield Condition("the others can be delivered without a required one", LACKING, in_order(all_but_M1))
+    yield Condition("then M overtakes it", LACKING, And(passes(all_but_M1), precedes(M1), Not(all_but_M1(M1))))
 
 
 SOURCE = "ours, after Gambhire, Kshemkalyani 2000, Section 3.2"

@@ -44,24 +44,26 @@ def liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a due message can be delivered as the next event F. It passes R1, since the last
     counted message of each sender is delivered, and the channel releases it, since its sender's older ones are."""
     delivered = GK.pasts.delivered
-    total = If(k == proc(X), GK.SP(X, k, j) + GK.SC(X, k, j), GK.SP(X, k, j))
-    last = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == k, index(Y, j) == total)
+    awaited = If(k == proc(X), GK.SP(X, k, j) + GK.SC(X, k, j), GK.SP(X, k, j))
+    last = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == k, index(Y, j) == awaited)
     older = And(GK.pasts.happened(Y), to(Y, j), proc(Y) == proc(X), num(Y) < num(X))
-    reached = ForAll([k], And(GK.SC(X, k, j) >= 0, total <= GK.DELIV(j, k)))
+    reached = ForAll([k], And(GK.SC(X, k, j) >= 0, awaited <= GK.DELIV(j, k)))
     in_order = ForAll([Y], Implies(older, delivered(j, Y)))
-    for one in (FIFO, DELIVERED_FIFO, TESTED):
-        known = (*one.hypotheses, DUE)
-        named = (GK.pasts.nth(k, j, total) == Y, total >= 1)
-        yield Condition(f"{one.name}: the last message that a copy counts is one", (*known, *named), last)
-        yield Condition(f"{one.name}: if the copy is due, that is delivered", (*known, last), total <= GK.DELIV(j, k))
+    for variant in (FIFO, DELIVERED_FIFO, TESTED):
+        given = (*variant.hypotheses, DUE)
+        Y_is_last = (GK.pasts.nth(k, j, awaited) == Y, awaited >= 1)
+        yield Condition(f"{variant.name}: the last message that a copy counts is one", (*given, *Y_is_last), last)
+        yield Condition(
+            f"{variant.name}: if the copy is due, that is delivered", (*given, last), awaited <= GK.DELIV(j, k)
+        )
         naturals = And(GK.SC(X, k, j) >= 0, GK.DELIV(j, k) >= 0)
-        yield Condition(f"{one.name}: counts are natural", known, naturals)
-        yield Condition(f"{one.name}: older messages are delivered", (*known, older), delivered(j, Y))
-        delivery = one.actions(GK, steps)[2]
+        yield Condition(f"{variant.name}: counts are natural", given, naturals)
+        yield Condition(f"{variant.name}: older messages are delivered", (*given, older), delivered(j, Y))
+        delivery = variant.actions(GK, steps)[2]
         event = And(may_happen(GK.pasts, j, F, delivery.after.pasts), has_kind(F, "delivery"), of(F) == X)
-        yield Condition(f"{one.name}: what is due is ready", (DUE, reached, in_order, event), delivery.guard)
+        yield Condition(f"{variant.name}: what is due is ready", (DUE, reached, in_order, event), delivery.guard)
         undelivered = And(GK.pasts.happened(X), to(X, j), Not(delivered(j, X)))
-        yield Condition(f"{one.name}: a message is delivered once", (delivery.guard,), undelivered)
+        yield Condition(f"{variant.name}: a message is delivered once", (delivery.guard,), undelivered)
 
 
 def effect_of_E1(steps: Steps) -> Iterable[Condition]:
@@ -70,9 +72,9 @@ def effect_of_E1(steps: Steps) -> Iterable[Condition]:
     send = FIFO.actions(GK, steps)[0]
     carried = And(send.after.SP(F, k, d) == GK.PREV(i, k, d), send.after.SC(F, k, d) == GK.CONC(i, k, d))
     known = (*FIFO.hypotheses, send.guard)
-    none = ForAll([Y], Implies(dep(F, Y), num(Y) <= GK.known(i)))
+    no_later_dependency = ForAll([Y], Implies(dep(F, Y), num(Y) <= GK.known(i)))
     kept = And(carried, send.after.known(i) == GK.known(i))
-    yield Condition("GK E1: without a later dependency", (*known, none), kept)
+    yield Condition("GK E1: without a later dependency", (*known, no_later_dependency), kept)
     carried = And(send.after.SP(F, k, d) == GK.PREV(i, k, d) + GK.CONC(i, k, d), send.after.SC(F, k, d) == 0)
     moved = And(carried, send.after.known(i) == num(F))
     yield Condition("GK E1: with a later dependency", (*known, dep(F, Y), num(Y) > GK.known(i)), moved)

@@ -29,8 +29,8 @@ MAX_NUMBER = 3
 
 @dataclass(frozen=True)
 class ScriptEvent:
-    """An event of process `at` that depends on event `on`: a send to `to`, the delivery of the send `of`, or an
-    internal event."""
+    """An event of process `at`. It sends a message to the processes `to`, or delivers the message of the event named
+    `of`, or is internal if both are empty. `on` names the earlier event of `at` on which it depends, if any."""
 
     at: int
     to: frozenset[int] = frozenset()
@@ -75,28 +75,28 @@ class Script:
         yield from distinct(self.universe)
         numbers: dict[int, int] = {}
         number_of = {"": 0}
-        for name, what in self.events.items():
+        for name, scripted in self.events.items():
             E = event(name)
-            number_of[name] = numbers[what.at] = numbers.get(what.at, 0) + 1
-            yield And(proc(E) == process(what.at), num(E) == numbers[what.at])
-            yield And(is_send(E) == bool(what.to), is_delivery(E) == bool(what.of))
-            yield of(E) == event(what.of or name)
-            yield And(latest(E) == event(what.on or name), latest_number(E) == number_of[what.on])
-            yield And(*(to(E, process(d)) == (d in what.to) for d in range(1, self.processes + 1)))
-            yield And(*(dep(E, event(other)) == (other == what.on) for other in self.events))
+            number_of[name] = numbers[scripted.at] = numbers.get(scripted.at, 0) + 1
+            yield And(proc(E) == process(scripted.at), num(E) == numbers[scripted.at])
+            yield And(is_send(E) == bool(scripted.to), is_delivery(E) == bool(scripted.of))
+            yield of(E) == event(scripted.of or name)
+            yield And(latest(E) == event(scripted.on or name), latest_number(E) == number_of[scripted.on])
+            yield And(*(to(E, process(d)) == (d in scripted.to) for d in range(1, self.processes + 1)))
+            yield And(*(dep(E, event(other)) == (other == scripted.on) for other in self.events))
         for function in (via, source_of):
             yield from range_axioms(function, self.universe)
 
     def run(self, variant: Variant) -> Run:
         """Encode the run of this script from the initial state."""
-        some = gk.some_state()
-        state, formulas = some, [*self.axioms(), ground(gk.initial(some), self.universe)]
-        for function in state_symbols(some):
+        symbolic = gk.some_state()
+        state, formulas = symbolic, [*self.axioms(), ground(gk.initial(symbolic), self.universe)]
+        for function in state_symbols(symbolic):
             formulas += range_axioms(function, self.universe)
-        for step, (name, what) in enumerate(self.events.items(), 1):
-            action = action_of(state, event(name), what, variant)
+        for step, (name, scripted) in enumerate(self.events.items(), 1):
+            action = action_of(state, event(name), scripted, variant)
             formulas.append(ground(action.guard, self.universe))
-            state, definitions = name_state(self.universe, some, action.after, step)
+            state, definitions = name_state(self.universe, symbolic, action.after, step)
             formulas += definitions
         return Run(self, state, tuple(formulas))
 
@@ -110,26 +110,26 @@ EVERY_STEP = Script(
 
 @dataclass(frozen=True)
 class LayeredInduction(SmallInduction[State]):
-    """An induction that refines a base induction, whose invariant is `known` and whose actions are `below`. Its own
+    """An induction that refines another, given by `base_invariant` and `base_actions`. Its own
     actions add to their guards and state. Its non-vacuity check is a run with every kind of step, which is stronger
     than one invariant state per action."""
 
     variant: Variant = gk.FIGURE_3
-    below: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()
-    known: Callable[[State], NamedFormulas] = lambda state: ()
+    base_actions: Callable[[State, Steps], Sequence[Action]] = lambda state, steps: ()
+    base_invariant: Callable[[State], NamedFormulas] = lambda state: ()
 
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return the usual conditions, and that each guard implies the guard of the base action."""
-        pairs = zip(self.actions(self.state, steps), self.below(self.state, steps), strict=True)
-        of_below = [
-            Condition(f"{self.name}: {own.name} is one of events", (own.guard,), other.guard) for own, other in pairs
+        pairs = zip(self.actions(self.state, steps), self.base_actions(self.state, steps), strict=True)
+        refines = [
+            Condition(f"{self.name}: {own.name} is one of events", (own.guard,), base.guard) for own, base in pairs
         ]
-        return [*of_below, *super().conditions(steps)]
+        return [*refines, *super().conditions(steps)]
 
     @property
     def hypotheses(self) -> tuple[z3.BoolRef, ...]:
         """The base invariant and this invariant in the state before a step."""
-        return (*(formula for _, formula in self.known(self.state)), *super().hypotheses)
+        return (*(formula for _, formula in self.base_invariant(self.state)), *super().hypotheses)
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Return the formulas that are satisfiable if the run `EVERY_STEP` is possible."""
@@ -159,15 +159,15 @@ def event(name: str) -> z3.ExprRef:
     return Const(name, Event)
 
 
-def action_of(s: gk.GK, E: z3.ExprRef, what: ScriptEvent, variant: Variant) -> Action:
+def action_of(s: gk.GK, E: z3.ExprRef, scripted: ScriptEvent, variant: Variant) -> Action:
     """Return the action that performs a scripted event."""
-    if what.of:
-        return gk.receive(s, process(what.at), E, event(what.of), variant)
-    return gk.local_event(s, process(what.at), E, bool(what.to), variant, ALL_STEPS)
+    if scripted.of:
+        return gk.receive(s, process(scripted.at), E, event(scripted.of), variant)
+    return gk.local_event(s, process(scripted.at), E, bool(scripted.to), variant, ALL_STEPS)
 
 
 def check_args(*readings: str, sends: int = 3, dests: str = "unicast", **options: str) -> tuple[str, ...]:
     """Return the arguments with which `precede check gk` reproduces a refutation."""
-    more = [text for name, value in options.items() for text in (f"--{name}", value)]
-    read = [text for id in readings for text in ("--reading", id)]
-    return ("gk", "--sends", str(sends), "--dests", dests, *read, *more)
+    option_args = [text for name, value in options.items() for text in (f"--{name}", value)]
+    reading_args = [text for id in readings for text in ("--reading", id)]
+    return ("gk", "--sends", str(sends), "--dests", dests, *reading_args, *option_args)

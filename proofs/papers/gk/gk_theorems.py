@@ -68,8 +68,8 @@ def make_induction(
         actions,
         lemmas=lambda s, action: gk.lemmas(s, j, X) if in_order and action.name == "delivery" else (),
         variant=variant,
-        known=lambda s: pasts_invariant(s.pasts),
-        below=lambda s, steps: events(s.pasts, steps),
+        base_invariant=lambda s: pasts_invariant(s.pasts),
+        base_actions=lambda s, steps: events(s.pasts, steps),
     )
 
 
@@ -102,8 +102,8 @@ def safety(*inductions: LayeredInduction[GK]) -> Callable[[Steps], Iterable[Cond
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         depends = (S.pasts.delivered(j, F), sem(X, F), to(X, j))
-        for one in inductions:
-            yield Condition(f"GK T1: {one.name}", (*one.hypotheses, *depends), S.pasts.delivered(j, X))
+        for induction in inductions:
+            yield Condition(f"GK T1: {induction.name}", (*induction.hypotheses, *depends), S.pasts.delivered(j, X))
 
     return conditions
 
@@ -142,21 +142,22 @@ def lemma_3(s: GK) -> z3.BoolRef:
 
 def lemma_4(s: GK) -> z3.BoolRef:
     """Return Lemma 4: CONC counts the messages after MCV, up to ECV."""
-    mine = And(index(x, d) > s.PREV(p, proc(x), d), in_both(s)(p, x, d))
-    after = And(num(x) > s.pasts.MCV(p, proc(x)), num(x) <= s.pasts.ECV(p, proc(x)))
-    return ForAll([p, x, d], Implies(And(s.pasts.happened(x), to(x, d)), mine == after))
+    in_CONC = And(index(x, d) > s.PREV(p, proc(x), d), in_both(s)(p, x, d))
+    in_interval = And(num(x) > s.pasts.MCV(p, proc(x)), num(x) <= s.pasts.ECV(p, proc(x)))
+    return ForAll([p, x, d], Implies(And(s.pasts.happened(x), to(x, d)), in_CONC == in_interval))
 
 
-def lemma_conditions(name: str, of_states: Callable[[GK], z3.BoolRef], after: bool) -> ConditionSource:
-    """Return the conditions of a lemma for all states, and for copies without their own message."""
+def lemma_conditions(name: str, of_states: Callable[[GK], z3.BoolRef], of_CONC: bool) -> ConditionSource:
+    """Return the conditions of a lemma for all states, and for copies without their own message. The lemma is about
+    CONC and SC if `of_CONC`, otherwise about PREV and SP."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
         yield Condition(f"GK {name}", LEMMAS.hypotheses, of_states(S))
         known = (*LEMMAS.hypotheses, gk.has_sent(S, F), S.pasts.happened(X), to(X, d), X != F)
         in_SP, total = S.SP(F, proc(X), d), S.SP(F, proc(X), d) + S.SC(F, proc(X), d)
-        represented = And(index(X, d) > in_SP, index(X, d) <= total) if after else index(X, d) <= in_SP
-        up_to = num(X) <= mcv(F, proc(X))
-        expected = And(Not(up_to), num(X) <= ecv(F, proc(X))) if after else up_to
+        represented = And(index(X, d) > in_SP, index(X, d) <= total) if of_CONC else index(X, d) <= in_SP
+        up_to_MCV = num(X) <= mcv(F, proc(X))
+        expected = And(Not(up_to_MCV), num(X) <= ecv(F, proc(X))) if of_CONC else up_to_MCV
         yield Condition(f"GK {name}: copies", known, represented == expected)
 
     return conditions
@@ -178,18 +179,18 @@ def reduces_to_rst(steps: Steps) -> Iterable[Condition]:
     def SENT(s: GK, p: z3.ExprRef) -> z3.ArithRef:
         return s.PREV(p, k, d) + s.CONC(p, k, d)
 
-    def counted(e: z3.ExprRef, matrix: z3.ArithRef) -> z3.ArithRef:
+    def with_message(e: z3.ExprRef, matrix: z3.ArithRef) -> z3.ArithRef:
         return matrix + If(And(k == proc(e), to(e, d)), 1, 0)
 
     known = (*IS_RST.hypotheses, sent.guard)
     yield Condition("GK RST: s1", known, And(sent.after.SP(F, k, d) == SENT(S, i), sent.after.SC(F, k, d) == 0))
-    yield Condition("GK RST: s2", known, SENT(sent.after, i) == counted(F, SENT(S, i)))
+    yield Condition("GK RST: s2", known, SENT(sent.after, i) == with_message(F, SENT(S, i)))
     d1 = ForAll([k], S.DELIV(j, k) >= S.SP(X, k, j))
     known = (*IS_RST.hypotheses, delivered.guard)
     yield Condition("GK RST: d1", (*IS_RST.hypotheses,), gk.ready(S, j, X, ALWAYS) == d1)
-    one = If(k == proc(X), 1, 0)
-    yield Condition("GK RST: d3", known, delivered.after.DELIV(j, k) == S.DELIV(j, k) + one)
-    largest = larger(SENT(S, j), counted(X, S.SP(X, k, d)))
+    increment = If(k == proc(X), 1, 0)
+    yield Condition("GK RST: d3", known, delivered.after.DELIV(j, k) == S.DELIV(j, k) + increment)
+    largest = larger(SENT(S, j), with_message(X, S.SP(X, k, d)))
     yield Condition("GK RST: d4, d5", known, SENT(delivered.after, j) == largest)
 
 

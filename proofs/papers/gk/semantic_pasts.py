@@ -94,7 +94,8 @@ def depends_after(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef) -> z3.BoolRef:
 
 
 def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPasts) -> z3.BoolRef:
-    """Return the guard that f is the next event of i and leads to the pasts `after`."""
+    """Return the guard that f is the next event of i and leads to the pasts `after`. It fixes f's number, requires
+    its direct dependencies to be earlier events of i, makes `sem` their transitive closure, and records f's clocks."""
     direct = Or(dep(f, g), And(is_delivery(f), g == of(f)))
     last = via(e, f)
     return And(
@@ -117,7 +118,7 @@ def may_happen(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, after: SemanticPa
 
 def after_local_event(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, sends: bool, steps: Steps) -> SemanticPasts:
     """Return the pasts after the send or internal event f of i."""
-    moved = steps("Definition 5.2", depends_after(s, i, f), z3.BoolVal(False))
+    advances = steps("Definition 5.2", depends_after(s, i, f), z3.BoolVal(False))
 
     def ECV(q: z3.ExprRef) -> z3.ArithRef:
         return If(q == i, s.ECV(i, q) + 1, s.ECV(i, q))
@@ -129,8 +130,8 @@ def after_local_event(s: SemanticPasts, i: z3.ExprRef, f: z3.ExprRef, sends: boo
         happened=lambda e: Or(e == f, s.happened(e)),
         past=lambda p, e: Or(s.past(p, e), And(p == i, e == f)),
         ECV=lambda p, q: If(p == i, ECV(q), s.ECV(p, q)),
-        MCV=lambda p, q: If(And(p == i, moved), ECV(q), s.MCV(p, q)),
-        source=lambda p, q: If(And(p == i, moved), f, s.source(p, q)),
+        MCV=lambda p, q: If(And(p == i, advances), ECV(q), s.MCV(p, q)),
+        source=lambda p, q: If(And(p == i, advances), f, s.source(p, q)),
         delivered=s.delivered,
         count=lambda a, d: If(is_new(a, d), s.count(a, d) + 1, s.count(a, d)),
         nth=lambda a, d, v: If(And(is_new(a, d), v == s.count(a, d) + 1), f, s.nth(a, d, v)),
@@ -161,7 +162,7 @@ def after_delivery(s: SemanticPasts, j: z3.ExprRef, f: z3.ExprRef, x: z3.ExprRef
 def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
     """Return the named conjuncts that hold of all pasts. Together they are inductive."""
     happened, past, ECV, MCV = s.happened, s.past, s.ECV, s.MCV
-    last, kth, top, top_of = via(e, f), s.nth(a, d, v), s.source(p, q), source_of(f, q)
+    last, kth, source, f_source = via(e, f), s.nth(a, d, v), s.source(p, q), source_of(f, q)
     return [
         ("what is known has happened", ForAll([p, e], Implies(past(p, e), happened(e)))),
         ("a process knows its events",
@@ -190,12 +191,12 @@ def pasts_invariant(s: SemanticPasts) -> list[tuple[str, z3.BoolRef]]:
         ("MC of an event is a prefix",
          ForAll([f, e, q], Implies(And(happened(f), happened(e), num(e) <= mcv(f, proc(e))), ecv(e, q) <= mcv(f, q)))),
         ("MCV is a maximum of ECVs",
-         ForAll([p, q], Implies(MCV(p, q) > 0, And(past(p, top), ecv(top, q) == MCV(p, q),
-                                                   num(top) <= MCV(p, proc(top)))))),
+         ForAll([p, q], Implies(MCV(p, q) > 0, And(past(p, source), ecv(source, q) == MCV(p, q),
+                                                   num(source) <= MCV(p, proc(source)))))),
         ("MCV of an event is a maximum of ECVs",
          ForAll([f, q], Implies(And(happened(f), mcv(f, q) > 0),
-                                And(happened(top_of), ecv(top_of, q) == mcv(f, q),
-                                    num(top_of) <= mcv(f, proc(top_of)))))),
+                                And(happened(f_source), ecv(f_source, q) == mcv(f, q),
+                                    num(f_source) <= mcv(f, proc(f_source)))))),
         ("dependencies are local and earlier",
          ForAll([f, g], Implies(And(happened(f), dep(f, g)), And(happens_before(g, f), proc(g) == proc(f))))),
         ("what depends happened later", ForAll([e, f], Implies(And(happened(f), sem(e, f)), happens_before(e, f)))),

@@ -92,12 +92,14 @@ def may_send(s: SA, i: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
     )
 
 
-def after_send(s: SA, i: z3.ExprRef, x: z3.ExprRef, reset: str, count: str, carried: Number, steps: Steps) -> SA:
+def after_send(
+    s: SA, i: z3.ExprRef, x: z3.ExprRef, reset_label: str, count_label: str, carried: Number, steps: Steps
+) -> SA:
     """Return the state after i sends x with the matrix `carried`. Its destinations' columns count only x."""
 
     def M(a: z3.ExprRef, d: z3.ExprRef) -> z3.ArithRef:
-        old = steps(reset, If(And(dest(x, d), a != i), 0, s.M(i, a, d)), s.M(i, a, d))
-        return steps(count, If(And(dest(x, d), a == i), old + 1, old), old)
+        old = steps(reset_label, If(And(dest(x, d), a != i), 0, s.M(i, a, d)), s.M(i, a, d))
+        return steps(count_label, If(And(dest(x, d), a == i), old + 1, old), old)
 
     return replace(
         s,
@@ -137,13 +139,13 @@ def ready(s: SA, j: z3.ExprRef, x: z3.ExprRef) -> z3.BoolRef:
     return satisfied(s, lambda a, b: s.Mm(x, a, b), j)
 
 
-def after_delivery(s: SA, j: z3.ExprRef, x: z3.ExprRef, count: str, steps: Steps) -> SA:
+def after_delivery(s: SA, j: z3.ExprRef, x: z3.ExprRef, count_label: str, steps: Steps) -> SA:
     """Return the state after j delivers and counts x, without merging its past or matrix."""
     return replace(
         s,
         delivered=lambda d, m: Or(s.delivered(d, m), And(d == j, m == x)),
         DELIV=lambda p, a: steps(
-            count, If(And(p == j, a == sender(x)), s.DELIV(p, a) + 1, s.DELIV(p, a)), s.DELIV(p, a)
+            count_label, If(And(p == j, a == sender(x)), s.DELIV(p, a) + 1, s.DELIV(p, a)), s.DELIV(p, a)
         ),
     )
 
@@ -208,14 +210,15 @@ def facts_of_messages(s: SA) -> list[tuple[str, z3.BoolRef]]:
 
 
 def is_holder(count: z3.ArithRef, h: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """Return the formula: h goes to d, is within `count`, and equals or follows m."""
+    """Return the formula: h is one of its sender's first `count` messages to d, and is m or follows m."""
     return And(dest(h, d), Or(h == m, hb(m, h)), index(h, d) <= count)
 
 
 def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts about M, DELIV and Mm."""
-    h, g = s.holder(p, m, d), holder_before(x, m, d)
-    carries = And(s.sent(x), Or(user(x), dest(x, d)))
+    """Return the invariant conjuncts about M, DELIV and Mm. An undelivered message m to d is "held" if column d of
+    the matrix counts m or a later message to d, its *holder*: d cannot deliver that one before m."""
+    of_p, of_x = s.holder(p, m, d), holder_before(x, m, d)
+    has_column = And(s.sent(x), Or(user(x), dest(x, d)))
     return [
         ("DELIV counts messages sent", ForAll([d, a], And(s.DELIV(d, a) >= 0, s.DELIV(d, a) <= s.count(a, d)))),
         ("the first DELIV[a] messages of a are delivered",
@@ -238,10 +241,12 @@ def facts(s: SA) -> list[tuple[str, z3.BoolRef]]:
         ("the own column is zero", ForAll([p, a], s.M(p, a, p) == 0)),
         ("what is known is delivered or held",
          ForAll([p, m, d], Implies(And(s.past(p, m), dest(m, d)),
-                                   Or(s.delivered(d, m), And(s.sent(h), is_holder(s.M(p, sender(h), d), h, m, d)))))),
+                                   Or(s.delivered(d, m),
+                                      And(s.sent(of_p), is_holder(s.M(p, sender(of_p), d), of_p, m, d)))))),
         ("what happened before a send is delivered or held",
-         ForAll([x, m, d], Implies(And(carries, hb(m, x), dest(m, d)),
-                                   Or(s.delivered(d, m), And(s.sent(g), is_holder(s.Mm(x, sender(g), d), g, m, d)))))),
+         ForAll([x, m, d], Implies(And(has_column, hb(m, x), dest(m, d)),
+                                   Or(s.delivered(d, m),
+                                      And(s.sent(of_x), is_holder(s.Mm(x, sender(of_x), d), of_x, m, d)))))),
         ("causal order", causal_order(s)),
         ("what is delivered was ready", ForAll([d, x, a], Implies(s.delivered(d, x), s.DELIV(d, a) >= s.Mm(x, a, d)))),
     ]  # fmt: skip

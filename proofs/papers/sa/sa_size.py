@@ -70,10 +70,10 @@ def make_sums(M: Number, name: str = "") -> Sums:
 
 
 def by_induction(
-    name: str, over: Iterable[Sums], known: Iterable[z3.BoolRef], holds: Callable[[z3.ArithRef], z3.BoolRef]
+    name: str, matrices: Iterable[Sums], assumed: Iterable[z3.BoolRef], holds: Callable[[z3.ArithRef], z3.BoolRef]
 ) -> Iterator[Condition]:
-    """Yield the base case and the inductive step for `holds`."""
-    given = (*NUMBERING_AXIOMS, *(formula for one in over for formula in one.definitions()), *known)
+    """Yield the base case and the inductive step of holds(t) for t from 0 to n, given the sums of `matrices`."""
+    given = (*NUMBERING_AXIOMS, *(formula for sums in matrices for formula in sums.definitions()), *assumed)
     yield Condition(f"{name}: none", given, holds(z3.IntVal(0)))
     yield Condition(f"{name}: one more", (*given, t >= 0, t < n, holds(t)), holds(t + 1))
 
@@ -136,25 +136,27 @@ def size_bound(steps: Steps) -> Iterator[Condition]:
     yield from column_sizes(steps)
     yield from pigeonhole_but_own(steps)
     after = after_extra(steps)
-    step = after.total(n) == M.total(n) + 1 - M.entries(n, j)
+    new_total = after.total(n) == M.total(n) + 1 - M.entries(n, j)
     fullest = And(j != i, ForAll([d], Implies(d != i, M.entries(n, d) <= M.entries(n, j))))
-    yield Condition("SA SZ: repetition ends", (over_threshold(steps), fullest, step), after.total(n) < M.total(n))
-    most = (Implies(ALL_SPARSE, M.total(n) <= n - 1), n - 1 <= K)
-    yield Condition("SA SZ: at the end", (*most, Not(over_threshold(steps))), M.total(n) <= K)
-    sent, _, delivered, extra = actions(S, steps)
+    yield Condition("SA SZ: repetition ends", (over_threshold(steps), fullest, new_total), after.total(n) < M.total(n))
+    sparse_bound = (Implies(ALL_SPARSE, M.total(n) <= n - 1), n - 1 <= K)
+    yield Condition("SA SZ: at the end", (*sparse_bound, Not(over_threshold(steps))), M.total(n) <= K)
+    sent, _, delivered, extra_delivery = actions(S, steps)
     for action, process in ((sent, i), (delivered, j)):
         others = ForAll([p, a, d], Implies(p != process, action.after.M(p, a, d) == S.M(p, a, d)))
         yield Condition(f"SA SZ: {action.name}: other processes", (*HYPOTHESES, action.guard), others)
-    stay = ForAll([p, a, d], extra.after.M(p, a, d) == S.M(p, a, d))
-    yield Condition("SA SZ: extra delivery", (*HYPOTHESES, extra.guard), stay)
+    unchanged = ForAll([p, a, d], extra_delivery.after.M(p, a, d) == S.M(p, a, d))
+    yield Condition("SA SZ: extra delivery", (*HYPOTHESES, extra_delivery.guard), unchanged)
     same = ForAll([a, d], sent.after.Mm(x, a, d) == S.M(i, a, d))
     yield Condition("SA SZ: copies", (*HYPOTHESES, sent.guard), same)
-    one = ForAll([a, d], Implies(And(dest(x, d), a != i), sent.after.M(i, a, d) == 0))
-    yield Condition("SA SZ: a send leaves one entry in the columns of its destinations", (*HYPOTHESES, sent.guard), one)
-    none = And(dest(x, d), d != j, a != sender(x))
+    reset = ForAll([a, d], Implies(And(dest(x, d), a != i), sent.after.M(i, a, d) == 0))
+    yield Condition(
+        "SA SZ: a send leaves one entry in the columns of its destinations", (*HYPOTHESES, sent.guard), reset
+    )
+    other_rows = And(dest(x, d), d != j, a != sender(x))
     yield Condition(
         "SA SZ: a delivery adds one entry at most to the columns of other destinations",
-        (*HYPOTHESES, delivered.guard), ForAll([a, d], Implies(none, delivered.after.M(j, a, d) == S.M(j, a, d))),
+        (*HYPOTHESES, delivered.guard), ForAll([a, d], Implies(other_rows, delivered.after.M(j, a, d) == S.M(j, a, d))),
     )  # fmt: skip
 
 
@@ -168,10 +170,10 @@ def pigeonhole_but_own(steps: Steps) -> Iterator[Condition]:
 
 def pigeonhole(steps: Steps) -> Iterator[Condition]:
     """Yield the conditions that any matrix with more than n entries has a column with two."""
-    few = ForAll([d], M.entries(n, d) < 2)
-    yield from by_induction("SA PIG: at most n columns have one", (M,), (few,), lambda t: M.total(t) <= t)
-    most = Implies(few, M.total(n) <= n)
-    yield Condition("SA PIG", (most, M.total(n) >= n + 1), z3.Exists([d], M.entries(n, d) >= 2))
+    sparse = ForAll([d], M.entries(n, d) < 2)
+    yield from by_induction("SA PIG: at most n columns have one", (M,), (sparse,), lambda t: M.total(t) <= t)
+    sparse_bound = Implies(sparse, M.total(n) <= n)
+    yield Condition("SA PIG", (sparse_bound, M.total(n) >= n + 1), z3.Exists([d], M.entries(n, d) >= 2))
 
 
 def pigeonhole_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
@@ -195,13 +197,13 @@ def refute_one_extra() -> list[Condition]:
     hypotheses = [x >= 0 for matrix in (old, carried) for x in matrix.values()]
     hypotheses += [x == 0 for (a, b), x in (*old.items(), *carried.items()) if b in (1, a)]
     hypotheses += [entries(old) <= limit, entries(carried) <= limit]
-    passes = []
-    for victim in (2, 3, 4):
-        fullest = And(*(entries(merged, (b,)) <= entries(merged, (victim,)) for b in (2, 3, 4)))
-        column = {(a, b): (merged[a, b] + 1 if a == 1 else 0) if b == victim else merged[a, b] for a, b in merged}
-        passes.append(And(fullest, entries(merged) > limit, *(after[cell] == column[cell] for cell in after)))
+    one_pass = []
+    for replaced in (2, 3, 4):
+        fullest = And(*(entries(merged, (b,)) <= entries(merged, (replaced,)) for b in (2, 3, 4)))
+        column = {(a, b): (merged[a, b] + 1 if a == 1 else 0) if b == replaced else merged[a, b] for a, b in merged}
+        one_pass.append(And(fullest, entries(merged) > limit, *(after[cell] == column[cell] for cell in after)))
     unchanged = And(entries(merged) <= limit, *(after[cell] == merged[cell] for cell in after))
-    return [Condition("SA SZ: SA-3a", (*hypotheses, Or(unchanged, *passes)), entries(after) <= limit)]
+    return [Condition("SA SZ: SA-3a", (*hypotheses, Or(unchanged, *one_pass)), entries(after) <= limit)]
 
 
 THEOREMS = (

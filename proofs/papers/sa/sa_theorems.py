@@ -50,10 +50,13 @@ UNIVERSE = {Process: [i, j], Message: [x, y], Int: [z3.IntVal(1), z3.IntVal(2)]}
 
 def ground_small(formulas: tuple[z3.BoolRef, ...]) -> tuple[z3.BoolRef, ...]:
     """Ground the formulas over the processes i, j and the messages x, y, with at most two per channel."""
-    named = [*state_symbols(S), sender, sa.holder_before]
-    elements = [*distinct(UNIVERSE), *(formula for function in named for formula in range_axioms(function, UNIVERSE))]
-    few = And(Or(e == i, e == j), ForAll([p, d], S.count(p, d) <= 2))
-    return (*elements, *(ground(formula, UNIVERSE) for formula in (*formulas, few)))
+    functions = [*state_symbols(S), sender, sa.holder_before]
+    elements = [
+        *distinct(UNIVERSE),
+        *(formula for function in functions for formula in range_axioms(function, UNIVERSE)),
+    ]
+    size_limit = And(Or(e == i, e == j), ForAll([p, d], S.count(p, d) <= 2))
+    return (*elements, *(ground(formula, UNIVERSE) for formula in (*formulas, size_limit)))
 
 
 INDUCTION: Induction[SA] = WitnessedInduction(
@@ -131,13 +134,15 @@ def lemma_3(steps: Steps) -> Iterable[Condition]:
 def safety(steps: Steps) -> Iterable[Condition]:
     """Yield Theorem 4: the invariant's causal order in the paper's strict form, in which x is delivered in an earlier
     step than y."""
-    of_users = (user(x), user(y), hb(x, y), dest(x, j), dest(y, j))
-    yield Condition("SA T4", (*HYPOTHESES, *of_users, S.delivered(j, y)), S.delivered(j, x))
+    x_precedes_y = (user(x), user(y), hb(x, y), dest(x, j), dest(y, j))
+    yield Condition("SA T4", (*HYPOTHESES, *x_precedes_y, S.delivered(j, y)), S.delivered(j, x))
     for action in actions(S, steps)[2:]:
         undelivered = And(S.sent(x), dest(x, j), Not(S.delivered(j, x)))
         yield Condition(f"SA T4: {action.name}: once", (action.guard,), undelivered)
     delivery = sa.rcv(S, j, y, steps)
-    yield Condition("SA T4: x is delivered before y is", (*HYPOTHESES, *of_users, delivery.guard), S.delivered(j, x))
+    yield Condition(
+        "SA T4: x is delivered before y is", (*HYPOTHESES, *x_precedes_y, delivery.guard), S.delivered(j, x)
+    )
     for action in (sa.snd(S, i, x, steps), sa.send_extra(S, i, x, e, steps), sa.receive_extra(S, j, x, steps)):
         same = Implies(user(y), action.after.delivered(k, y) == S.delivered(k, y))
         yield Condition(f"SA T4: {action.name}: delivers no user message", (action.guard,), same)
@@ -146,8 +151,8 @@ def safety(steps: Steps) -> Iterable[Condition]:
 def proposition_5(steps: Steps) -> Iterable[Condition]:
     """Yield Proposition 5 for user and extra messages (SA-16a): those beyond DELIV are undelivered."""
     v = z3.Const("v", Int)
-    xth = And(S.sent(x), sender(x) == i, dest(x, j), index(x, j) == v)
-    yield Condition("SA P5", (*HYPOTHESES, xth, S.DELIV(j, i) < v), Not(S.delivered(j, x)))
+    x_is_vth = And(S.sent(x), sender(x) == i, dest(x, j), index(x, j) == v)
+    yield Condition("SA P5", (*HYPOTHESES, x_is_vth, S.DELIV(j, i) < v), Not(S.delivered(j, x)))
 
 
 def is_nth_predecessor(v: z3.ArithRef) -> z3.BoolRef:
@@ -158,8 +163,8 @@ def is_nth_predecessor(v: z3.ArithRef) -> z3.BoolRef:
 def counted_are_sent(steps: Steps) -> Iterable[Condition]:
     """Yield the condition that every message counted by x's matrix was sent before x."""
     v = z3.Const("v", Int)
-    names = And(S.sent(x), v >= 1, v <= S.Mm(x, k, j), y == S.nth(k, j, v))
-    yield Condition("SA ACC", (*HYPOTHESES, names), is_nth_predecessor(v))
+    y_is_counted = And(S.sent(x), v >= 1, v <= S.Mm(x, k, j), y == S.nth(k, j, v))
+    yield Condition("SA ACC", (*HYPOTHESES, y_is_counted), is_nth_predecessor(v))
 
 
 def liveness(steps: Steps) -> Iterable[Condition]:
@@ -184,11 +189,11 @@ def own_column(steps: Steps) -> Iterable[Condition]:
     yield Condition("SA COL", HYPOTHESES, ForAll([p, d], S.M(p, d, p) == 0))
     equal = ForAll([p, d], RST.SENT(p, d, p) == RST.DELIV(p, d))
     sent, delivered = rst.snd(RST, i, x), rst.rcv(RST, j, x)
-    known = rst.HYPOTHESES
+    invariant = rst.HYPOTHESES
     yield Condition("SA COL: RST, initially", (rst.initial(RST),), equal)
     for action in (sent, delivered):
         after = action.after.SENT(p, d, p) == action.after.DELIV(p, d)
-        yield Condition(f"SA COL: RST, after {action.name}", (*known, equal, action.guard), after)
+        yield Condition(f"SA COL: RST, after {action.name}", (*invariant, equal, action.guard), after)
 
 
 def waits_for_extra(steps: Steps) -> Iterable[Condition]:

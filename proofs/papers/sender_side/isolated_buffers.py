@@ -56,8 +56,8 @@ S = Isolated(
 
 def initial(s: Isolated) -> z3.BoolRef:
     """Return the initial condition: no event has happened, and all variables are zero or empty."""
-    no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m))))
-    return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ld(p, q) == 0, s.lp(p, q) == 0)))
+    no_control_messages = ForAll([m], Not(Or(s.acked(m), s.granted(m))))
+    return And(permission.initial(s), no_control_messages, ForAll([p, q], And(s.ld(p, q) == 0, s.lp(p, q) == 0)))
 
 
 def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
@@ -65,13 +65,13 @@ def actions(s: Isolated, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
     acknowledgement arrives, its permit is sent, and its permit arrives."""
     i, j, t, true = sender(M), receiver(M), number(M), BoolVal(True)
     others_acked = ForAll([k], Implies(And(before(k, M), receiver(k) != j), s.acked(k)))
-    is_head = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
+    is_oldest = ForAll([m], Implies(And(before(m, M), receiver(m) == j), s.transmitted(m)))
     has_permits = ForAll([q], Implies(q != j, s.dv(M, q) <= s.lp(i, q)))
     return (
         with_changes(permission.send(s, M),
                      needs=lambda m: If(m == M, steps("i2", Not(others_acked), BoolVal(False)), s.needs(m)),
                      dv=lambda m, q: If(m == M, s.ld(i, q), s.dv(m, q))),
-        permission.transmit(s, M, And(is_head, steps("i5", has_permits, true))),
+        permission.transmit(s, M, And(is_oldest, steps("i5", has_permits, true))),
         with_changes(permission.deliver(s, M, permission.is_next(s, M)),
                      ld=with_entry(s.ld, j, i, t), lp=with_entry(s.lp, j, i, If(s.needs(M), s.lp(j, i), t))),
         Action("acknowledgement", And(s.pasts.sent(M), Or(s.delivered(M), Not(honest(j)))),

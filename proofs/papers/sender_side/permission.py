@@ -60,8 +60,8 @@ def initial(s: SenderState) -> z3.BoolRef:
 def has_permission(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
     """Return the permission rule: for each n that M's sender delivered before M, all earlier messages of n's sender are
     delivered. Messages from M's receiver and messages to M's sender are exempt."""
-    matters = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
-    return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), matters), Not(s.pending(m))))
+    not_exempt = And(before(m, n), sender(m) != receiver(M), receiver(m) != sender(M))
+    return ForAll([m, n], Implies(And(delivered_before(M, n, sender(M)), not_exempt), Not(s.pending(m))))
 
 
 def is_next(s: SenderState, M: z3.ExprRef) -> z3.BoolRef:
@@ -96,7 +96,8 @@ def actions(s: SenderState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]:
 
 
 def basic_facts(s: SenderState) -> NamedFormulas:
-    """Return the conjuncts that hold under any rules: those on pasts, without covering and ghost functions."""
+    """Return the conjuncts that hold under any rules: causal pasts are consistent, and a message is sent,
+    transmitted and delivered in that order."""
     return [
         *s.pasts.basic_facts(),
         ("a transmitted message is sent", ForAll([m], Implies(s.transmitted(m), s.pasts.sent(m)))),

@@ -76,8 +76,8 @@ def with_entry(table: Number, owner: z3.ExprRef, other: z3.ExprRef, value: z3.Ex
 
 def initial(s: Permits) -> z3.BoolRef:
     """Return the initial condition: no event has happened, and all variables are zero or empty."""
-    no_signals = ForAll([m], Not(Or(s.acked(m), s.granted(m), s.permitted(m))))
-    return And(permission.initial(s), no_signals, ForAll([p, q], And(s.ls(p, q) == 0, s.ld(p, q) == 0)))
+    no_control_messages = ForAll([m], Not(Or(s.acked(m), s.granted(m), s.permitted(m))))
+    return And(permission.initial(s), no_control_messages, ForAll([p, q], And(s.ls(p, q) == 0, s.ld(p, q) == 0)))
 
 
 def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
@@ -87,37 +87,37 @@ def earlier_are_acked(s: Permits, M: z3.ExprRef) -> z3.BoolRef:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """The parts in which the two algorithms differ. `wait`, `flag`, `fifo` and `permit` label the pseudo-code steps
+    """The parts in which the two algorithms differ. The four labels name the pseudo-code steps
     that wait for permits, flag a message, test FIFO order and send a permit. waits_for(s, M, n): in state s, message M
     is held back while message n lacks its permit."""
 
-    wait: str
-    flag: str
-    fifo: str
-    permit: str
+    wait_label: str
+    flag_label: str
+    fifo_label: str
+    permit_label: str
     waits_for: Callable[[Permits, z3.ExprRef, z3.ExprRef], z3.BoolRef]
 
     @property
     def labels(self) -> tuple[str, ...]:
         """The labels of the steps that the proof needs."""
-        return self.wait, self.flag, self.fifo, self.permit
+        return self.wait_label, self.flag_label, self.fifo_label, self.permit_label
 
     def actions(self, s: Permits, steps: Steps, M: z3.ExprRef = M) -> tuple[Action, ...]:
         """Return the six actions on the message M: the application sends it, it leaves its sender, it is delivered, its
         acknowledgement arrives, its permit is sent, and its permit arrives."""
         i, j, true = sender(M), receiver(M), BoolVal(True)
-        is_head = ForAll([m], Implies(before(m, M), s.transmitted(m)))
+        is_oldest = ForAll([m], Implies(before(m, M), s.transmitted(m)))
         has_permits = ForAll([n], Implies(And(self.waits_for(s, M, n), s.needs(n)), s.permitted(n)))
-        needs = steps(self.flag, Not(earlier_are_acked(s, M)), BoolVal(False))
+        needs = steps(self.flag_label, Not(earlier_are_acked(s, M)), BoolVal(False))
         return (
             with_changes(permission.send(s, M), ls=with_entry(s.ls, i, j, number(M)),
                          predecessor=lambda m: If(m == M, s.ls(i, j), s.predecessor(m))),
-            with_changes(permission.transmit(s, M, And(is_head, steps(self.wait, has_permits, true))),
+            with_changes(permission.transmit(s, M, And(is_oldest, steps(self.wait_label, has_permits, true))),
                          needs=lambda m: If(m == M, needs, s.needs(m))),
-            with_changes(permission.deliver(s, M, steps(self.fifo, s.predecessor(M) == s.ld(j, i), true)),
+            with_changes(permission.deliver(s, M, steps(self.fifo_label, s.predecessor(M) == s.ld(j, i), true)),
                          ld=with_entry(s.ld, j, i, number(M))),
             Action("acknowledgement", s.delivered(M), replace(s, acked=with_member(s.acked, M))),
-            Action("grant", And(s.transmitted(M), steps(self.permit, earlier_are_acked(s, M), true)),
+            Action("grant", And(s.transmitted(M), steps(self.permit_label, earlier_are_acked(s, M), true)),
                    replace(s, granted=with_member(s.granted, M))),
             Action("permit", s.granted(M), replace(s, permitted=with_member(s.permitted, M))),
         )  # fmt: skip
