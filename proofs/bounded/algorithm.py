@@ -63,14 +63,17 @@ class StepResult:
 
 @dataclass(frozen=True)
 class Algorithm:
-    """Base class of the encodings. `readings` maps each ambiguous step to a letter; `settings` holds parameters."""
+    """Base class of the encodings. `settings` holds the parameters of the algorithm.
+
+    `readings` maps each ambiguous step of the paper to the letter of the chosen interpretation, its *reading*.
+    """
 
     readings: Mapping[str, str]
     settings: Mapping[str, int]
 
     name: ClassVar[str]
     encoded: ClassVar[Mapping[str, str]]
-    """The supported letters of each reading. Readings that are not listed do not affect the encoding."""
+    """The supported readings of each ambiguous step, as in {"RST-1": "abc"}. Other steps do not matter here."""
     parameters: ClassVar[frozenset[str]] = frozenset()
     """The names of the supported parameters."""
     semantic: ClassVar[bool] = False  # a message waits only for those on which its send depends

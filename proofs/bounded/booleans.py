@@ -30,18 +30,19 @@ def disj(bits: Iterable[Bit]) -> Bit:
     return _fold(bits, True, z3core.Z3_mk_or)
 
 
-def _fold(bits: Iterable[Bit], decisive: bool, join: Any) -> Bit:
-    unknown = []
+def _fold(bits: Iterable[Bit], absorbing: bool, make: Any) -> Bit:
+    """Join the bits with `make`, folding constants. `absorbing` decides the result: False for and, True for or."""
+    symbolic = []
     for bit in bits:
-        if bit is decisive:
-            return decisive
-        if bit is not (not decisive):
-            unknown.append(bit)
-    if not unknown:
-        return not decisive
-    if len(unknown) == 1:
-        return unknown[0]
-    return _make_unchecked(join, len(unknown), (z3.Ast * len(unknown))(*(bit.ast for bit in unknown)))
+        if bit is absorbing:
+            return absorbing
+        if bit is not (not absorbing):
+            symbolic.append(bit)
+    if not symbolic:
+        return not absorbing
+    if len(symbolic) == 1:
+        return symbolic[0]
+    return _make_unchecked(make, len(symbolic), (z3.Ast * len(symbolic))(*(bit.ast for bit in symbolic)))
 
 
 def _make_unchecked(make: Any, *arguments: Any) -> Bit:
@@ -167,9 +168,9 @@ def is_at_most(left: Count, right: Count) -> Bit:
 
 def add(left: Count, right: Count) -> Count:
     """Return the sum of two unary numbers."""
-    most = len(left) + len(right)
+    largest = len(left) + len(right)
     return tuple(
-        disj(both(at_least(left, i), at_least(right, n - i)) for i in range(n + 1)) for n in range(1, most + 1)
+        disj(both(at_least(left, i), at_least(right, n - i)) for i in range(n + 1)) for n in range(1, largest + 1)
     )
 
 

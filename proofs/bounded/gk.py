@@ -84,22 +84,22 @@ class GK(Algorithm):
     def vectors_after_send(
         self, messages: Messages, event: Event, before: Bits, precedes: Bit
     ) -> tuple[StepSet, StepSet]:
-        """Return MCV and ECV of a send event."""
-        MCV, old = load_vector(messages, before, "MCV"), load_vector(messages, before, "ECV")
-        ECV = {**old, event.step: True}
-        reached = old if self.readings["GK-1"] == "b" else ECV  # whether MCV includes the send itself
-        return {u: either(MCV.get(u, False), both(precedes, reached.get(u, False))) for u in ECV}, ECV
+        """Return MCV and ECV after a send. MCV advances only if `precedes`: the send depends on an event beyond it."""
+        MCV, old_ECV = load_vector(messages, before, "MCV"), load_vector(messages, before, "ECV")
+        ECV = {**old_ECV, event.step: True}
+        new_MCV = old_ECV if self.readings["GK-1"] == "b" else ECV  # whether MCV includes the send itself
+        return {u: either(MCV.get(u, False), both(precedes, new_MCV.get(u, False))) for u in ECV}, ECV
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition R1."""
-        tested = state if self.readings["GK-19"] == "a" else copy  # whose PREV R1 compares with DELIV
+        holder_of_PREV = state if self.readings["GK-19"] == "a" else copy  # whose PREV R1 compares with DELIV
         conditions = []
         for k in messages.processes:
-            SP, delivered = load_count(tested, "PREV", k, at), load_count(state, "DELIV", k)
+            SP, delivered = load_count(holder_of_PREV, "PREV", k, at), load_count(state, "DELIV", k)
             holds = is_at_most(SP, delivered)
             if self.readings["GK-2"] == "b":  # also wait for all earlier messages of the sender
-                own = add(load_count(copy, "PREV", k, at), load_count(copy, "CONC", k, at))
-                holds = ite(sender[k], is_at_most(own, delivered), holds)
+                sent_earlier = add(load_count(copy, "PREV", k, at), load_count(copy, "CONC", k, at))
+                holds = ite(sender[k], is_at_most(sent_earlier, delivered), holds)
             conditions.append(holds)
         return conj(conditions)
 
@@ -117,10 +117,10 @@ class GK(Algorithm):
             SC = increment(SC, {k: and_not(bit, in_SP) for k, bit in event.sender.items()}, dests)
         DELIV = {k: plus_one(load_count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
         after_PREV = maximum(PREV, SP)
-        newest = maximum(
+        whole_past = maximum(
             {cell: add(n, PREV[cell]) for cell, n in CONC.items()}, {cell: add(n, SC[cell]) for cell, n in SP.items()}
         )
-        after_CONC = {cell: subtract(n, after_PREV[cell]) for cell, n in newest.items()}
+        after_CONC = {cell: subtract(n, after_PREV[cell]) for cell, n in whole_past.items()}
         MCV, ECV = load_vector(messages, before, "MCV"), load_vector(messages, before, "ECV")
         MCV = {u: either(bit, sent_MCV[u]) for u, bit in MCV.items()}
         ECV = {**{u: either(bit, sent_ECV[u]) for u, bit in ECV.items()}, event.step: True}

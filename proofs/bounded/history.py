@@ -3,7 +3,7 @@
 It is computed from the steps alone, whatever the algorithm stores. A past is a set of named `Bit`s (bools or Z3
 formulas), and a message is named by its *slot*, the number of the step that sends it. Example: step 1 sends a message,
 and P2 receives it in step 2. The past of P2 then has ("sent", 1) and ("got", 1, 2): message 1 is delivered at P2. A
-copy is a message on its way to one destination. The parameter `taken` holds the variables of the step being added.
+copy is a message on its way to one destination.
 """
 
 from __future__ import annotations
@@ -44,43 +44,44 @@ class History:
             if older.to == copy.to and older.slot < copy.slot and not older.is_signal
         )
 
-    def record_step(self, taken: SymbolicStep) -> None:
-        """Update the pasts for one more step."""
+    def record_step(self, step: SymbolicStep) -> None:
+        """Add to the acting process's past the step's own event and, on a receipt, the past of the message's send."""
         runs, number = self.runs, len(self.runs.steps) + 1
         copies = [copy for copy in runs.copies if not copy.is_signal]
         self.too_early = disj(
-            and_not(both(taken.receives[copy.slot], taken.at[copy.to]), self.is_due(copy)) for copy in copies
+            and_not(both(step.receives[copy.slot], step.at[copy.to]), self.is_due(copy)) for copy in copies
         )
-        before = runs.abbreviate_all("past", select_case((taken.at[p], self.pasts[p]) for p in runs.processes))
+        before = runs.abbreviate_all("past", select_case((step.at[p], self.pasts[p]) for p in runs.processes))
         self.before_send[number] = before
-        came = [(bit, self.before_send[slot]) for slot, bit in taken.receives.items()]
-        new: dict[Hashable, Bit] = {("sent", slot): bit for slot, bit in taken.receives.items()}
-        new["sent", number] = taken.sends
-        new |= {("got", copy.slot, copy.to): both(taken.receives[copy.slot], taken.at[copy.to]) for copy in copies}
-        learnt = select_case(came)
-        names = {**before, **learnt, **new}
-        after = {name: disj(part.get(name, False) for part in (before, learnt, new)) for name in names}
+        sender_pasts = [(bit, self.before_send[slot]) for slot, bit in step.receives.items()]
+        own_event: dict[Hashable, Bit] = {("sent", slot): bit for slot, bit in step.receives.items()}
+        own_event["sent", number] = step.sends
+        own_event |= {("got", copy.slot, copy.to): both(step.receives[copy.slot], step.at[copy.to]) for copy in copies}
+        learnt = select_case(sender_pasts)
+        names = {**before, **learnt, **own_event}
+        after = {name: disj(part.get(name, False) for part in (before, learnt, own_event)) for name in names}
         after = runs.abbreviate_all("past", after)
-        kept = {
-            p: {name: either(and_not(self.pasts[p].get(name, False), taken.at[p]), both(taken.at[p], bit))
+        updated = {
+            p: {name: either(and_not(self.pasts[p].get(name, False), step.at[p]), both(step.at[p], bit))
                 for name, bit in after.items()}
             for p in runs.processes
         }  # fmt: skip
-        self.pasts = {p: runs.abbreviate_all("past", past) for p, past in kept.items()}
+        self.pasts = {p: runs.abbreviate_all("past", past) for p, past in updated.items()}
         if runs.algorithm.semantic:
-            self._record_dependency(number, taken)
+            self._record_dependency(number, step)
 
-    def _record_dependency(self, number: int, taken: SymbolicStep) -> None:
-        """Record the messages whose sends an event semantically depends on, including its own."""
+    def _record_dependency(self, number: int, step: SymbolicStep) -> None:
+        """Record the messages that the step must follow under semantic order: those `inherited` from the event it
+        depends on and, for later steps, also the one it sends, or the one it receives with its predecessors."""
         earlier = range(1, number)
-        parents = [(bit, self._ancestors[u]) for u, bit in taken.depends_on.items()]
-        must = {q: disj(both(bit, ancestors[q]) for bit, ancestors in parents if q in ancestors) for q in earlier}
-        came = {q: disj(both(bit, True if r == q else self._predecessors[r].get(q, False))
-                        for r, bit in taken.receives.items() if q <= r)
+        parents = [(bit, self._ancestors[u]) for u, bit in step.depends_on.items()]
+        inherited = {q: disj(both(bit, ancestors[q]) for bit, ancestors in parents if q in ancestors) for q in earlier}
+        received = {q: disj(both(bit, True if r == q else self._predecessors[r].get(q, False))
+                        for r, bit in step.receives.items() if q <= r)
                 for q in earlier}  # fmt: skip
-        self._predecessors[number] = self._abbreviate(must)
+        self._predecessors[number] = self._abbreviate(inherited)
         self._ancestors[number] = self._abbreviate(
-            {**{q: either(must[q], came[q]) for q in earlier}, number: taken.sends}
+            {**{q: either(inherited[q], received[q]) for q in earlier}, number: step.sends}
         )
 
     def _abbreviate(self, bits: dict[int, Bit]) -> dict[int, Bit]:

@@ -18,6 +18,7 @@ from .booleans import Bit, Bits, and_not, both, conj, disj, either, implies, ite
 from .rst import select_variable
 
 Set = frozenset[int]
+"""A set of destinations, called D or E. Messages (slots) are called q, r and u."""
 Tuples = dict[tuple[int, Set], Bit]
 """For each (message, D): whether that tuple exists."""
 
@@ -44,27 +45,27 @@ class Jang(Algorithm):
         for j in messages.processes:
             for q in messages.slots:
                 DC["DC", q, j] = both(event.dests[j], lists_destination(CI, q, j))
-        struck: Tuples = {}
+        reduced: Tuples = {}
         for (q, D), bit in CI.items():
-            found = disj(event.dests[j] for j in D)
+            overlaps = disj(event.dests[j] for j in D)
             for E in subsets(D):
-                if self.readings["J-1"] == "a":  # strike the destinations from D; otherwise the sender
-                    becomes = conj(event.dests[j] if j not in E else neg(event.dests[j]) for j in D)
+                if self.readings["J-1"] == "a":  # remove the destinations from D; otherwise the sender
+                    becomes_E = conj(event.dests[j] if j not in E else neg(event.dests[j]) for j in D)
                 else:
-                    becomes = conj(both(found, event.sender[j]) if j not in E else neg(both(found, event.sender[j]))
-                                   for j in D)  # fmt: skip
-                struck[q, E] = either(struck.get((q, E), False), both(bit, becomes))
-        CI = self.prune(messages, struck, old)
+                    becomes_E = conj(both(overlaps, event.sender[j]) if j not in E
+                                     else neg(both(overlaps, event.sender[j])) for j in D)  # fmt: skip
+                reduced[q, E] = either(reduced.get((q, E), False), both(bit, becomes_E))
+        CI = self.prune(messages, reduced, old)
         with_own = dict(CI)
         for D in subsets(messages.processes):
             with_own[event.step, D] = equals_set(event.dests, D)
-        sent = store_tuples(CI if self.readings["J-2"] == "a" else with_own)  # without or with its own tuple
+        CI_m = store_tuples(CI if self.readings["J-2"] == "a" else with_own)  # without or with its own tuple
         copies = {}
         for j in messages.processes:
             carried = {
                 name: bit for name, bit in DC.items() if self.readings["J-8"] != "a" or is_constraint_for(name, j)
             }
-            copies[j] = {**sent, **carried}
+            copies[j] = {**CI_m, **carried}
         return StepResult({**select_variable(before, "DLV"), **store_tuples(with_own)}, copies)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
@@ -80,7 +81,7 @@ class Jang(Algorithm):
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps R3 to R9."""
         CI = load_tuples(messages, before)
-        CI_m = self.inserted(load_tuples(messages, copy), event)
+        CI_m = self.insert_received(load_tuples(messages, copy), event)
         CI, CI_m = self.drop_outdated(messages, CI, CI_m)
         old = CI
         if self.readings["J-9"] in "ac":  # the readings that have step R6
@@ -92,15 +93,15 @@ class Jang(Algorithm):
         union = self.prune(messages, union, in_either)
         return StepResult({**self.record_delivery(messages, event, before), **store_tuples(union)})
 
-    def inserted(self, CI_m: Tuples, event: Event) -> Tuples:
+    def insert_received(self, CI_m: Tuples, event: Event) -> Tuples:
         """Return CI_m with the tuple of the received message inserted (R4)."""
         letter = self.readings["J-10"]  # D (a) omits the receiver, (b) must also be non-empty, (c) keeps it
         D = event.dests if letter == "c" else {d: and_not(bit, event.at[d]) for d, bit in event.dests.items()}
         after = {}
         for (q, E), bit in CI_m.items():
-            own = event.message.get(q, False)
-            stays = and_not(bit, own) if self.readings["J-2"] in "bd" else bit
-            new = False if letter == "b" and not E else both(own, equals_set(D, E))
+            is_received = event.message.get(q, False)
+            stays = and_not(bit, is_received) if self.readings["J-2"] in "bd" else bit
+            new = False if letter == "b" and not E else both(is_received, equals_set(D, E))
             after[q, E] = either(stays, new)
         return after
 
@@ -109,14 +110,14 @@ class Jang(Algorithm):
         if self.readings["J-9"] in "cd":  # the readings that omit this step
             return CI, CI_m
         in_CI, in_CI_m = present(messages, CI), present(messages, CI_m)
-        gone_CI, gone_CI_m = {}, {}
+        outdated, outdated_m = {}, {}
         for q in messages.slots:
             later = [u for u in messages.slots if q < u]
-            gone_CI[q] = and_not(disj(both(in_CI_m[u], messages.same_sender(q, u)) for u in later), in_CI_m[q])
-            gone_CI_m[q] = and_not(disj(both(in_CI[u], messages.same_sender(q, u)) for u in later), in_CI[q])
+            outdated[q] = and_not(disj(both(in_CI_m[u], messages.same_sender(q, u)) for u in later), in_CI_m[q])
+            outdated_m[q] = and_not(disj(both(in_CI[u], messages.same_sender(q, u)) for u in later), in_CI[q])
         return (
-            {(q, D): and_not(bit, gone_CI[q]) for (q, D), bit in CI.items()},
-            {(q, D): and_not(bit, gone_CI_m[q]) for (q, D), bit in CI_m.items()},
+            {(q, D): and_not(bit, outdated[q]) for (q, D), bit in CI.items()},
+            {(q, D): and_not(bit, outdated_m[q]) for (q, D), bit in CI_m.items()},
         )
 
     def prune(self, messages: Messages, CI: Tuples, before: Tuples) -> Tuples:
@@ -124,10 +125,10 @@ class Jang(Algorithm):
         letter = self.readings["J-7"]  # keep (a) each sender's latest, (b) none, (c) all, (d) also those already empty
         if letter == "c":
             return CI
-        after, there = dict(CI), present(messages, CI)
+        after, has_tuple = dict(CI), present(messages, CI)
         for q in messages.slots:
-            later = disj(both(there[u], messages.same_sender(q, u)) for u in messages.slots if q < u)
-            stays = False if letter == "b" else neg(later)
+            has_later = disj(both(has_tuple[u], messages.same_sender(q, u)) for u in messages.slots if q < u)
+            stays = False if letter == "b" else neg(has_later)
             if letter == "d":
                 stays = either(stays, before[q, Set()])
             after[q, Set()] = both(CI[q, Set()], stays)
@@ -139,10 +140,10 @@ class Jang(Algorithm):
         for q in messages.slots:
             old = before.get(("DLV", q), False)
             of_sender = {r: both(bit, messages.same_sender(q, r)) for r, bit in event.message.items()}
-            now = disj(bit for r, bit in of_sender.items() if q <= r)
+            reached = disj(bit for r, bit in of_sender.items() if q <= r)
             DLV["DLV", q] = {
-                "a": ite(disj(of_sender.values()), now, old),
-                "b": either(now, old),
+                "a": ite(disj(of_sender.values()), reached, old),
+                "b": either(reached, old),
                 "c": either(of_sender.get(q, False), old),
             }[self.readings["J-5"]]  # a: overwrite the timestamp; b: take the maximum; c: keep a set of messages
         return DLV

@@ -22,8 +22,8 @@ from .rst import select_variable
 class Entries:
     """A LOG or an O_M: the messages that have an entry, and the Dests of each entry."""
 
-    has: dict[int, Bit]
-    D: dict[tuple[int, int], Bit]
+    has: dict[int, Bit]  # [q]: the message of slot q has an entry
+    D: dict[tuple[int, int], Bit]  # [q, d]: process d is in its Dests
 
     def dests(self, slot: int, d: int) -> Bit:
         """Return whether the message has an entry with d in its Dests."""
@@ -54,13 +54,13 @@ class KS(Algorithm):
         copies: dict[int, Bits] = {}
         O_M = LOG
         for d in messages.processes:
-            following = self.entries_for_copy(messages, O_M if self.readings["KS-6"] == "c" else LOG, event, d)
+            reduced = self.entries_for_copy(messages, O_M if self.readings["KS-6"] == "c" else LOG, event, d)
             if self.readings["KS-6"] == "c":  # one O_M, reduced further for each destination
                 O_M = Entries(
-                    {q: ite(event.dests[d], following.has[q], bit) for q, bit in O_M.has.items()},
-                    {qd: ite(event.dests[d], following.D[qd], bit) for qd, bit in O_M.D.items()},
+                    {q: ite(event.dests[d], reduced.has[q], bit) for q, bit in O_M.has.items()},
+                    {qd: ite(event.dests[d], reduced.D[qd], bit) for qd, bit in O_M.D.items()},
                 )
-            sent = following if self.readings["KS-32"] == "a" else insert_entry(following, event, event.dests)
+            sent = reduced if self.readings["KS-32"] == "a" else insert_entry(reduced, event, event.dests)
             copies[d] = sent.as_bits()
         LOG = Entries(LOG.has, {(q, d): and_not(bit, event.dests[d]) for (q, d), bit in LOG.D.items()})
         LOG = self.purged(messages, insert_entry(LOG, event, event.dests), event.step)
@@ -70,9 +70,9 @@ class KS(Algorithm):
         """Return O_M as SND(2) reduces it for the copy to d. Readings KS-6a, b and d agree on it."""
         D = {}
         for q in O_M.has:
-            named = O_M.dests(q, d)
+            lists_d = O_M.dests(q, d)
             for e in messages.processes:
-                D[q, e] = named if e == d else and_not(O_M.dests(q, e), event.dests[e])
+                D[q, e] = lists_d if e == d else and_not(O_M.dests(q, e), event.dests[e])
         return self.purged(messages, Entries(O_M.has, D), event.step)
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
@@ -87,7 +87,7 @@ class KS(Algorithm):
         """Encode the delivery, steps RCV(2) to RCV(5)."""
         LOG, O_M = load_entries(messages, before), load_entries(messages, copy)
         O_M = insert_entry(O_M, event, event.dests)
-        if self.readings["KS-34"] == "a":  # the receiver is struck from O_M before the merge
+        if self.readings["KS-34"] == "a":  # the receiver is removed from O_M before the merge
             O_M = remove_dests(O_M, event.at)
         deleted = self.find_outdated(messages, LOG, O_M)
         LOG = self.merge(messages, LOG, O_M, deleted)
@@ -101,31 +101,33 @@ class KS(Algorithm):
         SR: dict[Hashable, Bit] = {}
         for q in messages.slots:
             old = before.get(("SR", q), False)
-            now = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message if q <= r)
-            changed = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message)
-            SR["SR", q] = ite(changed, now, old) if self.readings["KS-14"] == "a" else either(now, old)
+            reached = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message if q <= r)
+            is_from_sender = disj(both(event.message[r], messages.same_sender(q, r)) for r in event.message)
+            SR["SR", q] = ite(is_from_sender, reached, old) if self.readings["KS-14"] == "a" else either(reached, old)
         return SR
 
     def find_outdated(self, messages: Messages, LOG: Entries, O_M: Entries) -> dict[int, Bit]:
         """Return the entries that a later entry on the other side makes obsolete (RCV(4), loop 1)."""
-        found = {}
+        outdated = {}
         for q in messages.slots:
             later = [u for u in messages.slots if q < u]
-            first = disj(both(LOG.has[u], messages.same_sender(q, u)) for u in later)
-            second = disj(both(O_M.has[u], messages.same_sender(q, u)) for u in later)
-            in_O_M = and_not(both(O_M.has[q], first), LOG.has[q]) if self.readings["KS-2"] == "b" else False
-            found[q] = either(in_O_M, and_not(both(LOG.has[q], second), O_M.has[q]))
-        return found
+            later_in_LOG = disj(both(LOG.has[u], messages.same_sender(q, u)) for u in later)
+            later_in_O_M = disj(both(O_M.has[u], messages.same_sender(q, u)) for u in later)
+            outdated_in_O_M = (
+                and_not(both(O_M.has[q], later_in_LOG), LOG.has[q]) if self.readings["KS-2"] == "b" else False
+            )
+            outdated[q] = either(outdated_in_O_M, and_not(both(LOG.has[q], later_in_O_M), O_M.has[q]))
+        return outdated
 
     def merge(self, messages: Messages, LOG: Entries, O_M: Entries, deleted: Mapping[int, Bit]) -> Entries:
         """Unite the remaining entries, intersecting Dests where both sides have one (RCV(4))."""
         has, D = {}, {}
         for q in messages.slots:
-            here, there = and_not(LOG.has[q], deleted[q]), and_not(O_M.has[q], deleted[q])
-            has[q] = either(here, there)
+            in_LOG, in_O_M = and_not(LOG.has[q], deleted[q]), and_not(O_M.has[q], deleted[q])
+            has[q] = either(in_LOG, in_O_M)
             for d in messages.processes:
-                ours, theirs = both(here, LOG.dests(q, d)), both(there, O_M.dests(q, d))
-                D[q, d] = ite(here, ite(there, both(ours, theirs), ours), theirs)
+                ours, theirs = both(in_LOG, LOG.dests(q, d)), both(in_O_M, O_M.dests(q, d))
+                D[q, d] = ite(in_LOG, ite(in_O_M, both(ours, theirs), ours), theirs)
         return Entries(has, D)
 
     def purged(self, messages: Messages, L: Entries, step: int) -> Entries:
@@ -135,9 +137,9 @@ class KS(Algorithm):
             return L
         has = {}
         for q, bit in L.has.items():
-            later = disj(both(L.has[u], messages.same_sender(q, u)) for u in L.has if q < u)
-            newest = False if letter == "b" else neg(later)
-            has[q] = both(bit, either(newest, disj(L.dests(q, d) for d in messages.processes)))
+            has_later = disj(both(L.has[u], messages.same_sender(q, u)) for u in L.has if q < u)
+            kept_if_empty = False if letter == "b" else neg(has_later)
+            has[q] = both(bit, either(kept_if_empty, disj(L.dests(q, d) for d in messages.processes)))
         return Entries(has, L.D)
 
     def state_fact(self, messages: Messages, state: Bits, slot: int, d: int) -> Bit:

@@ -28,9 +28,9 @@ def causal_order(runs: Unrolling, history: History) -> ViolationQuery:
 def no_needless_delay(runs: Unrolling, history: History) -> ViolationQuery:
     """Encode a violation of NoNeedlessDelay: a copy waits although its predecessors are delivered."""
     waiting = [(copy, waits_needlessly(runs, history, copy)) for copy in runs.copies if not copy.is_signal]
-    wrong = runs.name("needless", disj(bit for _, bit in waiting))
-    shown = {(copy.slot, copy.to): runs.name("shown", bit) for copy, bit in waiting if bit is not False}
-    return wrong, list(leads_to_copies(runs, shown))
+    violation = runs.name("needless", disj(bit for _, bit in waiting))
+    delayed = {(copy.slot, copy.to): runs.name("shown", bit) for copy, bit in waiting if bit is not False}
+    return violation, list(leads_to_copies(runs, delayed))
 
 
 def waits_needlessly(runs: Unrolling, history: History, copy: Copy) -> Bit:
@@ -44,32 +44,32 @@ def delivery(runs: Unrolling, history: History) -> ViolationQuery:
     The earliest undelivered copy has no undelivered predecessor, so it is needlessly delayed unless another packet
     blocks its channel. Stating this guides the solver.
     """
-    left = disj(copy.in_transit for copy in runs.copies if not copy.is_signal)
-    stuck = conj([left, *(neg(runs.receivable(copy)) for copy in runs.copies)])
+    undelivered = disj(copy.in_transit for copy in runs.copies if not copy.is_signal)
+    stuck = conj([undelivered, *(neg(runs.receivable(copy)) for copy in runs.copies)])
     if runs.algorithm.has_signals and runs.bounds.channel == "fifo-delivery":
         return stuck, []
     return both(stuck, no_needless_delay(runs, history)[0]), []
 
 
 def minimality(runs: Unrolling, history: History) -> ViolationQuery:
-    """Encode a violation of Minimality: the last step stores or sends other facts than the required ones."""
+    """Encode a violation of Minimality: the last step stores or sends other facts than `History.required`."""
     last, number = runs.steps[-1], len(runs.steps)
-    wrong = []
+    mismatches = []
     for p in runs.processes:
-        for q in runs.slots:
+        for slot in runs.slots:
             for d in runs.processes:
-                stored = runs.algorithm.state_fact(runs, runs.states[p], q, d)
-                wrong.append(and_not(last.at[p], iff(stored, history.required(history.pasts[p], q, d))))
+                stored = runs.algorithm.state_fact(runs, runs.states[p], slot, d)
+                mismatches.append(and_not(last.at[p], iff(stored, history.required(history.pasts[p], slot, d))))
     past = history.before_send[number]
     for copy in runs.copies:
         if copy.slot == number and not copy.is_signal:
-            for q in range(1, number):
+            for slot in range(1, number):
                 for d in runs.processes:
-                    stored = runs.algorithm.copy_fact(runs, copy.contents, copy.to, q, d)
-                    is_other = False if d == copy.to else last.dests[d]
-                    required = and_not(history.required(past, q, d), is_other)
-                    wrong.append(and_not(copy.exists, iff(stored, required)))
-    return disj(wrong), list(leads_to_last(runs))
+                    stored = runs.algorithm.copy_fact(runs, copy.contents, copy.to, slot, d)
+                    is_other_dest = False if d == copy.to else last.dests[d]
+                    required = and_not(history.required(past, slot, d), is_other_dest)
+                    mismatches.append(and_not(copy.exists, iff(stored, required)))
+    return disj(mismatches), list(leads_to_last(runs))
 
 
 def leads_to_last(runs: Unrolling) -> Iterable[Bit]:
@@ -77,17 +77,17 @@ def leads_to_last(runs: Unrolling) -> Iterable[Bit]:
     return (has_successor(runs, slot) for slot in runs.slots[:-1])
 
 
-def leads_to_copies(runs: Unrolling, shown: Mapping[tuple[int, int], Bit]) -> Iterable[Bit]:
-    """Yield constraints that select one violating copy and make every step relevant to it: the step has a dependent
-    later step, sends the copy, or is the last step of the copy's destination."""
-    which = {key: z3.Bool(f"which[{len(runs.steps)},{key[0]},{key[1]}]") for key in shown}
-    yield disj(which.values())
-    yield from at_most_one(which.values())
-    for key, bit in which.items():
-        yield implies(bit, shown[key])
+def leads_to_copies(runs: Unrolling, delayed: Mapping[tuple[int, int], Bit]) -> Iterable[Bit]:
+    """Yield constraints that select one of the `delayed` copies, keyed by (slot, destination), and make every step
+    relevant to it: a later step depends on it, it sends the copy, or it is the last step of the destination."""
+    selected = {key: z3.Bool(f"which[{len(runs.steps)},{key[0]},{key[1]}]") for key in delayed}
+    yield disj(selected.values())
+    yield from at_most_one(selected.values())
+    for key, bit in selected.items():
+        yield implies(bit, delayed[key])
     for slot in runs.slots:
-        sends = disj(bit for (sent, _), bit in which.items() if sent == slot)
-        waits = disj(both(bit, runs.step(slot).at[to]) for (_, to), bit in which.items())
+        sends = disj(bit for (sent, _), bit in selected.items() if sent == slot)
+        waits = disj(both(bit, runs.step(slot).at[to]) for (_, to), bit in selected.items())
         yield either(has_successor(runs, slot), either(sends, waits))
 
 

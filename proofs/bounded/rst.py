@@ -45,23 +45,24 @@ class RST(Algorithm):
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition d1."""
-        tested = state if self.readings["GK-19"] == "a" else copy  # whose matrix is compared with DELIV
+        holder_of_matrix = state if self.readings["GK-19"] == "a" else copy  # whose matrix is compared with DELIV
         return conj(
-            is_at_most(load_count(tested, "M", k, at), load_count(state, "DELIV", k)) for k in messages.processes
+            is_at_most(load_count(holder_of_matrix, "M", k, at), load_count(state, "DELIV", k))
+            for k in messages.processes
         )
 
     def receive(self, messages: Messages, event: Event, before: Bits, copy: Bits) -> StepResult:
         """Encode the delivery, steps d3 to d5."""
         SENT, ST = load_matrix(messages, before), load_matrix(messages, copy)
-        counted = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
+        counted_dests = {"a": event.dests, "b": event.at, "c": {}}[self.readings["RST-1"]]
         order = self.readings["RST-2"]  # count the message (a) in ST, (b) in SENT, or (c) after their maximum
         if order == "a":
-            ST = increment(ST, event.sender, counted)
+            ST = increment(ST, event.sender, counted_dests)
         if order == "b":
-            SENT = increment(SENT, event.sender, counted)
+            SENT = increment(SENT, event.sender, counted_dests)
         SENT = maximum(SENT, self.cells_to_merge(ST, event))
         if order == "c":
-            SENT = increment(SENT, event.sender, counted)
+            SENT = increment(SENT, event.sender, counted_dests)
         DELIV = {k: plus_one(load_count(before, "DELIV", k), event.sender[k]) for k in messages.processes}
         return StepResult({**store_matrix(SENT), **store_row(DELIV, "DELIV")})
 

@@ -32,8 +32,9 @@ from .booleans import (
 from .rst import Matrix, increment, load_matrix, maximum, select_variable, store_matrix, store_row
 
 THRESHOLD_CHECKS = {"a": ("delivery", "send"), "b": ("delivery",), "c": ("send",), "d": ("before a send",)}
-
+"""For each reading of SA-4: when the number of non-zero entries of M is compared with the threshold K."""
 Extras = dict[int, tuple[Bit, Bits]]
+"""For each process: whether an extra message goes to it, and its contents."""
 
 
 class SA(Algorithm):
@@ -67,9 +68,9 @@ class SA(Algorithm):
         attached = M if self.readings["SA-1"] == "b" else attached
         M = increment(M, event.sender, event.dests)
         attached = M if self.readings["SA-1"] == "c" else attached
-        M, more = self.enforce_threshold(messages, event, M, "send")
+        M, later_extras = self.enforce_threshold(messages, event, M, "send")
         after = {**select_variable(before, "DELIV"), **store_matrix(M)}
-        return StepResult(after, dict.fromkeys(messages.processes, store_matrix(attached)), {**extras, **more})
+        return StepResult(after, dict.fromkeys(messages.processes, store_matrix(attached)), {**extras, **later_extras})
 
     def is_ready(self, messages: Messages, state: Bits, at: int, copy: Bits, sender: Mapping[int, Bit]) -> Bit:
         """Return the delivery condition d1."""
@@ -99,34 +100,34 @@ class SA(Algorithm):
         return StepResult({**store_matrix(load_matrix(messages, before)), **store_row(DELIV, "DELIV")})
 
     def enforce_threshold(self, messages: Messages, event: Event, M: Matrix, moment: str) -> tuple[Matrix, Extras]:
-        """Check the size threshold. Return the reduced matrix and the extra messages sent."""
+        """Shrink M if the reading checks the threshold at this `moment`. Return M and the extra messages sent."""
         extras: Extras = {j: (False, {}) for j in messages.processes}
         if moment not in THRESHOLD_CHECKS[self.readings["SA-4"]]:
             return M, {}
         rounds = len(messages.processes) if self.readings["SA-3"] == "b" else 1
-        goes_on: Bit = True
+        continues: Bit = True
         for _ in range(rounds):
-            victims = self.choose_column(messages, event, M, goes_on)
-            for j, chosen in victims.items():
-                once, old = extras[j]
+            selected = self.choose_column(messages, event, M, continues)
+            for j, is_selected in selected.items():
+                already_sent, old = extras[j]
                 contents = self.extra_contents(M, j)
-                column = {name: either(old.get(name, False), both(chosen, bit)) for name, bit in contents.items()}
-                extras[j] = (either(once, chosen), {**old, **column})
-            before, M = M, self.replace_column(event, M, victims)
+                column = {name: either(old.get(name, False), both(is_selected, bit)) for name, bit in contents.items()}
+                extras[j] = (either(already_sent, is_selected), {**old, **column})
+            before, M = M, self.replace_column(event, M, selected)
             old_entries, new_entries = count_entries(before), count_entries(M)
-            fewer = disj(and_not(at_least(old_entries, n), at_least(new_entries, n)) for n in range(1, len(M) + 1))
-            goes_on = both(fewer, disj(victims.values()))
+            has_shrunk = disj(and_not(at_least(old_entries, n), at_least(new_entries, n)) for n in range(1, len(M) + 1))
+            continues = both(has_shrunk, disj(selected.values()))
         return M, extras
 
     def extra_contents(self, M: Matrix, j: int) -> dict[Hashable, Bit]:
         """Return the contents of the extra message to j: column j, the only part of M that j tests."""
         return store_matrix({(a, b): n for (a, b), n in M.items() if b == j})
 
-    def choose_column(self, messages: Messages, event: Event, M: Matrix, goes_on: Bit) -> dict[int, Bit]:
+    def choose_column(self, messages: Messages, event: Event, M: Matrix, continues: Bit) -> dict[int, Bit]:
         """Select the column to replace: the first or last of those with the most entries."""
         n = len(messages.processes)
         K = self.settings.get("K", 0) or n + 1
-        over = at_least(count_entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
+        over_threshold = at_least(count_entries(M), K + 1 if self.readings["SA-2"] == "a" else K)
         counts = {j: count_true(at_least(M[a, j], 1) for a in messages.processes) for j in messages.processes}
         allowed = {j: True if self.readings["SA-11own"] == "b" else neg(event.at[j]) for j in messages.processes}
         fullest = {
@@ -136,13 +137,14 @@ class SA(Algorithm):
         }  # fmt: skip
         order = list(messages.processes) if self.readings["SA-11"] == "a" else list(reversed(messages.processes))
         return {
-            j: conj([goes_on, over, fullest[j], *(neg(fullest[l]) for l in order[: order.index(j)])]) for j in order
+            j: conj([continues, over_threshold, fullest[j], *(neg(fullest[l]) for l in order[: order.index(j)])])
+            for j in order
         }
 
-    def replace_column(self, event: Event, M: Matrix, victims: Mapping[int, Bit]) -> Matrix:
-        """Return M after the extra message for the selected column."""
-        M = {(a, b): or_zero(n, neg(and_not(victims[b], event.at[a]))) for (a, b), n in M.items()}
-        return increment(M, event.at, victims) if self.readings["SA-6"] in "ac" else M
+    def replace_column(self, event: Event, M: Matrix, selected: Mapping[int, Bit]) -> Matrix:
+        """Return M with the selected column cleared except for the acting process's entry."""
+        M = {(a, b): or_zero(n, neg(and_not(selected[b], event.at[a]))) for (a, b), n in M.items()}
+        return increment(M, event.at, selected) if self.readings["SA-6"] in "ac" else M
 
 
 def count_entries(M: Matrix) -> Count:

@@ -67,33 +67,33 @@ def search(
     NoNeedlessDelay is checked first whenever Delivery is requested.
     """
     names = [*dict.fromkeys(properties)]
-    found = _Search(algorithm, bounds, names, seed)
+    progress = _Search(algorithm, bounds, names, seed)
     stopped: str | None = None
     cause: type[BaseException] | None = None
     try:
         with defer_signals():
-            found.deepen(steps, None if time_limit is None else time.monotonic() + time_limit, on_depth)
+            progress.deepen(steps, None if time_limit is None else time.monotonic() + time_limit, on_depth)
     except DeadlineExceeded:
         stopped, cause = "the time limit", DeadlineExceeded
     except Undecided as reason:
         stopped, cause = f"a question that Z3 does not answer ({reason})", Undecided
     except KeyboardInterrupt:
         stopped, cause = "an interrupt", KeyboardInterrupt
-    left = {
+    not_violated = {
         name: replace(last, stopped=stopped, stopped_by=cause) if last.steps < steps else last
-        for name, last in found.open.items()
+        for name, last in progress.pending.items()
     }
-    happens = frozenset(found.happens)
-    return tuple(replace({**found.violated, **left}[name], happens=happens) for name in names)
+    happens = frozenset(progress.happens)
+    return tuple(replace({**progress.violated, **not_violated}[name], happens=happens) for name in names)
 
 
 class _Search:
-    """The state of a search: the violated properties and those that are still open."""
+    """The state of a search: the violated properties and those with no violation so far (`pending`)."""
 
     def __init__(self, algorithm: Algorithm, bounds: Bounds, names: Sequence[str], seed: int) -> None:
         self.names = frozenset(names)
         asked = self.names | {"NoNeedlessDelay"} if "Delivery" in names else self.names
-        self.open = {name: Finding(name, 0, None, 0.0) for name in PROPERTIES if name in asked}
+        self.pending = {name: Finding(name, 0, None, 0.0) for name in PROPERTIES if name in asked}
         self.violated: dict[str, Finding] = {}
         self.runs = Unrolling(algorithm, bounds, seed)
         self.history = History(self.runs)
@@ -102,45 +102,45 @@ class _Search:
     def deepen(self, steps: int, deadline: float | None, on_depth: Callable[[int, str], None]) -> None:
         """Unroll and check one step at a time, up to `steps`. Raises Undecided."""
         runs = self.runs
-        while self.open.keys() & self.names and len(runs.steps) < steps:
+        while self.pending.keys() & self.names and len(runs.steps) < steps:
             runs.extend(self.history.record_step)
             self._check_vacuity(deadline)
-            for name, last in list(self.open.items()):
+            for name, last in list(self.pending.items()):
                 on_depth(len(runs.steps), name)
                 started = time.perf_counter()
                 run = find_violation(runs, self.history, name, deadline)
                 seconds = last.seconds + time.perf_counter() - started
-                self.open[name] = Finding(name, len(runs.steps), run or None, seconds)
+                self.pending[name] = Finding(name, len(runs.steps), run or None, seconds)
                 if run:
-                    self.violated[name] = self.open.pop(name)
+                    self.violated[name] = self.pending.pop(name)
 
     def _check_vacuity(self, deadline: float | None) -> None:
         """Record whether the last step can be a send or a delivery. Without those, properties are vacuous."""
         last, solver = self.runs.steps[-1], self.runs.solver
-        for what, bit in (("sends", last.sends), ("deliveries", disj(last.receives.values()))):
-            if what not in self.happens:
+        for kind, bit in (("sends", last.sends), ("deliveries", disj(last.receives.values()))):
+            if kind not in self.happens:
                 solver.push()
                 try:
                     solver.add(bit)
                     if has_model(solver, deadline):
-                        self.happens.add(what)
+                        self.happens.add(kind)
                 finally:
                     solver.pop()
 
 
 def find_violation(runs: Unrolling, history: History, name: str, deadline: float | None) -> tuple[FoundStep, ...]:
     """Return a violating run of exactly the current depth, or () if there is none. Raises Undecided."""
-    wrong, conditions = PROPERTIES[name](runs, history)
+    violation, conditions = PROPERTIES[name](runs, history)
     solver = runs.solver
     solver.push()
     try:
-        for condition in (wrong, *conditions):
+        for condition in (violation, *conditions):
             solver.add(condition)
         run = decode_run(runs, solver.model()) if has_model(solver, deadline) else ()
     finally:
         solver.pop()
     if not run:
-        runs.require([neg(wrong)])
+        runs.require([neg(violation)])
     return run
 
 
@@ -150,18 +150,18 @@ def decode_run(runs: Unrolling, model: Any) -> tuple[FoundStep, ...]:
     def holds(bit: Any) -> bool:
         return bool(bit) if isinstance(bit, bool) else z3.is_true(model.eval(bit, model_completion=True))
 
-    def which(bits: Mapping[int, Any]) -> int:
+    def true_key(bits: Mapping[int, Any]) -> int:
         return next((key for key, bit in bits.items() if holds(bit)), 0)
 
-    found: list[FoundStep] = []
-    for taken in runs.steps:
-        process, event = which(taken.at), which(taken.depends_on)
-        number = sum(step.process == process for step in found[:event])
-        if holds(taken.sends):
-            dests = frozenset(d for d, bit in taken.dests.items() if holds(bit))
-            found.append(FoundStep(process, "send", dests, depends_on=number))
-        elif slot := which(taken.receives):
-            found.append(FoundStep(process, "receive", taken_from=slot, depends_on=number))
+    run: list[FoundStep] = []
+    for symbolic in runs.steps:
+        process, dependency = true_key(symbolic.at), true_key(symbolic.depends_on)
+        number = sum(step.process == process for step in run[:dependency])
+        if holds(symbolic.sends):
+            dests = frozenset(d for d, bit in symbolic.dests.items() if holds(bit))
+            run.append(FoundStep(process, "send", dests, depends_on=number))
+        elif slot := true_key(symbolic.receives):
+            run.append(FoundStep(process, "receive", taken_from=slot, depends_on=number))
         else:
-            found.append(FoundStep(process, "signal", taken_from=which(taken.takes_signal)))
-    return tuple(found)
+            run.append(FoundStep(process, "signal", taken_from=true_key(symbolic.takes_signal)))
+    return tuple(run)

@@ -3,8 +3,7 @@
 Each model of the formulas is a run. Partial-order reduction keeps one ordering of independent steps, the least by
 process number. Symmetry reduction omits some renamings of processes if the algorithm is symmetric. Neither reduction
 hides a violation or lengthens the shortest counterexample. A slot is the number of a step, and identifies the message
-that the step sends. A packet is a copy of a message for one destination, or a signal (a control message). The name
-`taken` stands for the variables of one step.
+that the step sends. A packet is a copy of a message for one destination, or a signal (a control message).
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ class Bounds:
 
 @dataclass
 class Copy:
-    """A symbolic packet from step `slot` to process `to`. `exists` says whether the step transmits it."""
+    """A packet (a copy or a signal) from step `slot` to process `to`. `exists` says whether the step transmits it."""
 
     slot: int
     to: int
@@ -94,7 +93,7 @@ class Unrolling:
         self._abbreviations: dict[int, Bit] = {}
         self._keep_alive: list[Bit] = []
         self._ready: dict[tuple[int, int, int, bool], Bit] = {}
-        self._same: dict[tuple[int, int], Bit] = {}
+        self._same_sender: dict[tuple[int, int], Bit] = {}
 
     @property
     def processes(self) -> range:
@@ -121,11 +120,11 @@ class Unrolling:
     def same_sender(self, slot: int, other: int) -> Bit:
         """Return whether both steps are sends of the same process."""
         pair = (min(slot, other), max(slot, other))
-        if pair not in self._same:
+        if pair not in self._same_sender:
             a, b = map(self._step_or_new, pair)
-            one = disj(both(a.at[p], b.at[p]) for p in self.processes)
-            self._same[pair] = self.name("same", conj([a.sends, b.sends, one]))
-        return self._same[pair]
+            same_process = disj(both(a.at[p], b.at[p]) for p in self.processes)
+            self._same_sender[pair] = self.name("same", conj([a.sends, b.sends, same_process]))
+        return self._same_sender[pair]
 
     def _step_or_new(self, slot: int) -> SymbolicStep:
         if self._new_step is not None and slot == len(self.steps) + 1:
@@ -179,26 +178,29 @@ class Unrolling:
         return conj(conditions)
 
     def _transmission_order(self, copy: Copy) -> tuple[int, bool]:
+        """Return the key that sorts packets as they enter a channel: by step, then copies against signals."""
         return copy.slot, copy.is_signal != self.algorithm.signals_first
 
     def receivable(self, copy: Copy) -> Bit:
         """Return whether the copy can be received now."""
         return conj([copy.in_transit, self.is_ready(copy), self.channel_allows(copy)])
 
-    def extend(self, on_step: Callable[[SymbolicStep], None] = lambda taken: None) -> None:
+    def extend(self, on_step: Callable[[SymbolicStep], None] = lambda step: None) -> None:
         """Add a step. `on_step` is called with it before its effect is applied."""
         number = len(self.steps) + 1
-        taken = self._fresh_step(number)
-        self._new_step = taken
-        self.require(self._well_formed(taken))
-        self.require(self._receive_constraints(taken))
-        self.require(self._reduction_constraints(taken))
-        on_step(taken)
-        self._apply_step(number, taken)
+        step = self._fresh_step(number)
+        self._new_step = step
+        self.require(self._well_formedness_constraints(step))
+        self.require(self._receive_constraints(step))
+        self.require(self._reduction_constraints(step))
+        on_step(step)
+        self._apply_step(number, step)
 
     def _fresh_step(self, number: int) -> SymbolicStep:
-        def fresh(what: str, indices: Iterable[int]) -> dict[int, Bit]:
-            return {i: z3.Bool(f"{what}[{number},{i}]") for i in indices}
+        """Return new variables for the step with this number."""
+
+        def fresh(prefix: str, indices: Iterable[int]) -> dict[int, Bit]:
+            return {i: z3.Bool(f"{prefix}[{number},{i}]") for i in indices}
 
         earlier = range(1, number)
         signals = earlier if self.algorithm.has_signals else ()
@@ -208,110 +210,112 @@ class Unrolling:
             fresh("receive", earlier), fresh("signal", signals), fresh("depends", depends),
         )  # fmt: skip
 
-    def _well_formed(self, taken: SymbolicStep) -> Iterable[Bit]:
+    def _well_formedness_constraints(self, step: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints: one process, one kind of event, and destinations within the bounds."""
-        yield from exactly_one(taken.at.values())
-        yield from exactly_one([taken.sends, *taken.receives.values(), *taken.takes_signal.values()])
-        for d, bit in taken.dests.items():
-            yield implies(bit, and_not(taken.sends, taken.at[d]))
+        yield from exactly_one(step.at.values())
+        yield from exactly_one([step.sends, *step.receives.values(), *step.takes_signal.values()])
+        for d, bit in step.dests.items():
+            yield implies(bit, and_not(step.sends, step.at[d]))
             if self.bounds.dests == "broadcast":
-                yield implies(and_not(taken.sends, taken.at[d]), bit)
-        yield implies(taken.sends, disj(taken.dests.values()))
+                yield implies(and_not(step.sends, step.at[d]), bit)
+        yield implies(step.sends, disj(step.dests.values()))
         if self.bounds.dests == "unicast":
-            yield from at_most_one(taken.dests.values())
+            yield from at_most_one(step.dests.values())
         if self.bounds.sends is not None:
-            sends = count_true([*(s.sends for s in self.steps), taken.sends])
+            sends = count_true([*(s.sends for s in self.steps), step.sends])
             yield conj(neg(bit) for bit in sends[self.bounds.sends :])
-        yield from at_most_one(taken.depends_on.values())
-        for on, bit in taken.depends_on.items():
-            at = self.step(on).at
-            yield implies(bit, disj(both(taken.at[p], at[p]) for p in self.processes))
-            is_last = neg(disj(both(s.at[p], taken.at[p]) for s in self.steps[on:] for p in self.processes))
-            own = disj(both(taken.at[p], at[p]) for p in self.processes)
-            rule = self.algorithm.delivery_dependency(self, len(self.steps) + 1, on, both(own, is_last))
+        yield from at_most_one(step.depends_on.values())
+        for slot, bit in step.depends_on.items():
+            at = self.step(slot).at
+            yield implies(bit, disj(both(step.at[p], at[p]) for p in self.processes))
+            is_last = neg(disj(both(s.at[p], step.at[p]) for s in self.steps[slot:] for p in self.processes))
+            same_process = disj(both(step.at[p], at[p]) for p in self.processes)
+            rule = self.algorithm.delivery_dependency(self, len(self.steps) + 1, slot, both(same_process, is_last))
             if rule is not None:
-                yield either(taken.sends, iff(bit, rule))
+                yield either(step.sends, iff(bit, rule))
 
-    def _receive_constraints(self, taken: SymbolicStep) -> Iterable[Bit]:
+    def _receive_constraints(self, step: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints that a received packet is in transit, ready, and not blocked by its channel."""
-        for slots, is_signal in ((taken.receives, False), (taken.takes_signal, True)):
+        for slots, is_signal in ((step.receives, False), (step.takes_signal, True)):
             for slot, bit in slots.items():
                 for copy in self.copies:
                     if (copy.slot, copy.is_signal) == (slot, is_signal):
-                        yield implies(both(bit, taken.at[copy.to]), self.receivable(copy))
+                        yield implies(both(bit, step.at[copy.to]), self.receivable(copy))
 
-    def _reduction_constraints(self, taken: SymbolicStep) -> Iterable[Bit]:
+    def _reduction_constraints(self, step: SymbolicStep) -> Iterable[Bit]:
         """Yield the constraints of the reductions: a step never follows a step of a higher-numbered process that it
         could be moved ahead of, and process 1 acts first if the algorithm is symmetric."""
         number = len(self.steps) + 1
         if number == 1:
             if self.algorithm.is_symmetric:
-                yield taken.at[1]
-                for d in list(self.processes)[2:]:
-                    yield implies(taken.dests[d], taken.dests[d - 1])
+                yield step.at[1]
+                for d in list(self.processes)[2:]:  # the first message goes to processes 2 to k, for some k
+                    yield implies(step.dests[d], step.dests[d - 1])
             return
-        held: Bit = False
+        cannot_move_ahead: Bit = False
         for slot in reversed(self.slots):
             earlier = self.step(slot)
-            held = self.name("after", either(held, self.depends(taken, slot)))
+            cannot_move_ahead = self.name("after", either(cannot_move_ahead, self.depends(step, slot)))
             for p in self.processes:
                 for q in range(1, p):
-                    yield implies(both(earlier.at[p], taken.at[q]), held)
+                    yield implies(both(earlier.at[p], step.at[q]), cannot_move_ahead)
 
-    def depends(self, taken: SymbolicStep, slot: int) -> Bit:
+    def depends(self, step: SymbolicStep, slot: int) -> Bit:
         """Return whether a step depends on an earlier one: it has the same process, or receives from it."""
-        own = disj(both(self.step(slot).at[p], taken.at[p]) for p in self.processes)
-        return either(own, taken.receives_from(slot))
+        same_process = disj(both(self.step(slot).at[p], step.at[p]) for p in self.processes)
+        return either(same_process, step.receives_from(slot))
 
-    def _apply_step(self, number: int, taken: SymbolicStep) -> None:
+    def _apply_step(self, number: int, step: SymbolicStep) -> None:
         """Encode the states and packets after the step."""
-        before = select_case((taken.at[p], self.states[p]) for p in self.processes)
+        before = select_case((step.at[p], self.states[p]) for p in self.processes)
         before = self.abbreviate_all("before", before)
-        sent = self.algorithm.send(self, self._send_event(number, taken), before)
+        sent = self.algorithm.send(self, self._send_event(number, step), before)
         received = self.algorithm.receive(
-            self, self._receive_event(taken, taken.receives), before, self._received_contents(taken, False)
+            self, self._receive_event(step, step.receives), before, self._received_contents(step, False)
         )
-        outcomes = [(taken.sends, sent.state), (disj(taken.receives.values()), received.state)]
-        emitted = [(taken.sends, sent.emitted), (disj(taken.receives.values()), received.emitted)]
+        outcomes = [(step.sends, sent.state), (disj(step.receives.values()), received.state)]
+        emitted = [(step.sends, sent.emitted), (disj(step.receives.values()), received.emitted)]
         if self.algorithm.has_signals:
-            event = self._receive_event(taken, taken.takes_signal)
-            signalled = self.algorithm.receive_signal(self, event, before, self._received_contents(taken, True))
-            outcomes.append((disj(taken.takes_signal.values()), signalled.state))
+            event = self._receive_event(step, step.takes_signal)
+            signalled = self.algorithm.receive_signal(self, event, before, self._received_contents(step, True))
+            outcomes.append((disj(step.takes_signal.values()), signalled.state))
         after = self.abbreviate_all("after", select_case(outcomes))
         for copy in self.copies:
-            slots = taken.takes_signal if copy.is_signal else taken.receives
-            copy.received = self.name("received", either(copy.received, both(slots[copy.slot], taken.at[copy.to])))
+            slots = step.takes_signal if copy.is_signal else step.receives
+            copy.received = self.name("received", either(copy.received, both(slots[copy.slot], step.at[copy.to])))
         self.states = {
-            p: self.abbreviate_all("state", ite_bits(taken.at[p], after, self.states[p])) for p in self.processes
+            p: self.abbreviate_all("state", ite_bits(step.at[p], after, self.states[p])) for p in self.processes
         }
-        self.steps.append(taken)
+        self.steps.append(step)
         for d in self.processes:
             contents = self.abbreviate_all("copy", sent.copies[d])
-            self.copies.append(Copy(number, d, False, taken.dests[d], contents))
+            self.copies.append(Copy(number, d, False, step.dests[d], contents))
         if self.algorithm.has_signals:
             self._add_signals(number, emitted)
 
     def _add_signals(self, number: int, emitted: Iterable[tuple[Bit, Mapping[int, tuple[Bit, Bits]]]]) -> None:
+        """Add one signal per destination. `emitted` pairs the condition of each kind of event with its signals."""
         for d in self.processes:
-            cases = [(condition, *what[d]) for condition, what in emitted if d in what]
+            cases = [(condition, *signals[d]) for condition, signals in emitted if d in signals]
             exists = self.name("emitted", disj(both(condition, bit) for condition, bit, _ in cases))
             contents = self.abbreviate_all("signal", select_case((condition, bits) for condition, _, bits in cases))
             self.copies.append(Copy(number, d, True, exists, contents))
 
-    def _send_event(self, number: int, taken: SymbolicStep) -> Event:
-        return Event(number, taken.at, taken.at, taken.dests, {number: True}, taken.depends_on)
+    def _send_event(self, number: int, step: SymbolicStep) -> Event:
+        return Event(number, step.at, step.at, step.dests, {number: True}, step.depends_on)
 
-    def _receive_event(self, taken: SymbolicStep, slots: Mapping[int, Bit]) -> Event:
+    def _receive_event(self, step: SymbolicStep, slots: Mapping[int, Bit]) -> Event:
+        """Return the receipt as the algorithm sees it. `slots[q]` says that the packet comes from step q."""
         number = len(self.steps) + 1
         sender = {p: disj(both(bit, self.step(q).at[p]) for q, bit in slots.items()) for p in self.processes}
         dests = {d: disj(both(bit, self.to(q, d)) for q, bit in slots.items()) for d in self.processes}
         sender = {p: self.name("sender", bit) for p, bit in sender.items()}
         dests = {d: self.name("dests", bit) for d, bit in dests.items()}
-        return Event(number, taken.at, sender, dests, slots)
+        return Event(number, step.at, sender, dests, slots)
 
-    def _received_contents(self, taken: SymbolicStep, is_signal: bool) -> Bits:
+    def _received_contents(self, step: SymbolicStep, is_signal: bool) -> Bits:
         """Return the contents of the packet that the step receives."""
-        slots = taken.takes_signal if is_signal else taken.receives
-        mine = [copy for copy in self.copies if copy.is_signal == is_signal]
-        contents = select_case((both(slots[copy.slot], taken.at[copy.to]), copy.contents) for copy in mine)
+        slots = step.takes_signal if is_signal else step.receives
+        packets = [copy for copy in self.copies if copy.is_signal == is_signal]
+        contents = select_case((both(slots[copy.slot], step.at[copy.to]), copy.contents) for copy in packets)
         return self.abbreviate_all("taken", contents)

@@ -50,23 +50,23 @@ class Interpretation:
         processes = [self.process(number) for number in range(1, self.processes + 1)]
         numbers = [z3.IntVal(number) for number in range(1, len(self.sends) + 1)]
         messages = [self.message(name) for name in self.sends]
-        found = {Process: processes, Message: messages, z3.IntSort(): numbers}
-        return found | {sort: list(some) for sort, some in self.others.items()}
+        elements = {Process: processes, Message: messages, z3.IntSort(): numbers}
+        return elements | {sort: list(members) for sort, members in self.others.items()}
 
     def axioms(self, formulas: NamedFormulas = MESSAGE_AXIOMS) -> list[z3.BoolRef]:
         """Return formulas that define the messages and close the domain, and the grounded `formulas`."""
-        known = distinct(self.universe)
+        axioms = distinct(self.universe)
         names = list(self.sends)
-        for place, (name, (source, dests)) in enumerate(self.sends.items()):
+        for position, (name, (source, dests)) in enumerate(self.sends.items()):
             M = self.message(name)
-            known.append(sender(M) == self.process(source))
+            axioms.append(sender(M) == self.process(source))
             for number in range(1, self.processes + 1):
-                known.append(dest(M, self.process(number)) == (number in dests))
-            for other, later in enumerate(names):
-                is_before = place < other and self.sends[later][0] == source
-                known.append(before(M, self.message(later)) == is_before)
-        known += [self.ground(formula) for _, formula in formulas]
-        return [*known, *range_axioms(newest_before, self.universe), *range_axioms(latest_before, self.universe)]
+                axioms.append(dest(M, self.process(number)) == (number in dests))
+            for other, other_name in enumerate(names):
+                is_before = position < other and self.sends[other_name][0] == source
+                axioms.append(before(M, self.message(other_name)) == is_before)
+        axioms += [self.ground(formula) for _, formula in formulas]
+        return [*axioms, *range_axioms(newest_before, self.universe), *range_axioms(latest_before, self.universe)]
 
     def ground(self, formula: z3.ExprRef) -> z3.ExprRef:
         """Return the formula with its quantifiers expanded over this domain."""
@@ -78,16 +78,16 @@ class Run(Generic[State]):
     """A prefix of a run: its last state, its length, and formulas that are satisfiable if it is possible."""
 
     domain: Interpretation
-    template: State
+    template: State  # the initial state, whose symbols give the names and sorts for those of later states
     state: State
     formulas: tuple[z3.BoolRef, ...]
     steps: int = 0
 
     def step(self, action: Step[State]) -> Run[State]:
         """Return the run extended by one step."""
-        taken = action(self.state)
-        after, definitions = name_state(self.domain.universe, self.template, taken.after, self.steps + 1)
-        formulas = (*self.formulas, self.domain.ground(taken.guard), *definitions)
+        transition = action(self.state)
+        after, definitions = name_state(self.domain.universe, self.template, transition.after, self.steps + 1)
+        formulas = (*self.formulas, self.domain.ground(transition.guard), *definitions)
         return replace(self, state=after, formulas=formulas, steps=self.steps + 1)
 
     def extend(self, steps: Iterable[Step[State]]) -> Run[State]:
@@ -113,7 +113,7 @@ def start_run(
     initial: Callable[[State], z3.BoolRef],
     given: NamedFormulas = MESSAGE_AXIOMS,
 ) -> Run[State]:
-    """Return the run of no steps. `given` are the axioms about messages."""
+    """Return the run of no steps: the state `template` satisfies `initial`. `given` are axioms about messages."""
     values = [formula for function in state_symbols(template) for formula in range_axioms(function, domain.universe)]
     return Run(domain, template, template, (*domain.axioms(given), *values, domain.ground(initial(template))))
 

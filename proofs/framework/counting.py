@@ -18,6 +18,7 @@ from .symbols import Message, Process, Relation, d, m, n
 Int = IntSort()
 a = Consts("a", Process)[0]
 v = z3.Const("v", Int)
+"""Variables of quantifiers: a is a sender, and v the position of a message."""
 Number = Callable[..., z3.ArithRef]
 
 index = Function("index", Message, Process, Int)

@@ -40,7 +40,7 @@ def state_symbols(template: Any) -> list[z3.FuncDeclRef]:
 
 def distinct(universe: Universe) -> list[z3.BoolRef]:
     """Return the axioms that different names denote different elements."""
-    return [Distinct(*some) for some in universe.values() if len(some) > 1]
+    return [Distinct(*elements) for elements in universe.values() if len(elements) > 1]
 
 
 def ground(formula: z3.ExprRef, universe: Universe) -> z3.ExprRef:
@@ -58,28 +58,31 @@ def expand_quantifiers(
         return seen[formula.get_id()][1]
     if z3.is_quantifier(formula):
         values = [universe[formula.var_sort(place)] for place in range(formula.num_vars())]
-        cases = [z3.substitute_vars(formula.body(), *reversed(case)) for case in product(*values)]
-        parts = [expand_quantifiers(case, universe, seen) for case in cases]
-        found = And(*parts) if formula.is_forall() else Or(*parts)
+        instances = [z3.substitute_vars(formula.body(), *reversed(case)) for case in product(*values)]
+        parts = [expand_quantifiers(case, universe, seen) for case in instances]
+        expanded = And(*parts) if formula.is_forall() else Or(*parts)
     elif not formula.children():
-        found = formula
+        expanded = formula
     else:
         parts = [expand_quantifiers(child, universe, seen) for child in formula.children()]
-        found = And(*parts) if z3.is_and(formula) else Or(*parts) if z3.is_or(formula) else formula.decl()(*parts)
-    seen[formula.get_id()] = formula, found
-    return found
+        expanded = And(*parts) if z3.is_and(formula) else Or(*parts) if z3.is_or(formula) else formula.decl()(*parts)
+    seen[formula.get_id()] = formula, expanded
+    return expanded
 
 
 def name_state(universe: Universe, template: Any, after: Any, step: int) -> tuple[Any, list[z3.BoolRef]]:
-    """Return the state `after` with fresh functions such as `sent@3`, and the ground formulas that define them."""
-    named, definitions = {}, []
+    """Return the state `after` with fresh functions such as `sent@3`, and the ground formulas that define them.
+
+    `template` is a state of plain function symbols, which gives their names and sorts. `step` is the number after @.
+    """
+    fresh, definitions = {}, []
     for part in fields(template):
         old, new = getattr(template, part.name), getattr(after, part.name)
         if is_dataclass(old):
-            named[part.name], more = name_state(universe, old, new, step)
-            definitions += more
+            fresh[part.name], nested = name_state(universe, old, new, step)
+            definitions += nested
             continue
         domain = [old.domain(place) for place in range(old.arity())]
-        own = named[part.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
-        definitions += [ground(own(*args) == new(*args), universe) for args in argument_tuples(old, universe)]
-    return replace(template, **named), definitions
+        symbol = fresh[part.name] = z3.Function(f"{old.name()}@{step}", *domain, old.range())
+        definitions += [ground(symbol(*args) == new(*args), universe) for args in argument_tuples(old, universe)]
+    return replace(template, **fresh), definitions

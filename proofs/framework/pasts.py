@@ -100,17 +100,21 @@ class Pasts:
         """Return the pasts just after j has delivered M."""
 
         def newest(q: z3.ExprRef) -> z3.ExprRef:
+            """Return the newer of two messages of q: the newest that j knew (ours) and that M brings (theirs)."""
             ours, theirs = self.newest(j, q), If(q == sender(M), M, newest_before(M, q))
             has_ours = And(self.past(j, ours), sender(ours) == q)
             has_theirs = And(Or(theirs == M, hb(theirs, M)), sender(theirs) == q)
             return If(And(has_ours, Not(And(has_theirs, before(ours, theirs)))), ours, theirs)
 
         def latest(m: z3.ExprRef, d: z3.ExprRef) -> z3.ExprRef:
+            """Follow the sends to d after m through the pasts of j (ours) and M (theirs), to an uncovered one."""
             ours = self.latest(j, m, d)
             theirs = If(Or(m == M, dest(M, d)), M, latest_before(M, m, d))
             from_theirs = If(self.past(j, theirs), self.latest(j, theirs, d), theirs)
-            of_ours = If(dest(M, d), M, latest_before(M, ours, d))
-            from_ours = If(hb(ours, M), If(self.past(j, of_ours), self.latest(j, of_ours, d), of_ours), ours)
+            ours_at_sender = If(dest(M, d), M, latest_before(M, ours, d))
+            from_ours = If(
+                hb(ours, M), If(self.past(j, ours_at_sender), self.latest(j, ours_at_sender, d), ours_at_sender), ours
+            )
             return If(Or(m == M, hb(m, M)), from_theirs, from_ours)
 
         return Pasts(
@@ -127,7 +131,7 @@ class Pasts:
         )
 
     def facts(self) -> list[tuple[str, z3.BoolRef]]:
-        """Return the named conjuncts that hold of all pasts. Every send and every delivery preserves them."""
+        """Return the named conjuncts of an invariant that holds whatever the algorithm. "Known" means in a past."""
         sent, past, delivered, covered = self.sent, self.past, self.delivered, self.covered
         newest, latest = self.newest(p, sender(m)), self.latest(p, m, d)
         newest_x, latest_x = newest_before(x, sender(m)), latest_before(x, m, d)
@@ -221,5 +225,5 @@ def is_due(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 def waiting_formulas(pasts: Pasts, j: z3.ExprRef, M: z3.ExprRef, guard: z3.BoolRef) -> tuple[z3.BoolRef, ...]:
     """Return formulas for a non-vacuity check: M waits at j, with at most two processes and two messages."""
     other, first = z3.Const("other", Process), z3.Const("first", Message)
-    few = (ForAll([p], Or(p == j, p == other)), ForAll([m], Or(m == M, m == first)))
-    return undelivered(pasts, j, M), Not(guard), *few
+    size_limit = (ForAll([p], Or(p == j, p == other)), ForAll([m], Or(m == M, m == first)))
+    return undelivered(pasts, j, M), Not(guard), *size_limit

@@ -17,7 +17,7 @@ from .theorem import Induction, Theorem
 
 @dataclass(frozen=True)
 class Proof:
-    """The result for a theorem: proved, refuted (false as printed, with any repaired statement proved) or open.
+    """The result for a theorem: proved, open, or refuted (false as the paper prints it; any repair is proved).
 
     `conditions` counts the conditions decided. `unproved` names those that lack the expected verdict with some seed,
     and the failed non-vacuity checks. `seconds` is the time taken, without conditions already decided in this session.
@@ -51,15 +51,16 @@ class Prover:
 
     def _prove(self, claim: Theorem) -> Proof:
         started = time.perf_counter()
-        conditions = [*(c for one in claim.rests_on for c in self._conditions(one)), *claim.conditions(ALL_STEPS)]
-        printed = [] if claim.refutation is None else list(claim.refutation.conditions())
+        of_inductions = [c for induction in claim.rests_on for c in self._conditions(induction)]
+        conditions = [*of_inductions, *claim.conditions(ALL_STEPS)]
+        to_refute = [] if claim.refutation is None else list(claim.refutation.conditions())
         unproved = [c.name for c in conditions if not self._all_seeds_give(c, "proved")]
-        unproved += [c.name for c in printed if not self._all_seeds_give(c, "refuted")]
+        unproved += [c.name for c in to_refute if not self._all_seeds_give(c, "refuted")]
         unproved += [name for name, formulas in self._vacuity_checks(claim) if not self._has_model(name, formulas)]
-        decided = "refuted" if claim.refutation else "proved"
-        to_decide = printed if claim.refutation else conditions
-        verdict = "open" if unproved or not to_decide else decided
-        count = len(conditions) + len(printed)
+        expected = "refuted" if claim.refutation else "proved"
+        to_decide = to_refute if claim.refutation else conditions
+        verdict = "open" if unproved or not to_decide else expected
+        count = len(conditions) + len(to_refute)
         return Proof(claim, verdict, count, tuple(unproved), time.perf_counter() - started)
 
     def _conditions(self, induction: Induction[Any]) -> list[Condition]:
@@ -70,10 +71,10 @@ class Prover:
 
     def _vacuity_checks(self, claim: Theorem) -> Iterator[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Yield the theorem's non-vacuity checks, building those of each induction only once."""
-        for one in claim.rests_on:
-            if one.name not in self._witness_formulas:
-                self._witness_formulas[one.name] = one.witnesses()
-            yield from self._witness_formulas[one.name]
+        for induction in claim.rests_on:
+            if induction.name not in self._witness_formulas:
+                self._witness_formulas[induction.name] = induction.witnesses()
+            yield from self._witness_formulas[induction.name]
         yield from claim.witness()
 
     def _all_seeds_give(self, condition: Condition, verdict: str) -> bool:
@@ -90,6 +91,7 @@ class Prover:
         return self._results[condition.name]
 
     def _has_model(self, name: str, formulas: Iterable[z3.BoolRef]) -> bool:
+        """Return whether a non-vacuity check passes: its formulas are satisfiable, so the hypotheses can hold."""
         if name not in self._is_satisfiable:
             self.on_condition(name)
             found = find_model(formulas, self.seeds[0], self.seconds)

@@ -46,18 +46,18 @@ class _ModelReader:
         self.functions = {function.name(): function for function in model.decls()}
         constants = [function() for name, function in self.functions.items() if function.arity() == 0]
         self.processes = {int(c.decl().name()[1:]): c for c in constants if re.fullmatch(r"P\d+", c.decl().name())}
-        self.named = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
+        self.constants = {str(sort): [c for c in constants if str(c.sort()) == sort] for sort in ("Message", "Event")}
 
     def read_run(self) -> tuple[Step, ...] | None:
         """Return the event of each step, or None if some step does not add exactly one."""
-        happens = self._sends_and_deliveries if "sent@1" in self.functions else self._events
+        events_up_to = self._sends_and_deliveries if "sent@1" in self.functions else self._events
         if not {"sent@1", "happened@1"} & set(self.functions):
             return None
         steps: list[Step] = []
         seen: set[Step] = set()
         number = 1
         while {f"sent@{number}", f"happened@{number}"} & set(self.functions):
-            new = set(happens(number)) - seen
+            new = set(events_up_to(number)) - seen
             if len(new) != 1:
                 return None
             seen |= new
@@ -67,25 +67,25 @@ class _ModelReader:
 
     def _sends_and_deliveries(self, number: int) -> Iterator[Step]:
         """Yield all sends and deliveries of the first `number` steps."""
-        for message in self.named["Message"]:
+        for message in self.constants["Message"]:
             name = message.decl().name()
             if self.holds(f"sent@{number}", message):
-                yield Step("send", self.process("sender", message), name, self.destinations("dest", message))
+                yield Step("send", self.process_number("sender", message), name, self.destinations("dest", message))
             for d, process in self.processes.items():
                 if self.holds(f"delivered@{number}", process, message, process):
                     yield Step("delivery", d, name)
 
     def _events(self, number: int) -> Iterator[Step]:
-        """Yield all events of the first `number` steps. A message is named after its send event."""
-        for event in self.named["Event"]:
+        """Yield all events of the first `number` steps of a run of `gk_runs`. A message is named after its send."""
+        for event in self.constants["Event"]:
             if not self.holds(f"happened@{number}", event):
                 continue
-            process, depends_on = self.process("proc", event), self.value("latest_number", event).as_long()
+            process, depends_on = self.process_number("proc", event), self.value("latest_number", event).as_long()
             if self.holds("is_send", event):
                 yield Step("send", process, event.decl().name(), self.destinations("to", event), depends_on)
             elif self.holds("is_delivery", event):
-                of = self.value("of", event)
-                sent = next(other for other in self.named["Event"] if z3.eq(self.model.eval(other), of))
+                its_send = self.value("of", event)
+                sent = next(other for other in self.constants["Event"] if z3.eq(self.model.eval(other), its_send))
                 yield Step("delivery", process, sent.decl().name(), depends_on=depends_on)
             else:
                 yield Step("internal", process, depends_on=depends_on)
@@ -98,7 +98,7 @@ class _ModelReader:
         """Return whether the named relation holds. A relation that the model omits counts as false."""
         return name in self.functions and z3.is_true(self.value(name, *arguments))
 
-    def process(self, name: str, of: z3.ExprRef) -> int:
+    def process_number(self, name: str, of: z3.ExprRef) -> int:
         """Return the number of the process that the named function gives for `of`."""
         value = self.value(name, of)
         return next(number for number, constant in self.processes.items() if z3.eq(self.model.eval(constant), value))

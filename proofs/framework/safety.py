@@ -25,11 +25,11 @@ SMALL_BOUND = ("--processes", "3", "--sends", "3")
 """The options of `precede check` within which most refutations have a counterexample."""
 
 Transition = Callable[[State, z3.ExprRef, z3.ExprRef, Steps], Action]
-"""The action of a process with a message."""
+"""A function from (state, process, message, enabled steps) to the action that sends or delivers the message."""
 
 
 def with_pasts(facts: Callable[[Any], NamedFormulas]) -> Callable[[Any], NamedFormulas]:
-    """Return the invariant that consists of the theory of pasts and an algorithm's own conjuncts, `facts`."""
+    """Return the invariant that consists of `Pasts.facts` and an algorithm's own conjuncts, `facts`."""
     return wraps(facts)(lambda s: [*s.pasts.facts(), *facts(s)])
 
 

@@ -52,5 +52,5 @@ class WitnessedInduction(SmallInduction[State]):
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Return a non-vacuity check per action, limited by `small` and passed through `grounding`."""
-        found = Induction.witnesses(self)
-        return [(name, self.grounding((*formulas, self.small(self.state)))) for name, formulas in found]
+        checks = Induction.witnesses(self)
+        return [(name, self.grounding((*formulas, self.small(self.state)))) for name, formulas in checks]

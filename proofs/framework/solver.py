@@ -40,18 +40,18 @@ def has_model(
     while True:
         _run_deferred_handlers()
         if deadline is not None:
-            left = int(1000 * (deadline - time.monotonic()))
-            if left <= 0:
+            milliseconds_left = int(1000 * (deadline - time.monotonic()))
+            if milliseconds_left <= 0:
                 raise DeadlineExceeded("timeout")
-            solver.set("timeout", left)
-        problem = Query(solver, assumed)
-        answer = _interrupter().check(problem) if in_main_thread else solver.check(*assumed)
+            solver.set("timeout", milliseconds_left)
+        query = Query(solver, assumed)
+        answer = _interrupter().check(query) if in_main_thread else solver.check(*assumed)
         _run_deferred_handlers()
         if answer != z3.unknown:
             return bool(answer == z3.sat)
         if deadline is not None and time.monotonic() >= deadline - 0.001:
             raise DeadlineExceeded("timeout")
-        if not problem.is_interrupted:
+        if not query.is_interrupted:
             raise Undecided(solver.reason_unknown() or "unknown")
         # the signal handler returned without raising: repeat the query
 
@@ -67,18 +67,18 @@ def defer_signals() -> Iterator[None]:
         yield
         return
     current = {number: signal.getsignal(number) for number in (signal.SIGINT, signal.SIGTERM)}
-    before = {number: handler for number, handler in current.items() if callable(handler)}
-    waiting = DeferredSignals(before)
-    _deferred.append(waiting)
-    for number in before:
-        signal.signal(number, waiting.defer)
+    handlers = {number: handler for number, handler in current.items() if callable(handler)}
+    deferred = DeferredSignals(handlers)
+    _deferred.append(deferred)
+    for number in handlers:
+        signal.signal(number, deferred.defer)
     try:
         yield
     finally:
         _deferred.clear()
-        for number, handler in before.items():
+        for number, handler in handlers.items():
             signal.signal(number, handler)
-    waiting.run_handlers()
+    deferred.run_handlers()
 
 
 class DeferredSignals:
@@ -128,22 +128,23 @@ class Interrupter:
         self._writer.setblocking(False)
         threading.Thread(target=self._listen, daemon=True).start()
 
-    def check(self, problem: Query) -> z3.CheckSatResult:
+    def check(self, query: Query) -> z3.CheckSatResult:
         """Run the query so that a signal can interrupt it. Propagates exceptions from signal handlers."""
-        self._current = problem
-        before = signal.set_wakeup_fd(self._writer.fileno(), warn_on_full_buffer=False)
+        self._current = query
+        previous_fd = signal.set_wakeup_fd(self._writer.fileno(), warn_on_full_buffer=False)
         try:
-            return problem.solver.check(*problem.assumed)
+            return query.solver.check(*query.assumed)
         finally:
             self._current = None
-            signal.set_wakeup_fd(before)
+            signal.set_wakeup_fd(previous_fd)
 
     def _listen(self) -> None:
+        """Wait for the byte that Python writes to the socket on each signal, and interrupt the running query."""
         while self._reader.recv(1):
-            problem = self._current
-            while problem is not None and problem is self._current:  # Z3 may not have started yet: keep interrupting
-                problem.is_interrupted = True
-                problem.solver.ctx.interrupt()
+            query = self._current
+            while query is not None and query is self._current:  # Z3 may not have started yet: keep interrupting
+                query.is_interrupted = True
+                query.solver.ctx.interrupt()
                 time.sleep(TICK_SECONDS)
 
 

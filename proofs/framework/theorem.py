@@ -45,20 +45,20 @@ class Induction(Generic[State]):
     def conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return all verification conditions, for the algorithm with the enabled `steps`."""
         given = tuple(formula for _, formula in self.given)
-        found = [
+        conditions = [
             Condition(f"{self.name}: initially, {name}", (*given, self.initial(self.state)), formula)
             for name, formula in self.invariant(self.state)
         ]
         for action in self.actions(self.state, steps):
-            known = (*self.hypotheses, action.guard)
+            hypotheses = (*self.hypotheses, action.guard)
             for name, formula in self.lemmas(self.state, action):
-                found.append(Condition(f"{self.name}: before {action.name}, {name}", known, formula))
-                known = (*known, formula)
-            found += [
-                Condition(f"{self.name}: after {action.name}, {name}", known, formula)
+                conditions.append(Condition(f"{self.name}: before {action.name}, {name}", hypotheses, formula))
+                hypotheses = (*hypotheses, formula)
+            conditions += [
+                Condition(f"{self.name}: after {action.name}, {name}", hypotheses, formula)
                 for name, formula in self.invariant(action.after)
             ]
-        return found
+        return conditions
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Return a non-vacuity check per action: its guard must be satisfiable with the invariant."""
@@ -88,7 +88,7 @@ class Theorem:
     statement: str  # a paraphrase of the source
     rests_on: tuple[Induction[Any], ...] = ()  # the invariants that must be proved too
     conditions: Callable[[Steps], Iterable[Condition]] = lambda steps: ()  # its own verification conditions
-    witness: Callable[[], Iterable[tuple[str, tuple[z3.BoolRef, ...]]]] = lambda: ()
+    witness: Callable[[], Iterable[tuple[str, tuple[z3.BoolRef, ...]]]] = lambda: ()  # its own non-vacuity checks
     assumptions: tuple[str, ...] = ()
     on_paper: tuple[str, ...] = ()  # the arguments that Z3 does not check: keys of `catalog.NOT_MECHANISED`
     steps: tuple[str, ...] = ()  # labels of the algorithm's steps; omitting any one must break the proof
@@ -98,7 +98,7 @@ class Theorem:
 
     def all_conditions(self, steps: Steps = ALL_STEPS) -> list[Condition]:
         """Return the verification conditions of the inductions, followed by the theorem's own."""
-        return [*(c for one in self.rests_on for c in one.conditions(steps)), *self.conditions(steps)]
+        return [*(c for induction in self.rests_on for c in induction.conditions(steps)), *self.conditions(steps)]
 
     def witnesses(self) -> list[tuple[str, tuple[z3.BoolRef, ...]]]:
         """Return all non-vacuity checks: named formulas that must be satisfiable."""

@@ -40,12 +40,10 @@ class SymbolicState:
     known: dict[tuple[int, MessageId], Bit]  # [p, m]: process p knows of message m
     facts: dict[tuple[int, Fact], Bit]  # [p, f]: process p holds the fact f
     delivered: dict[Fact, Bit]  # [m, d]: d has delivered m
-    is_sent: dict[MessageId, Bit]  # [m]: the new message m is sent
+    is_sent: dict[MessageId, Bit]  # [m]: the future message m is sent
     dests: dict[Fact, Bit]  # [m, d]: m goes to d
-    carried_known: dict[tuple[MessageId, MessageId], Bit]
-    """For each (message, earlier message): whether the earlier one is in the past of the send."""
-    carried: dict[tuple[Copy, Fact], Bit]
-    """For each (copy, fact): whether the copy carries the fact."""
+    carried_known: dict[tuple[MessageId, MessageId], Bit]  # [x, m]: m is in the past of the send of x
+    carried: dict[tuple[Copy, Fact], Bit]  # [c, f]: the copy c (a message to one destination) carries the fact f
 
 
 class Continuations:
@@ -55,25 +53,25 @@ class Continuations:
         self.cut = cut
         self.deadline = deadline
         self.solver = z3.Solver()
-        self.new: list[MessageId] = [(0, number) for number in range(1, sends + 1)]
+        self.future: list[MessageId] = [(0, number) for number in range(1, sends + 1)]
         """Placeholders for the future messages, in the order of their sends."""
-        self.messages: list[MessageId] = [*sorted(cut.sent), *self.new]
-        self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._addressable(m)]
-        self.held: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}  # the holder has it
+        self.messages: list[MessageId] = [*sorted(cut.sent), *self.future]
+        self.all_facts: list[Fact] = [(m, d) for m in self.messages for d in self._possible_dests(m)]
+        self.holder_has: dict[Fact, Bit] = {fact: z3.Bool(f"F{fact}") for fact in cut.candidate_facts}
         self.steps = sends + len(cut.in_transit) + sends * (cut.processes - 1)
-        self.acts: list[dict[Move, Bit]] = []  # per step: which move it makes
+        self.step_moves: list[dict[Move, Bit]] = []  # per step: which move it makes
         self.violated: list[Bit] = []  # per step: whether it violates causal order
-        self.twin = z3.Bool("twin")  # whether a twin is requested
+        self.wants_twin = z3.Bool("twin")  # whether a twin is requested
         self.twin_dests = {(m, d): z3.Bool(f"to{m}{d}") for m in cut.sent for d in cut.sent[m].dests}
         """For each (message, destination): whether the twin run addresses it."""
-        self._moves = [*self._sends(), *self._receipts()]
+        self._moves = [*self._possible_sends(), *self._possible_receipts()]
         self._unroll()
 
     def find_violation(self, facts: Facts, *, twin: bool = False, shortest: bool = True) -> Continuation | None:
         """Return a continuation that violates causal order if the holder has `facts`, with its twin if requested, or
         None. Raises Undecided if Z3 returns `unknown`."""
-        assumed = [bit if fact in facts else z3.Not(bit) for fact, bit in self.held.items()]
-        assumed.append(self.twin if twin else z3.Not(self.twin))
+        assumed = [bit if fact in facts else z3.Not(bit) for fact, bit in self.holder_has.items()]
+        assumed.append(self.wants_twin if twin else z3.Not(self.wants_twin))
         if not shortest:
             return self._solve([*assumed, disj(self.violated)], self.steps, twin)
         for length in range(1, self.steps + 1):
@@ -81,8 +79,8 @@ class Continuations:
                 return found
         return None
 
-    def _solve(self, assumed: list[Bit], most: int, twin: bool) -> Continuation | None:
-        """Return a violating continuation of at most `most` steps under the `assumed` formulas, or None."""
+    def _solve(self, assumed: list[Bit], max_steps: int, twin: bool) -> Continuation | None:
+        """Return a violating continuation of at most `max_steps` steps under the `assumed` formulas, or None."""
         if any(bit is False for bit in assumed):
             return None
         self.solver.push()
@@ -93,7 +91,7 @@ class Continuations:
             self.solver.pop()
         if model is None:
             return None
-        return Continuation(tuple(self._read_moves(model, most)), self._read_twin(model) if twin else None)
+        return Continuation(tuple(self._read_moves(model, max_steps)), self._read_twin(model) if twin else None)
 
     def _read_twin(self, model: z3.ModelRef) -> Cut:
         """Return the twin run from a model: the destinations that each message keeps."""
@@ -103,67 +101,72 @@ class Continuations:
         )
         return replace(self.cut, sends=frozenset(sends))
 
-    def _read_moves(self, model: z3.ModelRef, most: int) -> Iterator[Move]:
+    def _read_moves(self, model: z3.ModelRef, max_steps: int) -> Iterator[Move]:
         """Yield the steps up to the first violation, naming new messages as `Observer` does."""
         names: dict[MessageId, MessageId] = {}
         count = {p: sum(m[0] == p for m in self.cut.sent) for p in self.cut.process_ids}
-        for step in range(most):
-            move = next(move for move, bit in self.acts[step].items() if _is_true(model, bit))
+        for step in range(max_steps):
+            move = next(move for move, bit in self.step_moves[step].items() if _is_true(model, bit))
             if move.taken is None:
                 count[move.process] += 1
-                names[self.new[len(names)]] = move.process, count[move.process]
+                names[self.future[len(names)]] = move.process, count[move.process]
                 yield move
             else:
                 yield Move(move.process, taken=names.get(move.taken, move.taken))
             if _is_true(model, self.violated[step]):
                 return
 
-    def _addressable(self, m: MessageId) -> list[int]:
+    def _possible_dests(self, m: MessageId) -> list[int]:
+        """Return the destinations of a message of the cut, or all processes for a future message."""
         return sorted(self.cut.sent[m].dests) if m in self.cut.sent else list(self.cut.process_ids)
 
-    def _sends(self) -> Iterator[Move]:
+    def _possible_sends(self) -> Iterator[Move]:
         for p in self.cut.process_ids:
             others = [d for d in self.cut.process_ids if d != p]
             sets = chain.from_iterable(combinations(others, size) for size in range(1, len(others) + 1))
             yield from (Move(p, frozenset(dests)) for dests in sets)
 
-    def _receipts(self) -> Iterator[Move]:
+    def _possible_receipts(self) -> Iterator[Move]:
         yield from (Move(d, taken=m) for m, d in self.cut.in_transit)
-        yield from (Move(d, taken=m) for m in self.new for d in self.cut.process_ids)
+        yield from (Move(d, taken=m) for m in self.future for d in self.cut.process_ids)
 
-    def _start(self) -> SymbolicState:
+    def _state_at_cut(self) -> SymbolicState:
+        """Return the state before the first step. All is known there except the holder's facts, which are variables."""
         cut = self.cut
         required = {p: cut.required_at(p) for p in cut.process_ids}
         facts: dict[tuple[int, Fact], Bit] = {(p, f): f in required[p] for p in cut.process_ids for f in self.all_facts}
         carried = {(c, f): f in on for c in cut.in_transit for on in (cut.required_on(c),) for f in self.all_facts}
-        for fact, bit in self.held.items():
+        for fact, bit in self.holder_has.items():
             if cut.copy is None:
                 facts[cut.at, fact] = bit
             else:
                 carried[cut.copy, fact] = bit
         known = {(p, m): m in cut.known_at(p) for p in cut.process_ids for m in self.messages}
         delivered = {f: f in cut.delivered for f in self.all_facts}
-        before = {(x, m): x in cut.sent and m in cut.sent[x].known for x in self.messages for m in self.messages}
+        carried_known = {(x, m): x in cut.sent and m in cut.sent[x].known for x in self.messages for m in self.messages}
         dests = {(m, d): m in cut.sent for m, d in self.all_facts}
-        return SymbolicState(known, facts, delivered, dict.fromkeys(self.new, False), dests, before, carried)
+        return SymbolicState(known, facts, delivered, dict.fromkeys(self.future, False), dests, carried_known, carried)
 
     def _unroll(self) -> None:
         """Add the formulas of all steps. Each makes at most one move, and none follows an idle step or a violation."""
-        now = self._start()
-        over: Bit = False
+        now = self._state_at_cut()
+        has_violated: Bit = False
         self.solver.add(*self._twin_constraints())
         for step in range(self.steps):
-            acts = {move: z3.Bool(f"{step}:{number}") for number, move in enumerate(self._moves)}
-            bits = list(acts.values())
+            makes_move = {move: z3.Bool(f"{step}:{number}") for number, move in enumerate(self._moves)}
+            bits = list(makes_move.values())
             self.solver.add(z3.AtMost(*bits, 1))
-            some = disj(bits)
+            moves_at_all = disj(bits)
             if step:
-                self.solver.add(implies(some, disj(list(self.acts[-1].values()))), implies(over, neg(some)))
-                self.solver.add(*self._reduction_constraints(self.acts[-1], acts))
-            self.acts.append(acts)
-            now, wrong = self._encode_step(now, acts)
-            self.violated.append(wrong)
-            over = either(over, wrong)
+                self.solver.add(
+                    implies(moves_at_all, disj(list(self.step_moves[-1].values()))),
+                    implies(has_violated, neg(moves_at_all)),
+                )
+                self.solver.add(*self._reduction_constraints(self.step_moves[-1], makes_move))
+            self.step_moves.append(makes_move)
+            now, violates = self._encode_step(now, makes_move)
+            self.violated.append(violates)
+            has_violated = either(has_violated, violates)
 
     def _reduction_constraints(self, before: dict[Move, Bit], after: dict[Move, Bit]) -> Iterator[Bit]:
         """Yield partial-order constraints: no receipt precedes a step of another process listed before it."""
@@ -172,74 +175,77 @@ class Continuations:
                 exchanged = [after[earlier] for earlier in self._moves[:place] if earlier.process != move.process]
                 yield implies(before[move], neg(disj(exchanged)))
 
-    def _encode_step(self, now: SymbolicState, acts: dict[Move, Bit]) -> tuple[SymbolicState, Bit]:
+    def _encode_step(self, now: SymbolicState, makes_move: dict[Move, Bit]) -> tuple[SymbolicState, Bit]:
         """Return the next state, and whether the step is a delivery that violates causal order."""
         then = SymbolicState(*(dict(part) for part in vars(now).values()))
-        sends = {m: a for m, a in acts.items() if m.taken is None}
-        self._send(now, then, sends)
-        wrong: list[Bit] = []
-        for move, act in acts.items():
+        sends = {m: a for m, a in makes_move.items() if m.taken is None}
+        self._encode_send(now, then, sends)
+        violations: list[Bit] = []
+        for move, is_made in makes_move.items():
             if move.taken is not None:
-                wrong.append(self._receive(now, then, move, move.taken, act))
-        return then, disj(wrong)
+                violations.append(self._encode_receipt(now, then, move, move.taken, is_made))
+        return then, disj(violations)
 
-    def _send(self, now: SymbolicState, then: SymbolicState, sends: dict[Move, Bit]) -> None:
+    def _encode_send(self, now: SymbolicState, then: SymbolicState, sends: dict[Move, Bit]) -> None:
         """Write the effect of the step's send, if any, into the next state `then`. It uses the next free
         placeholder."""
-        some = disj(list(sends.values()))
-        self.solver.add(implies(some, neg(conj(list(now.is_sent.values())))))
-        self.solver.add(*(implies(act, self._same_state(move.process)) for move, act in sends.items()))
-        of = {p: disj([a for move, a in sends.items() if move.process == p]) for p in self.cut.process_ids}
-        to = {(p, d): disj([a for move, a in sends.items() if move.process == p and d in move.dests])
+        any_send = disj(list(sends.values()))
+        self.solver.add(implies(any_send, neg(conj(list(now.is_sent.values())))))
+        self.solver.add(*(implies(act, self._same_state_in_twin(move.process)) for move, act in sends.items()))
+        sends_at = {p: disj([a for move, a in sends.items() if move.process == p]) for p in self.cut.process_ids}
+        sends_to = {(p, d): disj([a for move, a in sends.items() if move.process == p and d in move.dests])
               for p in self.cut.process_ids for d in self.cut.process_ids}  # fmt: skip
         for p in self.cut.process_ids:
             for f in self.all_facts:
-                then.facts[p, f] = and_not(then.facts[p, f], to[p, f[1]])
-        for place, x in enumerate(self.new):
-            next_one = and_not(now.is_sent[self.new[place - 1]] if place else True, now.is_sent[x])
-            then.is_sent[x] = either(now.is_sent[x], both(some, next_one))
+                then.facts[p, f] = and_not(then.facts[p, f], sends_to[p, f[1]])
+        for place, x in enumerate(self.future):
+            is_next = and_not(now.is_sent[self.future[place - 1]] if place else True, now.is_sent[x])
+            then.is_sent[x] = either(now.is_sent[x], both(any_send, is_next))
             for p in self.cut.process_ids:
-                sent = both(of[p], next_one)
+                sent = both(sends_at[p], is_next)
                 then.known[p, x] = either(then.known[p, x], sent)
                 for m in self.messages:
                     then.carried_known[x, m] = either(then.carried_known[x, m], both(sent, now.known[p, m]))
                 for d in self.cut.process_ids:
-                    addressed = both(to[p, d], next_one)
+                    addressed = both(sends_to[p, d], is_next)
                     then.dests[x, d] = either(then.dests[x, d], addressed)
                     then.facts[p, (x, d)] = either(then.facts[p, (x, d)], addressed)
                     for f in self.all_facts:
-                        reduced = and_not(now.facts[p, f], False if f[1] == d else to[p, f[1]])
-                        was = then.carried.get(((x, d), f), False)
-                        then.carried[(x, d), f] = either(was, both(addressed, reduced))
+                        on_copy = and_not(now.facts[p, f], False if f[1] == d else sends_to[p, f[1]])
+                        carried_so_far = then.carried.get(((x, d), f), False)
+                        then.carried[(x, d), f] = either(carried_so_far, both(addressed, on_copy))
 
-    def _receive(self, now: SymbolicState, then: SymbolicState, move: Move, x: MessageId, act: Bit) -> Bit:
-        """Write into `then` the effect of receiving x if `act` holds. Return whether that violates causal order."""
-        at = move.process
-        copy = x, at
-        there = {f: now.carried.get((copy, f), False) for f in self.all_facts}
-        to_here = [m for m in self.messages if (m, at) in self.twin_dests or m in self.new]
-        ready = conj([implies(there[m, at], now.delivered[m, at]) for m in to_here if (m, at) in there])
-        on_way = and_not(now.dests[copy], now.delivered[copy])
-        self.solver.add(implies(act, both(on_way, ready)), implies(act, self._same_state(at)))
+    def _encode_receipt(self, now: SymbolicState, then: SymbolicState, move: Move, x: MessageId, is_made: Bit) -> Bit:
+        """Write into `then` the effect of receiving x if `is_made`. Return whether that violates causal order."""
+        receiver = move.process
+        copy = x, receiver
+        on_copy = {f: now.carried.get((copy, f), False) for f in self.all_facts}
+        to_here = [m for m in self.messages if (m, receiver) in self.twin_dests or m in self.future]
+        ready = conj(
+            [implies(on_copy[m, receiver], now.delivered[m, receiver]) for m in to_here if (m, receiver) in on_copy]
+        )
+        in_transit = and_not(now.dests[copy], now.delivered[copy])
+        self.solver.add(implies(is_made, both(in_transit, ready)), implies(is_made, self._same_state_in_twin(receiver)))
         if x in self.cut.sent:
-            self.solver.add(implies(act, self._same_copy(copy)))
+            self.solver.add(implies(is_made, self._same_copy_in_twin(copy)))
         known = {m: True if m == x else now.carried_known[x, m] for m in self.messages}
-        behind = [m for m in to_here if m != x]
-        wrong = disj([conj([known[m], now.dests[m, at], neg(now.delivered[m, at])]) for m in behind])
-        wrong = both(act, wrong)
-        for m in behind:
-            if m in self.cut.sent:  # in the twin, the wrong delivery is right
-                needed = conj([known[m], self.twin_dests[m, at], neg(now.delivered[m, at])])
-                self.solver.add(implies(both(self.twin, wrong), neg(needed)))
-        then.delivered[copy] = either(now.delivered[copy], act)
+        others = [m for m in to_here if m != x]
+        violates = disj([conj([known[m], now.dests[m, receiver], neg(now.delivered[m, receiver])]) for m in others])
+        violates = both(is_made, violates)
+        for m in others:
+            if m in self.cut.sent:  # in the twin, the same delivery must be in causal order
+                needed = conj([known[m], self.twin_dests[m, receiver], neg(now.delivered[m, receiver])])
+                self.solver.add(implies(both(self.wants_twin, violates), neg(needed)))
+        then.delivered[copy] = either(now.delivered[copy], is_made)
         for m in self.messages:
-            then.known[at, m] = either(then.known[at, m], both(act, known[m]))
+            then.known[receiver, m] = either(then.known[receiver, m], both(is_made, known[m]))
         for f in self.all_facts:
-            theirs: Bit = False if f[1] == at else now.dests[f] if f[0] == x else there[f]
-            ours = now.facts[at, f]
-            lasts = both(either(ours, neg(now.known[at, f[0]])), either(theirs, neg(known[f[0]])))
-            then.facts[at, f] = ite(act, both(lasts, either(ours, theirs)), then.facts[at, f])
-        return wrong
+            theirs: Bit = False if f[1] == receiver else now.dests[f] if f[0] == x else on_copy[f]
+            ours = now.facts[receiver, f]
+            # a side that knows the message but lacks the fact has learnt that the fact is obsolete
+            survives = both(either(ours, neg(now.known[receiver, f[0]])), either(theirs, neg(known[f[0]])))
+            then.facts[receiver, f] = ite(is_made, both(survives, either(ours, theirs)), then.facts[receiver, f])
+        return violates
 
     def _twin_constraints(self) -> Iterator[Bit]:
         """Yield the constraints that the twin has all deliveries and requires exactly the holder's facts."""
@@ -249,38 +255,41 @@ class Continuations:
             required = self._required_in_twin(cut.known_at(cut.at), cut.delivered_known_at(cut.at))
         else:
             required = self._required_on_twin_copy(cut.copy)
-        yield from (implies(self.twin, iff(required.get(fact, False), bit)) for fact, bit in self.held.items())
+        yield from (
+            implies(self.wants_twin, iff(required.get(fact, False), bit)) for fact, bit in self.holder_has.items()
+        )
 
     def _required_in_twin(self, known: frozenset[MessageId], delivered: frozenset[Fact]) -> FactBits:
         """Return the facts that this past requires in the twin."""
-        row = {}
+        in_twin = {}
         for m in known:
             for d in self.cut.sent[m].dests:
                 later = [
                     self.twin_dests[n, d] for n in known if (n, d) in self.twin_dests and m in self.cut.sent[n].known
                 ]
-                row[m, d] = and_not(self.twin_dests[m, d], either((m, d) in delivered, disj(later)))
-        return row
+                in_twin[m, d] = and_not(self.twin_dests[m, d], either((m, d) in delivered, disj(later)))
+        return in_twin
 
     def _required_on_twin_copy(self, copy: Copy) -> FactBits:
+        """Return `Cut.required_on(copy)` for the twin, as a formula per fact."""
         sending = self.cut.sent[copy[0]]
         return {f: bit for f, bit in self._required_in_twin(sending.known, sending.delivered).items()
                 if f[1] not in sending.dests - {copy[1]}}  # fmt: skip
 
-    def _same_state(self, p: int) -> Bit:
+    def _same_state_in_twin(self, p: int) -> Bit:
         """Return the formula: process p has the same facts in the twin, unless it is the holder."""
         if self.cut.copy is None and p == self.cut.at:
             return True
-        row = self._required_in_twin(self.cut.known_at(p), self.cut.delivered_known_at(p))
+        in_twin = self._required_in_twin(self.cut.known_at(p), self.cut.delivered_known_at(p))
         required = self.cut.required_at(p)
-        return implies(self.twin, conj([iff(bit, f in required) for f, bit in row.items()]))
+        return implies(self.wants_twin, conj([iff(bit, f in required) for f, bit in in_twin.items()]))
 
-    def _same_copy(self, copy: Copy) -> Bit:
+    def _same_copy_in_twin(self, copy: Copy) -> Bit:
         """Return the formula: the twin copy has the same destinations and, unless it is the holder, facts."""
         sending, required = self.cut.sent[copy[0]], self.cut.required_on(copy)
-        row = {} if copy == self.cut.copy else self._required_on_twin_copy(copy)
-        equal = [iff(bit, f in required) for f, bit in row.items()]
-        return implies(self.twin, conj([*equal, *(self.twin_dests[copy[0], d] for d in sending.dests)]))
+        in_twin = {} if copy == self.cut.copy else self._required_on_twin_copy(copy)
+        equal = [iff(bit, f in required) for f, bit in in_twin.items()]
+        return implies(self.wants_twin, conj([*equal, *(self.twin_dests[copy[0], d] for d in sending.dests)]))
 
 
 def _is_true(model: z3.ModelRef, bit: Bit) -> bool:

@@ -20,7 +20,7 @@ MessageId = tuple[int, int]
 Fact = tuple[MessageId, int]
 """The statement that a message must still reach a destination: (message, destination)."""
 Copy = tuple[MessageId, int]
-"""A copy in transit: (message, destination)."""
+"""A message on its way to one destination: (message, destination)."""
 Facts = frozenset[Fact]
 
 
@@ -38,9 +38,9 @@ class Cut:
     """The causal past of the holder, which is itself a run."""
 
     processes: int
-    at: int  # the holder, unless `copy` is given
+    at: int  # the process that is the holder, unless `copy` is given
     sends: frozenset[tuple[MessageId, SentMessage]]
-    delivered: frozenset[Fact]
+    delivered: frozenset[Fact]  # (m, d): d has delivered m
     copy: Copy | None = None  # the holder, if it is a copy; its message is in `sends`
 
     @cached_property
@@ -56,27 +56,28 @@ class Cut:
     @property
     def in_transit(self) -> list[Copy]:
         """The copies that are not yet delivered."""
-        copies = [(name, d) for name, sending in sorted(self.sent.items()) for d in sorted(sending.dests)]
+        copies = [(message, d) for message, sent in sorted(self.sent.items()) for d in sorted(sent.dests)]
         return [copy for copy in copies if copy not in self.delivered]
 
     def known_at(self, process: int) -> frozenset[MessageId]:
         """Return the messages in the past of a process."""
-        own = {name for name in self.sent if name[0] == process}
-        got = {name for name, d in self.delivered if d == process}
-        return frozenset(own | got | {known for name in own | got for known in self.sent[name].known})
+        own = {message for message in self.sent if message[0] == process}
+        received = {message for message, d in self.delivered if d == process}
+        return frozenset(own | received | {known for message in own | received for known in self.sent[message].known})
 
     def delivered_known_at(self, process: int) -> frozenset[Fact]:
         """Return the deliveries in the past of a process."""
-        own = {name for name in self.sent if name[0] == process}
-        got = {(name, d) for name, d in self.delivered if d == process}
-        learned = {one for name in own | {name for name, _ in got} for one in self.sent[name].delivered}
-        return frozenset(got | learned)
+        own = {message for message in self.sent if message[0] == process}
+        own_deliveries = {(message, d) for message, d in self.delivered if d == process}
+        sent_or_received = own | {m for m, _ in own_deliveries}
+        learned = {delivery for m in sent_or_received for delivery in self.sent[m].delivered}
+        return frozenset(own_deliveries | learned)
 
     @property
     def candidate_facts(self) -> list[Fact]:
         """The facts that the holder could have: all those about the messages that it knows."""
         known = self.known_at(self.at) if self.copy is None else self.sent[self.copy[0]].known
-        return [(name, d) for name in sorted(known) for d in sorted(self.sent[name].dests)]
+        return [(message, d) for message in sorted(known) for d in sorted(self.sent[message].dests)]
 
     @property
     def required(self) -> Facts:
@@ -89,21 +90,20 @@ class Cut:
 
     def required_on(self, copy: Copy) -> Facts:
         """Return the facts required on a copy: the sender's, except those about its other destinations."""
-        sending = self.sent[copy[0]]
-        others = sending.dests - {copy[1]}
-        return frozenset(f for f in self._required(sending.known, sending.delivered) if f[1] not in others)
+        sent = self.sent[copy[0]]
+        others = sent.dests - {copy[1]}
+        return frozenset(f for f in self._required(sent.known, sent.delivered) if f[1] not in others)
 
     def _required(self, known: frozenset[MessageId], delivered: frozenset[Fact]) -> Facts:
-        """Return the addressed pairs that are not known delivered and precede no known message to that process."""
-        covered = {(before, d) for name in known for d in self.sent[name].dests for before in self.sent[name].known}
-        addressed = {(name, d) for name in known for d in self.sent[name].dests}
+        """Return each (m, d) such that the past has m, but neither its delivery at d nor a later send to d."""
+        covered = {(m, d) for later in known for d in self.sent[later].dests for m in self.sent[later].known}
+        addressed = {(message, d) for message in known for d in self.sent[message].dests}
         return frozenset(addressed - delivered - covered)
 
 
 @dataclass(frozen=True)
 class Move:
-    """A step of a continuation: `process` receives the message `taken` or, if that is None, sends a new message to
-    `dests`."""
+    """A step after the cut: `process` receives the message `taken` or, if that is None, sends one to `dests`."""
 
     process: int
     dests: frozenset[int] = frozenset()
@@ -133,7 +133,7 @@ class Observer:
         cut = self.cut
         self.states = {p: Knowledge(cut.known_at(p), cut.required_at(p)) for p in cut.process_ids}
         self.copies = {c: Knowledge(cut.sent[c[0]].known, cut.required_on(c)) for c in cut.in_transit}
-        self.dests = {name: sending.dests for name, sending in cut.sent.items()}
+        self.dests = {message: sent.dests for message, sent in cut.sent.items()}
         self.delivered = set(cut.delivered)
         if cut.copy is None:
             self.states[cut.at] = replace(self.states[cut.at], facts=self.facts)
@@ -141,18 +141,18 @@ class Observer:
             self.copies[cut.copy] = replace(self.copies[cut.copy], facts=self.facts)
 
     def send(self, process: int, dests: frozenset[int]) -> MessageId:
-        """Send the next message of a process (SND) and return its id."""
-        name = (process, 1 + sum(sender == process for sender, _ in self.dests))
+        """Send the next message of a process and return its id."""
+        message = (process, 1 + sum(sender == process for sender, _ in self.dests))
         known, facts = self.states[process].known, self.states[process].facts
         for d in dests:
-            self.copies[name, d] = Knowledge(known, frozenset(f for f in facts if f[1] not in dests - {d}))
-        kept = {f for f in facts if f[1] not in dests} | {(name, d) for d in dests}
-        self.states[process] = Knowledge(known | {name}, frozenset(kept))
-        self.dests[name] = dests
-        return name
+            self.copies[message, d] = Knowledge(known, frozenset(f for f in facts if f[1] not in dests - {d}))
+        kept = {f for f in facts if f[1] not in dests} | {(message, d) for d in dests}
+        self.states[process] = Knowledge(known | {message}, frozenset(kept))
+        self.dests[message] = dests
+        return message
 
     def is_ready(self, copy: Copy) -> bool:
-        """Return whether the copy passes the Delivery Condition."""
+        """Return whether the destination d has delivered every m for which the copy carries the fact (m, d)."""
         return all((m, d) in self.delivered for m, d in self.copies[copy].facts if d == copy[1])
 
     def is_in_order(self, copy: Copy) -> bool:
@@ -162,20 +162,20 @@ class Observer:
 
     def receive(self, copy: Copy) -> None:
         """Deliver a copy that is ready. A fact about a message that both sides know survives only if both have it."""
-        (name, at), carried, here = copy, self.copies.pop(copy), self.states[copy[1]]
-        known, own = carried.known | {name}, {(name, d) for d in self.dests[name]}
-        there = {f for f in carried.facts | own if f[1] != at}
-        kept = {f for f in there | here.facts if f in here.facts or f[0] not in here.known}
-        kept = {f for f in kept if f in there or f[0] not in known}
-        self.states[at] = Knowledge(here.known | known, frozenset(kept))
+        (message, at), carried, receiver = copy, self.copies.pop(copy), self.states[copy[1]]
+        known, about_message = carried.known | {message}, {(message, d) for d in self.dests[message]}
+        incoming = {f for f in carried.facts | about_message if f[1] != at}
+        kept = {f for f in incoming | receiver.facts if f in receiver.facts or f[0] not in receiver.known}
+        kept = {f for f in kept if f in incoming or f[0] not in known}
+        self.states[at] = Knowledge(receiver.known | known, frozenset(kept))
         self.delivered.add(copy)
 
     def violates(self, moves: Iterable[Move]) -> bool | None:
-        """Execute a continuation and return whether its last step violates causal order, or None if a copy is not
+        """Execute the moves and return whether the last one violates causal order, or None if a copy is not
         ready. Raises ValueError if an earlier step violates it."""
-        wrong = False
+        violated = False
         for move in moves:
-            if wrong:
+            if violated:
                 raise ValueError("a continuation ends with its violation")
             if move.taken is None:
                 self.send(move.process, move.dests)
@@ -183,6 +183,6 @@ class Observer:
             copy = move.taken, move.process
             if not self.is_ready(copy):
                 return None
-            wrong = not self.is_in_order(copy)
+            violated = not self.is_in_order(copy)
             self.receive(copy)
-        return wrong
+        return violated

@@ -43,8 +43,7 @@ class Optimum:
     facts: Facts
     is_unique: bool  # no other set of this size is sufficient
     dropped: tuple[NecessaryFact, ...]  # for each of `facts`, what goes wrong if it is dropped
-    questions: int
-    """The number of Z3 searches for a continuation."""
+    questions: int  # the number of Z3 searches for a continuation
 
 
 @dataclass
@@ -78,35 +77,36 @@ class FactMinimiser:
     def find_optimum(self) -> Optimum:
         """Return a smallest sufficient set of facts, with the evidence for each fact."""
         optimizer = z3.Optimize()
-        chosen = {fact: z3.Bool(str(fact)) for fact in self.cut.candidate_facts}
-        optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in chosen.values()]) if chosen else z3.IntVal(0))
-        smallest = self._find_smallest(optimizer, chosen)
+        in_set = {fact: z3.Bool(str(fact)) for fact in self.cut.candidate_facts}
+        optimizer.minimize(z3.Sum([z3.If(bit, 1, 0) for bit in in_set.values()]) if in_set else z3.IntVal(0))
+        smallest = self._find_smallest(optimizer, in_set)
         if smallest is None:
             raise AssertionError(f"no set of facts keeps causal order after {self.cut}")
-        optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in chosen.items())))
-        optimizer.add(z3.AtMost(*chosen.values(), len(smallest)) if chosen else z3.BoolVal(False))
-        other = self._find_smallest(optimizer, chosen)
+        optimizer.add(z3.Or(*(bit != (fact in smallest) for fact, bit in in_set.items())))
+        optimizer.add(z3.AtMost(*in_set.values(), len(smallest)) if in_set else z3.BoolVal(False))
+        equally_small = self._find_smallest(optimizer, in_set)
         dropped = tuple(self._show_necessary(fact, smallest) for fact in sorted(smallest))
-        return Optimum(smallest, other is None, dropped, self._queries)
+        return Optimum(smallest, equally_small is None, dropped, self._queries)
 
-    def _find_smallest(self, optimizer: z3.Optimize, chosen: dict[Fact, z3.BoolRef]) -> Facts | None:
+    def _find_smallest(self, optimizer: z3.Optimize, in_set: dict[Fact, z3.BoolRef]) -> Facts | None:
         """Return the smallest sufficient set that the optimizer's constraints allow, or None."""
         while has_model(optimizer, self.deadline):
             model = optimizer.model()
-            facts = frozenset(fact for fact, bit in chosen.items() if z3.is_true(model.eval(bit)))
-            found = self.find_violation(facts)
-            if found is None:
+            facts = frozenset(fact for fact, bit in in_set.items() if z3.is_true(model.eval(bit)))
+            violation = self.find_violation(facts)
+            if violation is None:
                 return facts
-            optimizer.add(z3.Or(*(chosen[fact] for fact in self._blocking_facts(found, facts))))
+            optimizer.add(z3.Or(*(in_set[fact] for fact in self._blocking_facts(violation, facts))))
         return None
 
     def _blocking_facts(self, continuation: Iterable[Move], facts: Facts) -> list[Fact]:
         """Return the facts each of which, added to `facts`, blocks the continuation before its violation."""
         moves = tuple(continuation)
-        more = [fact for fact in self.cut.candidate_facts if fact not in facts]
-        return [fact for fact in more if Observer(self.cut, facts | {fact}).violates(moves) is None]
+        missing = [fact for fact in self.cut.candidate_facts if fact not in facts]
+        return [fact for fact in missing if Observer(self.cut, facts | {fact}).violates(moves) is None]
 
     def _show_necessary(self, fact: Fact, facts: Facts) -> NecessaryFact:
+        """Return the evidence that `facts` is not sufficient without `fact`."""
         rest = facts - {fact}
         found = self.find_violation(rest, shortest=True)
         if found is None:
