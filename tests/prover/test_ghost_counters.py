@@ -60,13 +60,13 @@ def axioms_hold(conditions, sample, step, kind=None):
     given = conditions.relevant_axioms(GhostCondition(step, ("", 0), (), smt.TRUE, ""), USED)
     assert set(given) >= set(axioms.ghost_axioms(step))
     given += conditions.token.consequences(step, kind) if conditions.token else ()
-    return all(sample.evaluate(conditions.finalise(x)) for x in given)
+    return all(sample.evaluate(conditions.to_ghost_terms(x)) for x in given)
 
 
 def definitions_match(conditions, sample, definitions, tables, symbols):
     """Return whether the definition of each symbol evaluates to its real value in `tables`, at all arguments."""
     return all(
-        sample.evaluate(conditions.finalise(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
+        sample.evaluate(conditions.to_ghost_terms(definitions.get(s, s(*s.axes))), dict(zip(s.axes, at, strict=True)))
         == tables.get(s, {}).get(at, 0)
         for s in symbols
         for at in product(*(sample.domains[sort] for sort in s.takes))
@@ -80,11 +80,11 @@ def effect_matches(conditions, sample, effect, transition, after):
     The last is not compared for the signals of a step that has several.
     """
     real_tables = after.interpret(transition.event.process).tables
-    departures = [axioms.define_snapshot("then", then) for _, then in effect.leaves]
+    departures = [axioms.define_snapshot("then", then) for _, then in effect.departures]
     signal_count = sum(not packet.sent for packet in transition.transmitted)
     return (
         definitions_match(conditions, sample, effect.after, real_tables, (*NOW, axioms.TAKEN))
-        and all(sample.evaluate(conditions.finalise(x)) for x in effect.stamps)
+        and all(sample.evaluate(conditions.to_ghost_terms(x)) for x in effect.packet_pasts)
         and all(
             any(definitions_match(conditions, sample, x, after.at_departure[packet.number], THEN) for x in departures)
             for packet in transition.transmitted
@@ -111,7 +111,7 @@ def test_the_axioms_and_the_effects_are_those_of_real_runs(model, runs):
             effect_matches(conditions, sample, effect, transition, after)
             for move in handler.moves
             for effect in [conditions.compute_effect(handler, move)]
-            for _ in bind_solutions(sample, move.bound, conditions.finalise(move.guard))
+            for _ in bind_solutions(sample, move.bound, conditions.to_ghost_terms(move.guard))
         )
         bystander = interpretation_at(before, end, p % 3 + 1)
         bystander.tables |= {later: after.counters.get(now, {}) for now, later in zip(NOW, LATER, strict=True)}

@@ -37,7 +37,7 @@ def describes(conditions, step, sample, after):
         *conditions.step_hypotheses(step),
         *(x for _, x in step.copy_constraints),
     ]
-    changes = {symbol: conditions.finalise(term) for symbol, term in conditions.steps[step].items()}
+    changes = {symbol: conditions.globalise(term) for symbol, term in conditions.steps[step].items()}
     changed = [s for s in {*changes, *after} if s not in conditions.redundant_fields and ".entry" not in s.name]
     changed = [s for s in changed if s != axioms.OLDER or conditions.is_fifo]
     for choice in step.handler.choices:
@@ -50,7 +50,7 @@ def describes(conditions, step, sample, after):
             for at in product(*(sample.domains[sort] for sort in s.takes))
         )
         for _ in bind_solutions(
-            sample, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.finalise(smt.and_(*given))
+            sample, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.globalise(smt.and_(*given))
         )
     )
 
@@ -84,6 +84,6 @@ def test_each_step_of_a_run_is_a_transition(model, options):
             handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
             steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
             matching_steps = {step for step in steps if describes(conditions, step, sample, after)}
-            assert matching_steps and all(map(sample.evaluate, conditions.basics.values())), (seed, event)
+            assert matching_steps and all(map(sample.evaluate, conditions.basic_invariants.values())), (seed, event)
             used |= matching_steps
     assert used == {step for step in conditions.steps if step.handler.name != "start"}

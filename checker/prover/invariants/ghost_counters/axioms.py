@@ -1,7 +1,7 @@
 """Axioms of ghost counters: global counts that exist only in the proof, taken now and when a packet left its sender.
 
 They explain stored numbers that no causal past explains: a count of the packets on a channel, signals included, or a
-message's position among all messages sent. Like the base theory, this one describes a run up to its first violation of
+message's position among all messages sent. Like base/axioms.py, this file describes a run up to its first violation of
 causal order. test_ghost_counters.py cross-checks every axiom and every step against random runs. A packet is a copy (a
 message to one destination) or a signal (a control message). ME takes the step, the packet that it is offered comes from
 SENDER, and k.t is message t of process k.
@@ -46,9 +46,11 @@ class Snapshot(NamedTuple):
         """Return the number of messages that k has sent."""
         return self.known(k, k)
 
-    def after_packets(self, sender: Term, goes: Callable[[Term], Term]) -> Snapshot:
-        """Return the counters after the sender has transmitted one packet to each d for which `goes(d)` holds."""
-        return self._replace(packets=lambda q, d: _increment_if(and_(eq(q, sender), goes(d)), self.packets(q, d)))
+    def after_packets(self, sender: Term, is_receiver: Callable[[Term], Term]) -> Snapshot:
+        """Return the counters after the sender has transmitted one packet to each d with `is_receiver(d)`."""
+        return self._replace(
+            packets=lambda q, d: _increment_if(and_(eq(q, sender), is_receiver(d)), self.packets(q, d))
+        )
 
     def after_send(self, sender: Term) -> Snapshot:
         """Return the counters after the sender has sent its message NUMBER and transmitted the copies."""
@@ -74,10 +76,10 @@ class Snapshot(NamedTuple):
         yield forall([d], eq(self.addressed(d), other.addressed(d)))
         yield forall([k], eq(self.sent(k), other.sent(k)))
 
-    def stamps(self, sender: Term, goes: Callable[[Term], Term]) -> Term:
-        """Return the formula "the sender's latest packet to each d with `goes(d)` has the sender's current past"."""
-        stamp = PACKET_PAST(sender, d, self.packets(sender, d), k)
-        return forall([d, k], implies(goes(d), eq(stamp, self.known(sender, k))))
+    def record_packet_past(self, sender: Term, is_receiver: Callable[[Term], Term]) -> Term:
+        """Return the formula "the sender's latest packet to each receiver has the sender's current past"."""
+        packet_past = PACKET_PAST(sender, d, self.packets(sender, d), k)
+        return forall([d, k], implies(is_receiver(d), eq(packet_past, self.known(sender, k))))
 
     def numbering_axioms(self, sender: Term) -> Iterator[Term]:
         """Yield formulas which say that message NUMBER of the sender is the next message of the system."""
@@ -117,10 +119,10 @@ class Numbering(NamedTuple):
 
     def axioms(self, *to: Term) -> Iterator[Term]:
         """Yield the axioms that give each message a distinct position."""
-        place = self.position(k, t, *to)
-        yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, place)))
-        is_there = smt.all_equal((self.sender(place, *to), self.number(place, *to)), (k, t))
-        yield forall([k, t, *to], implies(le(ONE, place), and_(is_there, DEST(k, t, *to) if to else le(ONE, t))))
+        index = self.position(k, t, *to)
+        yield forall([k, t, d], implies(DEST(k, t, d), le(ONE, index)))
+        is_inverse = smt.all_equal((self.sender(index, *to), self.number(index, *to)), (k, t))
+        yield forall([k, t, *to], implies(le(ONE, index), and_(is_inverse, DEST(k, t, *to) if to else le(ONE, t))))
 
 
 def _numbering(name: str, *to: str) -> Numbering:
@@ -185,10 +187,10 @@ def ghost_axioms(step: str) -> Iterator[Term]:
         yield forall([d], eq(LATER.packets(ME, d), NOW.packets(ME, d)))
     if step in ("receive", "signal"):
 
-        def goes(d: Term) -> Term:
+        def is_receiver(d: Term) -> Term:
             return DEST(SENDER, NUMBER, d) if step == "receive" else eq(d, ME)
 
-        departure = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, goes)
-        yield from (*THEN.axioms(), *departure.compare(le, NOW), departure.stamps(SENDER, goes))
+        departure = THEN.after_send(SENDER) if step == "receive" else THEN.after_packets(SENDER, is_receiver)
+        yield from (*THEN.axioms(), *departure.compare(le, NOW), departure.record_packet_past(SENDER, is_receiver))
         yield smt.not_(TAKEN(SENDER, PACKET_POSITION))
         yield from THEN.numbering_axioms(SENDER) if step == "receive" else ()

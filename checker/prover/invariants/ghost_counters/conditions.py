@@ -8,7 +8,7 @@ sent while it travels, and its number is still right on arrival.
 
 The copies of a message must leave in its `send`, and `receive` must deliver its copy or let it wait. A packet is a copy
 (a message to one destination) or a signal (a control message). ME takes the step. A `Handler` is a method of the model
-as formulas, and a `Move` is one step of it.
+as formulas, and a `Move` is one of its guarded commands, which ME takes as one step.
 """
 
 from __future__ import annotations
@@ -90,13 +90,14 @@ def find_token(protocol: SymbolicProtocol) -> Token | None:
     for held, text in _candidate_predicates(protocol, enabled):
         if is_valid(implies(enabled, held)):
             kinds = frozenset(one.kind for one in protocol.handlers if one.kind is not None and _may_set(one, held))
-            token, distinct = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
-            if kinds and is_valid(implies(distinct, token.is_conserved(start, start.moves[0]))):
+            token, start_axioms = Token(held, text, kinds), and_(*base.step_axioms("start", "broadcast"))
+            if kinds and is_valid(implies(start_axioms, token.is_conserved(start, start.moves[0]))):
                 return token
     return None
 
 
 def _candidate_predicates(protocol: SymbolicProtocol, enabled: Term) -> Iterator[tuple[Term, str]]:
+    """Yield the tests of one variable that may mean "ME has the token", given the guard of `send`."""
     for slot in find_slots(protocol.state, STATE, STATE):
         if slot.symbol in enabled.symbols and not slot.symbol.takes:
             if slot.symbol.sort == BOOL:
@@ -124,16 +125,16 @@ class GhostCondition(Condition):
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """The holders whose conjuncts may serve as hypotheses."""
+        """What the conjuncts that it may assume can be about; this includes the signal, if one is received."""
         return super().holders + (SIGNAL,) * (self.kind is not None)
 
 
 class Effect(NamedTuple):
     """What a move changes."""
 
-    leaves: list[tuple[Transmission, Snapshot]]  # each transmitted packet, with the counters just before it leaves
+    departures: list[tuple[Transmission, Snapshot]]  # each packet, with the counters just before it leaves
     after: dict[Symbol, Term]  # the new value of each function, in terms of the old ones
-    stamps: list[Term]  # say that each new packet has the causal past of ME
+    packet_pasts: list[Term]  # say that each new packet has the causal past of ME
 
 
 def _branches_to(transmissions: Sequence[Transmission], to: Term) -> list[sym.Branch]:
@@ -153,7 +154,7 @@ class GhostConditions(Theory):
 
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
-        self.protocol, self.channel, self.finalise = protocol, bounds.channel, cache(self._finalise)
+        self.protocol, self.channel, self.to_ghost_terms = protocol, bounds.channel, cache(self._to_ghost_terms)
         self.steps = [(handler, move) for handler in protocol.handlers for move in handler.moves]
         send, receive = protocol.handler("send"), protocol.handler("receive")
         self.token = find_token(protocol)
@@ -174,22 +175,22 @@ class GhostConditions(Theory):
 
     def compute_effect(self, handler: Handler, move: Move) -> Effect:
         """Compute the move's effect on the state, the past of ME and the ghost counters."""
-        name, found = handler.name, Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
+        name, effect = handler.name, Effect([], {cell.symbol: cell.value for cell in move.cells}, [])
         now = {"start": ghost.START, "receive": NOW.after_delivery()}.get(name, NOW)
         signals = [[one] for one in move.transmissions if one.kind is not None]
         copies = [one for one in move.transmissions if one.kind is None]
         for group in signals if name != "send" else [*signals, copies] if self.signals_first else [copies, *signals]:
-            found.leaves.extend((one, now) for one in group)
-            goes = partial(DEST.__call__, ME, NUMBER) if group is copies else partial(_transmits_to, group)
-            now = now.after_send(ME) if group is copies else now.after_packets(ME, goes)
-            found.stamps.append(now.stamps(ME, goes))
-        found.after.update(ghost.define_snapshot("now", now))
-        found.after.update(base.define_past(STATE, base.PAST_AFTER.get(name, base.STATE_PAST)))
-        found.after[IDLE] = smt.constant(move.next_loop is None)
+            effect.departures.extend((one, now) for one in group)
+            is_receiver = partial(DEST.__call__, ME, NUMBER) if group is copies else partial(_transmits_to, group)
+            now = now.after_send(ME) if group is copies else now.after_packets(ME, is_receiver)
+            effect.packet_pasts.append(now.record_packet_past(ME, is_receiver))
+        effect.after.update(ghost.define_snapshot("now", now))
+        effect.after.update(base.define_past(STATE, base.PAST_AFTER.get(name, base.STATE_PAST)))
+        effect.after[IDLE] = smt.constant(move.next_loop is None)
         if name in ("start", "receive", SIGNAL):
             taken = or_(TAKEN(*TAKEN.axes), smt.all_equal(TAKEN.axes, (SENDER, ghost.PACKET_POSITION)))
-            found.after[TAKEN] = smt.FALSE if name == "start" else taken
-        return found
+            effect.after[TAKEN] = smt.FALSE if name == "start" else taken
+        return effect
 
     def _call_condition(self, handler: Handler, assumed: Sequence[Term], goal: Term, text: str) -> Condition:
         """Build a condition about any call of a method."""
@@ -200,9 +201,9 @@ class GhostConditions(Theory):
         self, handler: Handler, move: Move, assumed: Sequence[Term], goal: Term, text: str
     ) -> Condition:
         """Build a condition about a step that is taken and does not violate causal order."""
-        needs_stamps = ghost.PACKET_PAST in goal.symbols or goal is smt.FALSE
-        stamps = self.compute_effect(handler, move).stamps if needs_stamps else ()
-        given = [move.guard, *[network.DELIVERABLE] * (handler.name == "receive"), *stamps, *assumed]
+        needs_pasts = ghost.PACKET_PAST in goal.symbols or goal is smt.FALSE
+        packet_pasts = self.compute_effect(handler, move).packet_pasts if needs_pasts else ()
+        given = [move.guard, *[network.DELIVERABLE] * (handler.name == "receive"), *packet_pasts, *assumed]
         return self._call_condition(handler, given, goal, text)
 
     def _side_conditions(self) -> Iterator[Condition]:
@@ -215,9 +216,9 @@ class GhostConditions(Theory):
             goal = and_(delivers, not_(sym.has_several(move.deliveries)))
             yield self._call_condition(handler, [move.guard], goal, DELIVERS_OWN_PACKET)
             copies = [one for one in move.transmissions if one.kind is None]
-            each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE)
+            one_each = eq(_transmits_to(copies, TO), DEST(ME, NUMBER, TO) if handler.name == "send" else smt.FALSE)
             own = (implies(one.branch.test, smt.all_equal((one.origin, one.number), (ME, NUMBER))) for one in copies)
-            goal = and_(each, *own, not_(sym.has_several(_branches_to(copies, TO))))
+            goal = and_(one_each, *own, not_(sym.has_several(_branches_to(copies, TO))))
             yield self._call_condition(handler, [move.guard], goal, ONE_COPY_EACH)
             for one in (one for one in move.transmissions if one.kind is not None):
                 goal = not_(sym.has_several(_branches_to([one], TO)))
@@ -229,15 +230,15 @@ class GhostConditions(Theory):
         If there is a token, other signals may wait for ever; the argument then applies to the oldest copy. A FIFO
         channel must not hold the oldest packet back behind another packet of the same step.
         """
-        receive, queued = self.protocol.handler("receive"), self.channel.startswith("fifo")
-        if queued and not self._is_oldest_offered():
+        receive, is_fifo = self.protocol.handler("receive"), self.channel.startswith("fifo")
+        if is_fifo and not self._is_oldest_offered():
             text = "no packet waits in a FIFO channel behind another of the same step"
             yield self._call_condition(receive, [], smt.FALSE, text)
         oldest = [ghost.EARLIER_DELIVERED]
         for slot in find_slots(self.protocol.state, STATE, STATE) if self.token and self.protocol.loops else ():
             if slot.symbol.sort == smt.INT and slot.symbol.takes in ((), (smt.PROCESS,)):
                 oldest.append(ghost.first_own_above(slot.symbol(*[ME] * len(slot.symbol.takes)), smt.fresh(smt.INT)))
-        if self.token and not queued:
+        if self.token and not is_fifo:
             yield self._call_condition(receive, oldest, receive.enabled, "the oldest copy does not wait")
             return
         for handler in (one for one in self.protocol.handlers if one.name in ("receive", SIGNAL)):
@@ -260,6 +261,7 @@ class GhostConditions(Theory):
         return self.channel == "fifo" and not (has_recursion or replies or has_internal)
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        """Yield the induction steps for a conjunct about the token, a state, a copy or a signal."""
         formula, text = conjunct.formula, conjunct.text
         for handler, move in self.steps:
             effect = self.compute_effect(handler, move)
@@ -269,7 +271,7 @@ class GhostConditions(Theory):
                 yield self._step_condition(handler, move, (), conserved, text)
             if conjunct.holder == STATE:
                 yield self._step_condition(handler, move, (), smt.expand(formula, effect.after), text)
-            for one, then in effect.leaves:
+            for one, then in effect.departures:
                 if conjunct.holder == (CONTROL if one.kind is None else SIGNAL):
                     packet = ghost.define_snapshot("then", then) | base.define_past(CONTROL, base.STATE_PAST)
                     packet |= {KIND: smt.constant(one.kind or 0)} | {cell.symbol: cell.value for cell in one.cells}
@@ -279,7 +281,7 @@ class GhostConditions(Theory):
         if later is not formula:
             yield GhostCondition(OTHER_PROCESS_STEP, self.protocol.handler("send").location, (), later, text)
 
-    def _finalise(self, term: Term, kind: int | None = None) -> Term:
+    def _to_ghost_terms(self, term: Term, kind: int | None = None) -> Term:
         """Rewrite a term for Z3: express causal pasts by ghost counters, and fix the kind of signal."""
         return smt.expand(smt.substitute(term, {FROM: SENDER}), _PASTS_AS_COUNTERS | {KIND: smt.constant(kind or 0)})
 
@@ -293,7 +295,8 @@ class GhostConditions(Theory):
         formulas = (*(conjunct.formula for conjunct in conjuncts), condition.goal, *condition.assumed)
         symbols = frozenset().union(*(x.symbols for x in formulas))
         given = [*self.relevant_axioms(condition, symbols), *condition.assumed]
-        return [self.finalise(x) for x in given], self.finalise(condition.goal), [self.finalise(x, kind) for x in known]
+        rewrite = self.to_ghost_terms
+        return [rewrite(x) for x in given], rewrite(condition.goal), [rewrite(x, kind) for x in known]
 
     def relevant_axioms(self, condition: Condition, symbols: frozenset[Symbol]) -> list[Term]:
         """Return those axioms of pasts and ghost counters that mention only the functions that occur."""

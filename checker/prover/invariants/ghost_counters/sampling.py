@@ -82,6 +82,7 @@ class GhostObserver(network.IteratingObserver):
         return taken
 
     def _number_message(self, p: int, t: int, dests: frozenset[int]) -> None:
+        """Give message t of p the next position among all messages, and among those to each destination."""
         self._set(LATEST, {(p, t, d): t if d in dests else self._get(LATEST, p, t - 1, d) for d in self.run.processes})
         for to in ((), *((d,) for d in dests)):
             numbering, place = AMONG_ADDRESSED if to else AMONG_ALL, self._increment(ADDRESSED if to else MESSAGES, *to)
@@ -100,26 +101,26 @@ class GhostObserver(network.IteratingObserver):
 
     def interpret(self, p: int | None = None, transit: Transit | None = None) -> Interpretation:
         """Build the interpretation of a process, of a packet in transit, or of both."""
-        run, more, variables = self.run, Tables(), {}
+        run, tables, variables = self.run, Tables(), {}
         copy = None
         if transit is not None:
-            more |= self.at_departure[transit.number]
+            tables |= self.at_departure[transit.number]
             if isinstance(transit.packet, Packet) and transit.sent:
                 copy = transit.packet, transit.sent.past
             else:
                 kind = self.find_handler(None, transit).kind or 0
                 variables = {SENDER: transit.packet.sender, TO: transit.packet.to}
-                tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, more)
-                more[KIND] = {(): kind}
+                tabulate(self.protocol.signals[kind], transit.packet.control, SIGNAL, tables)
+                tables[KIND] = {(): kind}
         if p is not None:
             inbox = (x for x in run.in_transit.values() if x.packet.to == p)
-            waiting = {(x.packet.sender, self._channel_position(x)) for x in inbox}
-            places = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
-            more[IDLE] = {(): True}
-            more[TAKEN] = {at: True for at in places if at not in waiting}
+            in_transit = {(x.packet.sender, self._channel_position(x)) for x in inbox}
+            positions = ((q, u + 1) for q in run.processes for u in range(self._get(PACKETS, q, p)))
+            tables[IDLE] = {(): True}
+            tables[TAKEN] = {at: True for at in positions if at not in in_transit}
         state = (p, run.states[p], run.pasts[p]) if p else None
         interpretation = build_interpretation(self.protocol, len(run.processes), state, copy)
-        interpretation.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, COUNT_TO)} | self.counters | more
+        interpretation.tables |= {s: self.history.get(s, {}) for s in (DEST, CLOCK, COUNT_TO)} | self.counters | tables
         top = max([self._get(MESSAGES), *self.counters.get(PACKETS, {}).values()])
         interpretation.add_numbers(range(top + 2))
         interpretation.variables |= variables
@@ -128,7 +129,7 @@ class GhostObserver(network.IteratingObserver):
     def interpret_all(
         self, processes: Iterable[int], transits: Iterable[Transit]
     ) -> Iterator[tuple[str, Interpretation]]:
-        """Yield the interpretations of these processes and packets, and of the system, each with its holder."""
+        """Yield the interpretations of these processes and packets, and of the system, each with what it is of."""
         yield from ((STATE, self.interpret(p)) for p in processes)
         yield from ((CONTROL if one.sent else SIGNAL, self.interpret(None, one)) for one in transits)
         if token := self.conditions.token:
@@ -155,6 +156,7 @@ class GhostObserver(network.IteratingObserver):
                     yield state, frozenset(combined.items()), result[2] + delivered
 
         def closure(name: str, results: list[StepEffect]) -> list[StepEffect]:
+            """Extend the partial steps by any number of recursive calls of the handlers with this name."""
             for result in results:
                 if name == RECURSION_AFTER and target <= set(results):
                     break
@@ -173,18 +175,18 @@ def sample_with_counters(
     Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
     samples = Samples({holder: [] for holder in (STATE, CONTROL, SIGNAL, SYSTEM)})
-    signals = 0
-    for seed, larger in enumerate(sized_bounds(bounds, (*RUNS, *EXTRA_RUNS))):
-        if seed >= len(RUNS) and signals >= MIN_SIGNAL_STEPS:
+    signal_steps = 0
+    for seed, run_bounds in enumerate(sized_bounds(bounds, (*RUNS, *EXTRA_RUNS))):
+        if seed >= len(RUNS) and signal_steps >= MIN_SIGNAL_STEPS:
             break
-        observer = GhostObserver(loaded, conditions, larger)
+        observer = GhostObserver(loaded, conditions, run_bounds)
         found = list(observer.interpret_all([1], ()))
         for before, taken, p in checked_steps(observer, seed, samples, on_progress):
-            signals += (has_signal := any(not one.sent for one in taken.transmitted))
-            if seed >= len(COMPARED_RUNS) and has_signal and signals <= MIN_SIGNAL_STEPS:
+            signal_steps += (has_signal := any(not one.sent for one in taken.transmitted))
+            if seed >= len(COMPARED_RUNS) and has_signal and signal_steps <= MIN_SIGNAL_STEPS:
                 compare_calls(before, taken, p, samples)
             found += observer.interpret_all([p], taken.transmitted)
-            if observer.counters.get(MESSAGES) == {(): larger.sends} and not observer.run.undelivered():
+            if observer.counters.get(MESSAGES) == {(): run_bounds.sends} and not observer.run.undelivered():
                 break
         for holder, interpretation in found:
             samples.interpretations[holder].append(interpretation)

@@ -4,8 +4,8 @@ A template is one such guess, as in "got[k] is the count of packets from k to th
 ghost counter: a global count that exists only in the proof (axioms.py). For each slot (stored variable) the generator
 takes the first equation that holds in all sampled runs, and adds weaker statements, such as bounds, where needed.
 
-A slot's holder is a state, a copy (a message to one destination) or a signal (a control message). ME is the process,
-and k.t is message t of k. In pairs such as (a, A), the capital is the printed name of the variable.
+A slot's holder, which stores it, is a state, a copy (a message to one destination) or a signal (a control message). ME
+is the process, and k.t is message t of k. In pairs such as (a, A), the capital is the printed name of the variable.
 """
 
 from __future__ import annotations
@@ -56,13 +56,13 @@ class GhostCandidateGenerator:
 
     def _holds(self, holder: str, formula: Term) -> bool:
         if holder == SIGNAL and not self.samples[SIGNAL]:
-            return all(self._holds(STATE, one) for one in self._for_possible_signals(formula))
+            return all(self._holds(STATE, one) for one in self._restate_about_states(formula))
         if (holder, formula) not in self._holds_cache:
             self.on_progress(f"trying candidate {len(self._holds_cache) + 1} on the samples")
             self._holds_cache[holder, formula] = holds_in_all(formula, self.samples[holder])
         return self._holds_cache[holder, formula]
 
-    def _for_possible_signals(self, formula: Term) -> Iterator[Term]:
+    def _restate_about_states(self, formula: Term) -> Iterator[Term]:
         """If no run has a signal, restate a candidate for the signals that a state would transmit if unguarded."""
         for one in self.conditions.preservation_conditions(Conjunct(SIGNAL, formula, "")):
             if one.step in (*ITERATION_STEPS, "internal"):
@@ -79,6 +79,7 @@ class GhostCandidateGenerator:
         """Yield the first exact value that fits the samples, for the slot or its cases, and weaker facts if needed."""
 
         def first_holding(cases: Sequence[Template], statements: Sequence[Template]) -> list[Conjunct]:
+            """Return the first "in this case, this statement" that holds in all samples, as a list of at most one."""
             for case, (term, text, _) in ((case, one) for case in cases for one in statements):
                 formula = forall(slot.symbol.axes, implies(and_(slot.present, case.term), term))
                 if formula is not smt.TRUE and formula not in dropped and self._holds(holder, formula):
@@ -91,14 +92,14 @@ class GhostCandidateGenerator:
             return
         whole, *parts = (x for x in templates.case_splits(slot) if holder == CONTROL or NUMBER not in x.term.free)
         unsplit = [whole, *([Template(self.token.held, "with the token: ")] if self.token and holder == STATE else [])]
-        view = _SlotTemplates(holder, slot, bool(self.token), self._buffers)
-        values = list(view.equalities())
-        yield from (exact := first_holding(unsplit, values))
+        slot_templates = _SlotTemplates(holder, slot, bool(self.token), self._buffers)
+        equations = list(slot_templates.equalities())
+        yield from (exact := first_holding(unsplit, equations))
         if slot.symbol.sort == INT:
             for case in () if exact else parts:
-                yield from first_holding([case], values)
-            is_determined = any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([whole], values))
-            for statement in () if is_determined else view.statements():
+                yield from first_holding([case], equations)
+            is_determined = any(COUNTERS.isdisjoint(c.formula.symbols) for c in first_holding([whole], equations))
+            for statement in () if is_determined else slot_templates.statements():
                 cases = [*unsplit, *(case for case in parts if case.text.startswith("unless"))]
                 yield from first_holding(cases, [statement])
 
@@ -143,11 +144,11 @@ def _last_delivery_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     numbers = [slot for slot in find_slots(protocol.state, STATE, STATE) if slot.symbol[1:] == ((), INT)]
     for first, second in permutations(numbers, 2):
         place = AMONG_ADDRESSED.position(smt.process_of(first.value), second.value, ME)
-        none = smt.all_equal((first.value, second.value), (ZERO, ZERO))
-        names = or_(none, and_(within(first.value, smt.PROCESS_COUNT), within(place, NOW.addressed(ME))))
-        up_to = eq(_delivered(k, t), and_(not_(none), le(AMONG_ADDRESSED.position(k, t, ME), place)))
+        is_none = smt.all_equal((first.value, second.value), (ZERO, ZERO))
+        is_valid_pair = or_(is_none, and_(within(first.value, smt.PROCESS_COUNT), within(place, NOW.addressed(ME))))
+        delivered_up_to = eq(_delivered(k, t), and_(not_(is_none), le(AMONG_ADDRESSED.position(k, t, ME), place)))
         text = f"it has delivered exactly the messages to it up to message {second.text} of {first.text}; 0 is none"
-        yield Conjunct(STATE, and_(names, forall([k, t], implies(DEST(k, t, ME), up_to))), text)
+        yield Conjunct(STATE, and_(is_valid_pair, forall([k, t], implies(DEST(k, t, ME), delivered_up_to))), text)
 
 
 def _delivered(k: Term, t: Term) -> Term:
@@ -168,45 +169,48 @@ class _SlotTemplates:
 
     def __init__(self, holder: str, slot: Slot, has_token: bool, buffers: Sequence[Slot]) -> None:
         self.holder, self.slot, self.has_token, self.buffers = holder, slot, has_token, buffers
-        self.at, self.owner = (NOW, ME) if holder == STATE else (THEN, SENDER)
-        self.known = "known" if holder == STATE else "earlier"
-        self.snapshots = {"so far" if holder == STATE else "before it": self.at}
+        self.counters, self.owner = (NOW, ME) if holder == STATE else (THEN, SENDER)
+        self.past_adjective = "known" if holder == STATE else "earlier"
+        self.snapshots = {"so far" if holder == STATE else "before it": self.counters}
         if holder == CONTROL:
             self.snapshots["up to it"] = THEN.after_send(SENDER)
-        self.pairs = list(permutations(slot.processes.items(), 2))
+        self.process_pairs = list(permutations(slot.processes.items(), 2))
 
-    def _monotone_counters(self, at: Snapshot, when: str) -> Iterator[Template]:
+    def _monotone_counters(self, counters: Snapshot, when: str) -> Iterator[Template]:
         """Yield the counters that only grow."""
-        for (a, A), (b, B) in self.pairs:
-            yield Template(at.packets(a, b), f"the count of packets from {A} to {B} {when}")
+        for (a, A), (b, B) in self.process_pairs:
+            yield Template(counters.packets(a, b), f"the count of packets from {A} to {B} {when}")
         if self.has_token:
-            yield Template(at.messages(), f"the count of all messages sent {when}")
+            yield Template(counters.messages(), f"the count of all messages sent {when}")
             for a, A in self.slot.processes.items():
-                yield Template(at.addressed(a), f"the count of all messages sent to {A} {when}")
-                yield Template(at.sent(a), f"the count of messages that {A} has sent {when}")
+                yield Template(counters.addressed(a), f"the count of all messages sent to {A} {when}")
+                yield Template(counters.sent(a), f"the count of messages that {A} has sent {when}")
 
     def _integer_terms(self) -> Iterator[Template]:
+        """Yield the counts and message numbers that an integer slot may equal."""
         yield Template(ZERO, "0")
-        for when, at in self.snapshots.items():
-            yield from self._monotone_counters(at, when)
-        (when, at), processes = next(iter(self.snapshots.items())), self.slot.processes.items()
+        for when, counters in self.snapshots.items():
+            yield from self._monotone_counters(counters, when)
+        (when, counters), processes = next(iter(self.snapshots.items())), self.slot.processes.items()
         if self.holder == SIGNAL:
-            yield Template(smt.plus(at.packets(SENDER, TO), 1), "its place among the packets of its channel")
-        series = [(AMONG_ALL, [at.messages()], "")]
-        series += [(AMONG_ADDRESSED, [at.addressed(a), a], f" to {A}") for a, A in processes]
-        for numbering, args, to in series if self.has_token else ():
+            yield Template(smt.plus(counters.packets(SENDER, TO), 1), "its place among the packets of its channel")
+        numberings = [(AMONG_ALL, [counters.messages()], "")]
+        numberings += [(AMONG_ADDRESSED, [counters.addressed(a), a], f" to {A}") for a, A in processes]
+        for numbering, args, to in numberings if self.has_token else ():
             for name, term in (("sender", RANK(numbering.sender(*args))), ("number", numbering.number(*args))):
                 text = f"the {name} of the latest message sent{to} {when}, or 0"
                 yield Template(ite(le(ONE, args[0]), term, ZERO), text)
         for a, A in processes:
-            yield Template(at.known(self.owner, a), f"the count of {self.known} messages of {A}")
-        for (a, A), (b, B) in self.pairs:
-            tops = [(at.known(self.owner, a), f"{self.known} message%s of {A} to {B}")]
+            yield Template(counters.known(self.owner, a), f"the count of {self.past_adjective} messages of {A}")
+        for (a, A), (b, B) in self.process_pairs:
+            tops = [(counters.known(self.owner, a), f"{self.past_adjective} message%s of {A} to {B}")]
             if self.has_token:
-                tops += [(at.sent(a), f"message%s of {A} to {B} {when}") for when, at in self.snapshots.items()]
-            for top, words in tops:
-                yield Template(COUNT_TO(a, top, b), f"the count of {words % 's'}")
-                yield Template(LATEST(a, top, b), f"the number of the latest {words % ''}")
+                tops += [
+                    (counters.sent(a), f"message%s of {A} to {B} {when}") for when, counters in self.snapshots.items()
+                ]
+            for last_number, words in tops:
+                yield Template(COUNT_TO(a, last_number, b), f"the count of {words % 's'}")
+                yield Template(LATEST(a, last_number, b), f"the number of the latest {words % ''}")
 
     def equalities(self) -> Iterator[Template]:
         """Yield the templates that give the slot one exact value."""
@@ -226,13 +230,13 @@ class _SlotTemplates:
         yield Template(le(ZERO, x), f"{name} is at least 0")
         when, at = next(iter(self.snapshots.items()))
         yield from (Template(le(x, y), f"{name} is at most {text}") for y, text, _ in self._monotone_counters(at, when))
-        for (a, A), (b, B) in self.pairs:
+        for (a, A), (b, B) in self.process_pairs:
             if a in axes and b is not self.owner and axes.keys() <= {a, b}:
                 holds = le(t, PACKET_PAST(a, b, x, k))
                 some = or_(exists([a], holds), smt.substitute(holds, {a: self.owner}))
                 pending = and_(DEST(k, t, b), le(t, at.known(self.owner, k)), smt.lt(at.known(b, k), t))
-                text = f"each {self.known} message to {B} is delivered, or for some {A} it is in the past of packet "
-                yield Template(forall([k, t], implies(pending, some)), f"{text}number {name} from {A} to {B}")
+                text = f"each {self.past_adjective} message to {B} is delivered, or for some {A} it is in the past of "
+                yield Template(forall([k, t], implies(pending, some)), f"{text}packet number {name} from {A} to {B}")
         if self.holder == STATE:
             yield from self._delivery_templates(x, name, axes)
 

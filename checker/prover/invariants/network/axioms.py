@@ -1,9 +1,10 @@
 """The network theory: the global state and the transition relation of a model with buffers, relays or signals.
 
 Uninterpreted functions describe every process, every copy and the signals in transit; k.t is message t of process k.
-Like the base theory, this one describes a run up to its first violation of causal order. A copy is transmitted at most
+Like base/axioms.py, this file describes a run up to its first violation of causal order. A copy is transmitted at most
 once, so a message and a receiver identify it. test_network_axioms.py checks the transitions in real runs. A copy is a
-message to one destination, and a signal is a control message. ME takes the step, which is a `Move`.
+message to one destination, and a signal is a control message. ME takes the step. A `Handler` is a method of the
+model as formulas, and a `Move` is one of its guarded commands. The axes of a function are its formal parameters.
 """
 
 from __future__ import annotations
@@ -36,18 +37,18 @@ SEVERAL_REMAIN = smt.variable("more", BOOL)
 
 def global_symbol(symbol: Symbol) -> Symbol:
     """Extend a function of one state to all processes, or a function of one copy to all copies of the run."""
-    more = (PROCESS,) if symbol.name.startswith(STATE) else COPY_SORTS
-    return Symbol(f"all {symbol.name}", more + symbol.takes, symbol.sort)
+    owner_sorts = (PROCESS,) if symbol.name.startswith(STATE) else COPY_SORTS
+    return Symbol(f"all {symbol.name}", owner_sorts + symbol.takes, symbol.sort)
 
 
 def to_global(term: Term) -> Term:
     """Rewrite a term about the state of ME and about THIS copy with the functions of the global state."""
     of_state, of_copy = (past_symbols(holder)[0] for holder in (STATE, CONTROL))
-    found = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
+    definitions = {of_state: KNOWN(ME, KNOWN.axes[0]), of_copy: CLOCK(*THIS[:2], KNOWN.axes[0])}
     for symbol in term.symbols:
         if at := {STATE: (ME,), CONTROL: THIS}.get(symbol.name.partition(".")[0]):
-            found[symbol] = global_symbol(symbol)(*at, *symbol.axes)
-    return smt.expand(term, found)
+            definitions[symbol] = global_symbol(symbol)(*at, *symbol.axes)
+    return smt.expand(term, definitions)
 
 
 def signal_symbols(protocol: SymbolicProtocol, kind: int) -> tuple[Symbol, Symbol]:
@@ -76,7 +77,7 @@ def held(k: Term, t: Term, d: Term) -> Term:
 
 IN_TRANSIT, HELD = and_(TRANSMITTED(*THIS), not_(ARRIVED(*THIS))), held(*THIS)
 DELIVERABLE = forall([k, t], implies(and_(DEST(k, t, ME), le(t, COPY_PAST.known(k))), le(t, STATE_PAST.known(k))))
-"""Causal order allows ME to deliver the copy. Unlike the base theory's formula, it quantifies over messages."""
+"""Causal order allows ME to deliver the copy. Unlike the formula in base/axioms.py, it quantifies over messages."""
 _BASIC_INVARIANTS = {
     "a process knows only messages that are sent": forall(
         [q, k], and_(le(smt.ZERO, KNOWN(q, k)), le(KNOWN(q, k), KNOWN(k, k)))),
@@ -97,11 +98,11 @@ def basic_invariants(protocol: SymbolicProtocol) -> dict[str, Term]:
 
 def call_hypotheses(protocol: SymbolicProtocol, handler: Handler) -> tuple[Term, ...]:
     """Return the formulas that hold whenever the handler's method is called."""
-    heads = tuple(choice.formula for choice in handler.choices)
+    queue_heads = tuple(choice.formula for choice in handler.choices)
     if handler.kind is not None:
-        return (*heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
+        return (*queue_heads, signal_symbols(protocol, handler.kind)[0](*received_signal_key(protocol, handler.kind)))
     from_transmitter = [eq(FROM, TRANSMITTER(*THIS))] * protocol.relays
-    return (*heads, IN_TRANSIT, *from_transmitter) if handler.name == "receive" else heads
+    return (*queue_heads, IN_TRANSIT, *from_transmitter) if handler.name == "receive" else queue_heads
 
 
 def received_signal_key(protocol: SymbolicProtocol, kind: int) -> tuple[Term, ...]:
@@ -121,34 +122,35 @@ class Transition:
 
     def post_state(self, protocol: SymbolicProtocol) -> dict[Symbol, Term]:
         """Define the global functions after the step in terms of those before it."""
-        name, found = self.handler.name, dict[Symbol, Term]()
+        name, updates = self.handler.name, dict[Symbol, Term]()
         for cell in self.move.cells:
             lifted = global_symbol(cell.symbol)
             p, axes = lifted.axes[0], dict(zip(cell.symbol.axes, lifted.axes[1:], strict=True))
             if name == "start":
-                found[lifted] = smt.substitute(cell.value, axes | {ME: p})
+                updates[lifted] = smt.substitute(cell.value, axes | {ME: p})
             elif cell.value is not cell.symbol(*cell.symbol.axes):
-                found[lifted] = ite(eq(p, ME), smt.substitute(cell.value, axes), lifted(*lifted.axes))
+                updates[lifted] = ite(eq(p, ME), smt.substitute(cell.value, axes), lifted(*lifted.axes))
         for kind in range(len(protocol.signals)):
-            found |= self._update_signals(protocol, kind)
+            updates |= self._update_signals(protocol, kind)
         if name == "start":
-            return found | {KNOWN: smt.ZERO, TRANSMITTED: smt.FALSE, ARRIVED: smt.FALSE, OLDER: smt.FALSE}
+            return updates | {KNOWN: smt.ZERO, TRANSMITTED: smt.FALSE, ARRIVED: smt.FALSE, OLDER: smt.FALSE}
         (p, s), old, copy = KNOWN.axes, KNOWN(*KNOWN.axes), TRANSMITTED.axes
         if name == "send":
-            found[KNOWN] = ite(smt.all_equal((p, s), (ME, ME)), NUMBER, old)
+            updates[KNOWN] = ite(smt.all_equal((p, s), (ME, ME)), NUMBER, old)
         elif self.delivers:
-            found[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
+            updates[KNOWN] = ite(eq(p, ME), maximum(old, ite(eq(s, SENDER), NUMBER, COPY_PAST.known(s))), old)
         if name == "receive":
-            found[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
+            updates[ARRIVED] = or_(ARRIVED(*copy), smt.all_equal(copy, THIS))
         pair = OLDER.axes
-        follows = and_(TRANSMITTED(*pair[:2], pair[4]), self._transmits(pair[2:]))
-        found[OLDER] = or_(OLDER(*pair), follows, transmits_in_order(self.move))
-        return found | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
+        first_left_earlier = and_(TRANSMITTED(*pair[:2], pair[4]), self._transmits(pair[2:]))
+        updates[OLDER] = or_(OLDER(*pair), first_left_earlier, transmits_in_order(self.move))
+        return updates | {TRANSMITTED: or_(TRANSMITTED(*copy), self._transmits(copy))}
 
     def _transmits(self, copy: tuple[Term, ...]) -> Term:
         return or_(*(exists(b.bound, b.test) for b in find_transmissions(self.move, None, copy)))
 
     def _update_signals(self, protocol: SymbolicProtocol, kind: int) -> dict[Symbol, Term]:
+        """Define the two predicates of `signal_symbols` after the step, which may receive and transmit signals."""
         symbols = signal_symbols(protocol, kind)
         if self.handler.name == "start":
             return dict.fromkeys(symbols, smt.FALSE)
@@ -157,9 +159,12 @@ class Transition:
         if (self.handler.name, self.handler.kind) == (SIGNAL, kind):
             is_taken = smt.all_equal(key, received_signal_key(protocol, kind))
             one, several = and_(one, implies(is_taken, several)), and_(several, implies(is_taken, SEVERAL_REMAIN))
-        new = find_transmissions(self.move, kind, key)
-        is_sent = or_(*(exists(b.bound, b.test) for b in new))
-        return {symbols[0]: or_(one, is_sent), symbols[1]: or_(several, and_(one, is_sent), sym.has_several(new))}
+        transmitted = find_transmissions(self.move, kind, key)
+        is_sent = or_(*(exists(b.bound, b.test) for b in transmitted))
+        return {
+            symbols[0]: or_(one, is_sent),
+            symbols[1]: or_(several, and_(one, is_sent), sym.has_several(transmitted)),
+        }
 
     @property
     def copy_constraints(self) -> Iterator[tuple[Symbol, Term]]:

@@ -2,7 +2,10 @@
 
 For example, CausalOrder needs "no step delivers a message while an earlier one to the same process is missing". ME
 takes the step, THIS is the copy (a message to one destination) that it receives or delivers, and k.t is message t of k.
-A signal is a control message. A `Handler` is a method of the model as formulas, and a `Move` is one step of it.
+A signal is a control message. A `Handler` is a method of the model as formulas; each `Move` of it is one guarded
+command. A step (`Transition`) is a move, split by whether it delivers. A condition about a *call* assumes only that the
+method is invoked; one about a *step* also assumes that this step is taken. Z3 gets `Condition` objects; `CallCondition`
+and `StepCondition` are just the arguments from which these are built.
 
 The second half of the file is about loops such as `while some buffered message is ready: deliver it`. Each iteration
 counts as a step, so the invariant also holds in mid-loop and cannot say "the loop has finished". Delivery needs that,
@@ -51,26 +54,28 @@ class NetworkConditions(Theory):
     def __init__(self, protocol: SymbolicProtocol, bounds: Bounds) -> None:
         super().__init__(bounds.dests)
         self.protocol, self.channel, self.redundant_fields = protocol, bounds.channel, find_redundant_fields(protocol)
-        self.finalise, self.basics = cache(self._finalise), network.basic_invariants(protocol)
+        self.globalise, self.basic_invariants = cache(self._globalise), network.basic_invariants(protocol)
+        """Facts of every model, such as "a delivered message has arrived"; proved along with CausalOrder."""
         self.steps = {step: step.post_state(protocol) for step in network.find_transitions(protocol)}
         self.is_fifo = bounds.channel.startswith("fifo")
         copies = [(step, x) for step in self.steps for x in step.move.transmissions if x.kind is None]
         self.is_prompt = not protocol.relays and all(s.handler.name == "send" and x.number is NUMBER for s, x in copies)
-        """Whether copies leave only in the step that sends their message."""
-        conjuncts = (Conjunct(SYSTEM, formula, text) for text, formula in self.basics.items())
+        """Whether `send` transmits all copies itself, so that none is relayed or waits at its sender."""
+        conjuncts = (Conjunct(SYSTEM, formula, text) for text, formula in self.basic_invariants.items())
         basics = [one for conjunct in conjuncts for one in self.preservation_conditions(conjunct)]
-        self.drains = delivers_by_loops(protocol)
-        drained = drained_conditions(self.steps) if self.drains else ()
+        self.delivers_by_loops = delivers_by_loops(protocol)
+        drained = drained_conditions(self.steps) if self.delivers_by_loops else ()
         loops = [self._call_condition(*one) for one in (*drained, *termination_conditions(protocol))]
         waiting = [loop for loop in protocol.loops if not drains_buffer(loop)]
         loops += [self._step_condition(*one) for loop in waiting for one in blocked_conditions(loop, self.steps)]
-        self.loops_blocked = [forall([ME], self.finalise(is_blocked(loop))) for loop in waiting]
+        self.loops_blocked = [forall([ME], self.globalise(is_blocked(loop))) for loop in waiting]
         """Formulas that hold between calls: no waiting loop can iterate. The loop conditions prove them."""
         self.goals = {
             "CausalOrder": [*self._side_conditions(), *self._causal_order_conditions(), *map(drop_loop_guard, basics)],
-            "Integrity": [], "Delivery": [*self._delivery_conditions(), *loops],
+            "Integrity": [],
+            "Delivery": [*self._delivery_conditions(), *loops],
             "NoNeedlessDelay": [*self._no_delay_conditions(), *loops],
-        }  # fmt: skip
+        }
         sends = [step for step in self.steps if step.handler.name == "send"]
         self.vacuity_checks = [
             [self._step_condition(step, (), smt.FALSE, "no send happens") for step in sends],
@@ -86,10 +91,10 @@ class NetworkConditions(Theory):
         return Condition(handler.name, handler.location, given, goal, text, has_copy, may_relay)
 
     def _step_condition(
-        self, step: Transition, assumed: Sequence[Term], goal: Term, text: str, due: bool = True
+        self, step: Transition, assumed: Sequence[Term], goal: Term, text: str, in_order: bool = True
     ) -> Condition:
-        """Build a condition about a step that is taken. Unless `due` is false, a delivery respects causal order."""
-        given = [*(x for x in self.step_hypotheses(step) if due or x is not network.DELIVERABLE), *assumed]
+        """Build a condition about a step. With `in_order`, assume that a delivery in it respects causal order."""
+        given = [*(x for x in self.step_hypotheses(step) if in_order or x is not network.DELIVERABLE), *assumed]
         solution, _ = smt.solve(step.move.bound, step.case)
         given = [smt.substitute(one, solution) for one in given]
         return self._call_condition(step.handler, given, smt.substitute(goal, solution), text, step.delivers)
@@ -104,7 +109,7 @@ class NetworkConditions(Theory):
             older = and_(TRANSMITTED(SENDER, t, ME), smt.lt(t, NUMBER)) if self.is_prompt else OLDER(origin, t, *THIS)
             older = and_(older, smt.eq(TRANSMITTER(k, t, ME), FROM)) if self.protocol.relays else older
             if self.channel == "fifo":  # a copy that has to wait may be overtaken
-                older = and_(older, smt.substitute(self.finalise(handler.enabled), {SENDER: origin, NUMBER: t}))
+                older = and_(older, smt.substitute(self.globalise(handler.enabled), {SENDER: origin, NUMBER: t}))
             yield forall([k, t], implies(older, ARRIVED(origin, t, ME)))
         if self.is_prompt and handler.name == "send" and self.channel == "rendezvous":
             yield forall([k, t, d], implies(TRANSMITTED(k, t, d), ARRIVED(k, t, d)))
@@ -130,17 +135,17 @@ class NetworkConditions(Theory):
         """Yield for each delivering step the condition that it is impossible while a causal predecessor is missing."""
         for step in (step for step in self.steps if step.delivers):
             q, u = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
-            read = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
-            early = [base.last_missing(q, u)]
-            early += instantiation_hints(frozenset(s for s in read if len(s.takes) < 4), q, u)
-            yield self._step_condition(step, early, smt.FALSE, WAITS_LONG_ENOUGH, due=False)
+            symbols = step.case.symbols | {slot.symbol for slot in find_slots(self.protocol.control, CONTROL, CONTROL)}
+            too_early = [base.last_missing(q, u)]
+            too_early += instantiation_hints(frozenset(s for s in symbols if len(s.takes) < 4), q, u)
+            yield self._step_condition(step, too_early, smt.FALSE, WAITS_LONG_ENOUGH, in_order=False)
 
     def _no_delay_conditions(self) -> Iterator[Condition]:
         """Yield the conditions for NoNeedlessDelay: a deliverable copy is accepted, and can leave the buffer."""
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         takes = or_(*(exists(move.bound, and_(move.guard, network.delivers_this(move))) for move in internal.moves))
         yield self._call_condition(receive, [network.DELIVERABLE], receive.enabled, WAITS_NO_LONGER, has_copy=True)
-        if not self.drains:
+        if not self.delivers_by_loops:
             held = [network.DELIVERABLE, HELD, *self.loops_blocked]
             yield self._call_condition(internal, held, takes, WAITS_NO_LONGER, has_copy=True)
 
@@ -159,17 +164,17 @@ class NetworkConditions(Theory):
         receive, internal = self.protocol.handler("receive"), self.protocol.handler("internal")
         signal_handlers = [handler for handler in self.protocol.handlers if handler.name == SIGNAL]
         has_buffers = not self.is_prompt or any(step.delivers and step.handler is not receive for step in self.steps)
-        fifo, moves = self.is_fifo, smt.FALSE
+        fifo, progress = self.is_fifo, smt.FALSE
         signals_may_wait = self.protocol.is_stepwise and not fifo
         if has_buffers:
             count = len(signal_handlers) if _signals_die_out(signal_handlers) else 0
             kinds = [network.signal_symbols(self.protocol, kind)[0] for kind in range(count)]
-            moves = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
+            progress = or_(internal.enabled, *(exists(one.axes, one(*one.axes)) for one in kinds))
             if signals_may_wait and kinds:
-                ready = (exists([ME], self.finalise(can_receive_signal(self.protocol, one))) for one in signal_handlers)
-                moves = or_(internal.enabled, *ready)
+                ready = (exists([ME], self.globalise(can_receive_signal(self.protocol, h))) for h in signal_handlers)
+                progress = or_(internal.enabled, *ready)
             if self.protocol.relays:
-                moves = or_(moves, exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
+                progress = or_(progress, exists([k, t, d], and_(TRANSMITTED(k, t, d), not_(ARRIVED(k, t, d)))))
             if timer := self.protocol.is_stepwise and has_timer(self.protocol):
                 yield from (self._step_condition(*one) for one in timer_conditions(self.protocol, self.steps))
             for move in () if timer else internal.moves:
@@ -185,25 +190,26 @@ class NetworkConditions(Theory):
         text = "a message whose predecessors are delivered "
         oldest = [past_delivered, network.DELIVERABLE]
         yield self._call_condition(receive, oldest, receive.enabled, text + "is received", has_copy=True)
-        if not self.drains:
+        if not self.delivers_by_loops:
             held = [*oldest, HELD, *self.loops_blocked]
-            yield self._call_condition(internal, held, moves, text + "leaves the receiver's buffer", has_copy=True)
+            yield self._call_condition(internal, held, progress, text + "leaves the receiver's buffer", has_copy=True)
         unsent = [
             smt.substitute(past_delivered, {SENDER: ME}),
             network.sent(ME, NUMBER, TO),
             not_(TRANSMITTED(ME, NUMBER, TO)),
         ]
-        yield self._call_condition(internal, [*unsent, *self.loops_blocked], moves, text + "is transmitted")
+        yield self._call_condition(internal, [*unsent, *self.loops_blocked], progress, text + "is transmitted")
 
     def _preservation_conditions(self, conjunct: Conjunct) -> Iterator[Condition]:
+        """Yield the induction steps for a conjunct about the whole system, one state, or the metadata of a copy."""
         formula = smt.expand(conjunct.formula, self.redundant_fields)
-        for step, after in self.steps.items():
+        for step, post_state in self.steps.items():
             name, move = step.handler.name, step.move
             if conjunct.holder == SYSTEM:
                 given = [_copies_are_new(self.protocol, step.handler, move)]
                 given += [x for s, x in step.copy_constraints if s in formula.symbols]
-                if name == "start" or any(after.get(s, s(*s.axes)) is not s(*s.axes) for s in formula.symbols):
-                    yield self._step_condition(step, given, smt.expand(formula, after), conjunct.text)
+                if name == "start" or any(post_state.get(s, s(*s.axes)) is not s(*s.axes) for s in formula.symbols):
+                    yield self._step_condition(step, given, smt.expand(formula, post_state), conjunct.text)
             elif conjunct.holder == STATE:
                 past = None if name == "receive" else base.PAST_AFTER.get(name)
                 past = base.PAST_AFTER["receive"] if step.delivers else past
@@ -211,29 +217,29 @@ class NetworkConditions(Theory):
                 changes |= base.define_past(STATE, past) if past else {}
                 yield self._step_condition(step, (), smt.expand(formula, changes), conjunct.text)
             for one in (one for one in move.transmissions if conjunct.holder == CONTROL and one.kind is None):
-                unknown = base.SymbolicPast._make(base.past_symbols("an earlier send"))
-                past = unknown._replace(known=partial(CLOCK.__call__, one.origin, one.number))
+                arbitrary_past = base.SymbolicPast._make(base.past_symbols("an earlier send"))
+                past = arbitrary_past._replace(known=partial(CLOCK.__call__, one.origin, one.number))
                 is_new = name == "send" and (one.origin, one.number) == (ME, NUMBER)
                 changes = base.define_past(CONTROL, base.STATE_PAST if is_new else past)
-                about = smt.substitute(formula, {SENDER: one.origin, NUMBER: one.number, TO: one.to})
-                goal = smt.expand(about, changes | {cell.symbol: cell.value for cell in one.cells})
+                for_this_copy = smt.substitute(formula, {SENDER: one.origin, NUMBER: one.number, TO: one.to})
+                goal = smt.expand(for_this_copy, changes | {cell.symbol: cell.value for cell in one.cells})
                 yield self._step_condition(step, [one.branch.test], goal, conjunct.text)
 
-    def _finalise(self, term: Term) -> Term:
+    def _globalise(self, term: Term) -> Term:
         """Rewrite a term over the functions of the global state, with redundant fields replaced by their originals."""
         return self.specialise(network.to_global(smt.expand(term, self.redundant_fields)))
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step, the goal and the conjuncts, all over the global functions.
 
-        To keep the query small, it gets the axioms of counters only if it is about one process or copy (`is_local`),
-        and the basic invariants only if it is not, or is also about the global state.
+        To keep the query small, it gets the axioms about causal pasts only if it mentions one process or copy
+        (`is_local`). The basic invariants are left out if it mentions nothing else.
         """
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
         known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
         if isinstance(condition, AllCopiesCondition):
             pairs = zip(conjuncts, known, strict=True)
-            known = [generalise_to_all_copies(self.finalise(x)) if c.holder == CONTROL else x for c, x in pairs]
+            known = [generalise_to_all_copies(self.globalise(x)) if c.holder == CONTROL else x for c, x in pairs]
         symbols = frozenset().union(*(x.symbols for x in (*known, condition.goal, *condition.assumed)))
         given = list(condition.assumed)
         if is_local := any(c.holder != SYSTEM for c in conjuncts) or not symbols.isdisjoint(base.COUNTERS):
@@ -242,22 +248,22 @@ class NetworkConditions(Theory):
         is_global = any(conjunct.holder == SYSTEM for conjunct in conjuncts)
         is_global |= not condition.goal.symbols.isdisjoint({KNOWN, TRANSMITTED, ARRIVED})
         if is_global or not is_local:
-            given += self.basics.values() if condition.step != "start" else ()
+            given += self.basic_invariants.values() if condition.step != "start" else ()
             given += [NOT_ALONE] + [base.SEND_HAS_OWN_PAST] * (condition.step == "send")
         else:
             given = [x for x in given if x is not network.DELIVERABLE]
         given = [*self.relevant_axioms(condition, symbols), *given]
-        return list(map(self.finalise, given)), self.finalise(condition.goal), list(map(self.finalise, known))
+        return list(map(self.globalise, given)), self.globalise(condition.goal), list(map(self.globalise, known))
 
 
 def _simplify_under(case: Term, term: Term) -> Term:
     """Simplify the term under the assumption that `case` is true."""
-    done = {x: truth for part in smt.conjuncts(case) for x, truth in ((part, smt.TRUE), (not_(part), smt.FALSE))}
+    simplified = {x: truth for part in smt.conjuncts(case) for x, truth in ((part, smt.TRUE), (not_(part), smt.FALSE))}
 
     def visit(x: Term) -> Term:
-        if x not in done:
-            done[x] = smt.with_args(x, [visit(a) for a in x.args])
-        return done[x]
+        if x not in simplified:
+            simplified[x] = smt.with_args(x, [visit(a) for a in x.args])
+        return simplified[x]
 
     return visit(term)
 
@@ -313,7 +319,7 @@ class AllCopiesCondition(Condition):
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """The holders whose conjuncts may serve as hypotheses."""
+        """What the conjuncts that it may assume can be about: a state, the whole system, or a copy's metadata."""
         return STATE, SYSTEM, CONTROL
 
 
@@ -324,7 +330,9 @@ def generalise_to_all_copies(formula: Term) -> Term:
 
 
 def drop_loop_guard(condition: Condition) -> Condition:
-    """Drop the loop's choice of a message from the hypotheses of a basic invariant: it only distracts Z3."""
+    """Remove the hypotheses about ME's variables from a loop iteration's condition, unless its goal is about
+    transmissions. For a basic invariant they are irrelevant and slow Z3 down; fewer hypotheses are always sound.
+    """
     if condition.step != ITERATION or network.TRANSMITTED in condition.goal.symbols:
         return condition
     needed = (x for x in condition.assumed if not any(symbol.name.startswith(STATE) for symbol in x.symbols))
@@ -398,8 +406,8 @@ class StepCondition(NamedTuple):
     text: str
 
 
-def _head_constraints(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
-    """Return the queue-head variables on which the formula depends, and the constraint that defines them."""
+def _queue_head_variables(handler: Handler, formula: Term) -> tuple[list[Term], Term]:
+    """Return the variables that stand for the first entry of a queue in the formula, and their definition."""
     names, constraint = list[Term](), smt.TRUE
     for choice in reversed(handler.choices):
         if any(x in formula.free or x in constraint.free for x in choice.names):
@@ -409,35 +417,35 @@ def _head_constraints(handler: Handler, formula: Term) -> tuple[list[Term], Term
 
 def _as_hypothesis(handler: Handler, formula: Term) -> Term:
     """Return the formula as a hypothesis, which also asserts that the queue heads exist."""
-    names, constraint = _head_constraints(handler, formula)
+    names, constraint = _queue_head_variables(handler, formula)
     return exists(names, and_(constraint, formula))
 
 
 def _as_goal_after(step: Transition, handler: Handler, formula: Term) -> Term:
     """Return the formula as a goal about the state after the step."""
-    names, heads = _head_constraints(handler, formula)
+    names, heads = _queue_head_variables(handler, formula)
     return smt.expand(forall(names, implies(heads, formula)), {cell.symbol: cell.value for cell in step.move.cells})
 
 
-def _exits_at_once(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
-    """Return the formula "the loop ends at once for all arguments of a call, except the values `unless`"."""
+def _cannot_iterate(loop: Handler, unless: Iterable[Term] | None = None) -> Term:
+    """Return the formula "the loop's test fails for all arguments of a call, except perhaps the values `unless`"."""
     names = {OUTER_VARIABLES[x]: smt.fresh(x.sort) for x in call_variables(loop)}
-    goes_on = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.next_loop))
+    iterates = or_(*(exists([x for x in m.bound if x not in names], m.guard) for m in loop.moves if m.next_loop))
     is_running = smt.FALSE if unless is None else smt.all_equal(list(names.values()), list(unless))
-    return forall(list(names.values()), implies(smt.substitute(goes_on, names), is_running))
+    return forall(list(names.values()), implies(smt.substitute(iterates, names), is_running))
 
 
 def is_blocked(loop: Handler) -> Term:
     """Return the formula "the loop cannot iterate at ME"."""
-    return _as_hypothesis(loop, _exits_at_once(loop))
+    return _as_hypothesis(loop, _cannot_iterate(loop))
 
 
 def blocked_conditions(loop: Handler, steps: Iterable[Transition]) -> Iterator[StepCondition]:
     """Yield the induction steps which show that the loop `is_blocked` between calls."""
     for step in steps:
-        own = [OUTER_VARIABLES[x] if step.handler is loop else x for x in call_variables(loop)]
-        ends = (step.handler, step.move.next_loop)
-        before, after = (_exits_at_once(loop, own if one is loop else None) for one in ends)
+        arguments = [OUTER_VARIABLES[x] if step.handler is loop else x for x in call_variables(loop)]
+        running = (step.handler, step.move.next_loop)
+        before, after = (_cannot_iterate(loop, arguments if one is loop else None) for one in running)
         assumed = [] if step.handler.name == "start" else [_as_hypothesis(loop, before)]
         yield StepCondition(step, assumed, _as_goal_after(step, loop, after), LOOP_BLOCKED.format(loop.location[1]))
 
@@ -463,6 +471,6 @@ def can_receive_signal(protocol: SymbolicProtocol, handler: Handler) -> Term:
     key = network.received_signal_key(protocol, handler.kind)
     numbers = {x.data: smt.fresh(x.sort) for x in key[2:]}
     in_transit = network.signal_symbols(protocol, handler.kind)[0](*key)
-    is_taken = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
-    found = exists([FROM, *numbers.values()], smt.expand(is_taken, numbers))
+    is_accepted = and_(in_transit, not_(_as_hypothesis(handler, not_(handler.enabled))))
+    found = exists([FROM, *numbers.values()], smt.expand(is_accepted, numbers))
     return smt.FALSE if any(s.name.startswith(SIGNAL) for s in found.symbols) or found.free.keys() - {ME} else found

@@ -47,14 +47,14 @@ def extend_problem(
         return None
     with suppress(Unsupported):
         with defer_signals():
-            plain = (
+            original = (
                 encoding if isinstance(encoding, SymbolicProtocol) else translate_protocol(loaded.model, bounds.dests)
             )
-            found = None if plain.loops else add_decoded_values(loaded.model, plain, bounds.dests, channel)
-        if found and not has_groups(plain.state, plain.control):
-            loaded = replace(loaded, model=found[0], labels=None, built_in=False)
-            samples = sample_protocol(loaded, found[1], bounds, on_progress)
-            return replace(problem, calls=ModelCalls(loaded, bounds)), found[1], samples
+            extended = None if original.loops else add_decoded_values(loaded.model, original, bounds.dests, channel)
+        if extended and not has_groups(original.state, original.control):
+            loaded = replace(loaded, model=extended[0], labels=None, built_in=False)
+            samples = sample_protocol(loaded, extended[1], bounds, on_progress)
+            return replace(problem, calls=ModelCalls(loaded, bounds)), extended[1], samples
     return None
 
 
@@ -67,10 +67,10 @@ def find_candidates(
         if shape == rebuilt:
             name = path.removeprefix(f"{OWN}.")
             text = f"{f'state[{name}]' if name.isdigit() else name}[d] is rebuilt_by[d]"
-            twin = Conjunct(STATE, sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
-            if holds_in_all(twin.formula, interpretations):
+            equality = Conjunct(STATE, sym.equal(arbitrary_value(shape, path), arbitrary_value(shape, REBUILT)), text)
+            if holds_in_all(equality.formula, interpretations):
                 read = {s.name for one in protocol.handler("receive").obligations for s in one.formula.symbols}
-                return [twin], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
+                return [equality], [*skipped, path, *[SENT] * all(not name.startswith(SENT) for name in read)]
     return [c for c in _generate_candidates(protocol) if holds_in_all(c.formula, interpretations)], skipped
 
 
@@ -80,16 +80,16 @@ def _generate_candidates(protocol: SymbolicProtocol) -> Iterator[Conjunct]:
     own = [x for x in numbers if x.symbol.name.startswith(OWN)]
     for slot, copy in product(own, (x for x in numbers if x not in own)):
         axes = slot.symbol.axes
-        for goes in _would_transmit(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
-            formula = smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), goes, smt.eq(slot.value, copy.symbol(TO, *axes))))
+        for sent in _would_transmit(protocol, axes) if copy.symbol.takes[1:] == slot.symbol.takes else ():
+            formula = smt.forall([TO, *axes], smt.or_(smt.eq(TO, ME), sent, smt.eq(slot.value, copy.symbol(TO, *axes))))
             rebuilt = copy.describe(["e", *slot.letters])
             text = f"{rebuilt} is {slot.text}, unless the next copy to e would carry that item"
             yield Conjunct(STATE, formula, text)
-    for slot, top in permutations(own, 2):  # the times of the last sends and changes lie in the past
-        if top.symbol.takes in ((), (PROCESS,)):
-            at = [ME] * len(top.symbol.takes)
-            text = f"{slot.text} is at most {top.describe(['this process'] * len(at))}"
-            yield Conjunct(STATE, smt.forall(slot.symbol.axes, smt.le(slot.value, top.symbol(*at))), text)
+    for slot, upper_bound in permutations(own, 2):  # the times of the last sends and changes lie in the past
+        if upper_bound.symbol.takes in ((), (PROCESS,)):
+            at = [ME] * len(upper_bound.symbol.takes)
+            text = f"{slot.text} is at most {upper_bound.describe(['this process'] * len(at))}"
+            yield Conjunct(STATE, smt.forall(slot.symbol.axes, smt.le(slot.value, upper_bound.symbol(*at))), text)
 
 
 def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Iterator[Term]:
@@ -98,7 +98,7 @@ def _would_transmit(protocol: SymbolicProtocol, axes: tuple[Term, ...]) -> Itera
         for cell in one.cells:
             is_sent = cell.symbol.name.startswith(SENT) and cell.symbol.sort == BOOL
             if is_sent and cell.symbol.axes[: len(axes)] == axes and one.to.op == "var":
-                has = smt.exists(cell.symbol.axes[len(axes) :], cell.value)
-                has = smt.substitute(has, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
-                if has.free.keys() <= {ME, TO, *axes}:
-                    yield smt.expand(has, {DEST: smt.eq(DEST.axes[2], TO)})
+                carries = smt.exists(cell.symbol.axes[len(axes) :], cell.value)
+                carries = smt.substitute(carries, {one.to: TO, NUMBER: smt.plus(STATE_PAST.known(ME), 1)})
+                if carries.free.keys() <= {ME, TO, *axes}:
+                    yield smt.expand(carries, {DEST: smt.eq(DEST.axes[2], TO)})

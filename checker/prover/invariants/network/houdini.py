@@ -55,8 +55,8 @@ class ClauseCandidates:
         """
         terms, rows = self._terms, set[bytes]()
         for one in samples:
-            if len((places := one.find_assignments(self.family.bound, self._context)).interpretation):
-                rows.update(map(bytes, np.column_stack(one.evaluate(terms, places))))
+            if len((assignments := one.find_assignments(self.family.bound, self._context)).interpretation):
+                rows.update(map(bytes, np.column_stack(one.evaluate(terms, assignments))))
         table = np.frombuffer(b"".join(rows), bool).reshape(-1, len(terms))
         all_rows, *columns = (int.from_bytes(np.packbits(column).tobytes()) for column in table.T)
         return all_rows, [mask for column in columns for mask in (column, all_rows ^ column)]
@@ -70,10 +70,10 @@ class ClauseCandidates:
         return self.family.context.cost + sum(self.family.atoms[literal // 2].cost for literal in cube)
 
     def find_excluding(
-        self, example: InterpretationBatch, excluded: Container[Conjunct]
+        self, counterexample: InterpretationBatch, excluded: Container[Conjunct]
     ) -> Iterator[tuple[float, Conjunct]]:
         """Yield the candidates that are false in the counterexample, each with its cost, cheapest first."""
-        all_rows, masks = self._truth_masks([example])
+        all_rows, masks = self._truth_masks([counterexample])
         for cube in self.cubes if all_rows else ():
             if reduce(and_, map(masks.__getitem__, cube), all_rows) and self._to_conjunct(cube) not in excluded:
                 yield self._cost(cube), self._to_conjunct(cube)
@@ -81,12 +81,12 @@ class ClauseCandidates:
     def _to_conjunct(self, cube: Cube) -> Conjunct:
         if cube not in self._conjuncts:
             bound, context, atoms, _ = self.family
-            premises, results = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
-            wrong = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in results))
-            first, second = " and ".join(a.text for a in (context, *premises)), " or ".join(a.text for a in results)
-            text = f"if {first}, then {second}" if results else f"it never happens that {first}"
+            premises, conclusions = ([atoms[x // 2] for x in cube if x % 2 == side] for side in (0, 1))
+            violation = smt.and_(context.term, *(a.term for a in premises), *(smt.not_(a.term) for a in conclusions))
+            first, second = " and ".join(a.text for a in (context, *premises)), " or ".join(a.text for a in conclusions)
+            text = f"if {first}, then {second}" if conclusions else f"it never happens that {first}"
             text = text.replace("{k} is not {d} and ", "").replace("{", "").replace("}", "")
-            self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, wrong)), text)
+            self._conjuncts[cube] = Conjunct(SYSTEM, smt.not_(smt.exists(bound, violation)), text)
         return self._conjuncts[cube]
 
 
@@ -96,21 +96,21 @@ def _arguments(term: smt.Term) -> set[smt.Term]:
 
 def _find_unseen_cubes(all_rows: int, masks: list[int], size: int) -> Iterator[Cube]:
     """Yield the minimal combinations of at most `size` literals that occur in no sample."""
-    level: dict[Cube, int] = {(): all_rows} if all_rows else {}
+    seen_cubes: dict[Cube, int] = {(): all_rows} if all_rows else {}
     yield from () if all_rows else [()]
     for length in range(1, size + 1):
-        larger = {}
-        for cube, mask in level.items() if len(level) < MAX_CUBES else ():
+        longer_seen_cubes = {}
+        for cube, mask in seen_cubes.items() if len(seen_cubes) < MAX_CUBES else ():
             for literal in range((cube[-1] | 1) + 1 if cube else 0, len(masks)):
                 joint = mask & masks[literal]
                 if joint != mask and (length < size or not joint):
                     longer = (*cube, literal)
-                    if all(level.get(part, joint) != joint for part in combinations(longer, length - 1)):
+                    if all(seen_cubes.get(part, joint) != joint for part in combinations(longer, length - 1)):
                         if joint:
-                            larger[longer] = joint
+                            longer_seen_cubes[longer] = joint
                         else:
                             yield longer
-        level = larger
+        seen_cubes = longer_seen_cubes
 
 
 SCOPES = ((3, range(4)), (4, range(-1, 4)))
@@ -153,6 +153,7 @@ class NetworkSearch(InvariantSearch):
         return 3 * undecided + sum(1 if c.holder == SYSTEM else 4 for c in self.dropped) >= 30 * self.effort
 
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
+        """Return conjuncts that imply the condition, or None. An earlier proof is reused if none of it was dropped."""
         if condition.goal is smt.TRUE:
             return ()
         if condition in self._proofs and self.dropped.keys().isdisjoint(self._proofs[condition]):
@@ -168,7 +169,7 @@ class NetworkSearch(InvariantSearch):
     ) -> Iterator[tuple[Conjunct, ...] | None]:
         """Yield the result of each way to prove the condition, cheapest first.
 
-        Clauses (holder SYSTEM) are about the global state; `local` candidates are about one process or one packet.
+        Clauses (marked SYSTEM) are about the global state; `local` candidates are about one process or one packet.
         """
         preserved = condition.keeps
         if preserved is None or preserved.holder == SYSTEM:
@@ -218,16 +219,17 @@ class NetworkSearch(InvariantSearch):
         clauses_allowed = SYSTEM in condition.holders
 
         def find_core(conjuncts: Sequence[Conjunct]) -> list[Conjunct] | None:
+            """Return the conjuncts in an unsatisfiable core, or None if the scope has a counterexample."""
             self.on_progress(f"choosing conjuncts for {condition.step}: {condition.text}")
-            given, goal, known = self.conditions.build_query(
+            given, goal, formulas = self.conditions.build_query(
                 condition, [*conjuncts, *[TRIVIAL_CONJUNCT] * clauses_allowed]
             )
-            conflict = scope.find_unsat_core([*given, smt.not_(goal), *known])
-            pairs = zip(conjuncts, known, strict=False)
-            return None if conflict is None else [x for x, term in pairs if term in conflict]
+            core = scope.find_unsat_core([*given, smt.not_(goal), *formulas])
+            pairs = zip(conjuncts, formulas, strict=False)
+            return None if core is None else [x for x, term in pairs if term in core]
 
-        old = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
-        conjuncts = list(dict.fromkeys([*old, *local]))
+        in_use = [x for x in self._conjuncts_in_use(condition) if x in local or x.holder == SYSTEM]
+        conjuncts = list(dict.fromkeys([*in_use, *local]))
         for _ in range(MAX_COUNTEREXAMPLES * self.effort):
             if (used := find_core(conjuncts)) is not None:
                 break
@@ -242,7 +244,8 @@ class NetworkSearch(InvariantSearch):
                 conjuncts.append(conjunct)
         if used is None:
             return None
-        for conjunct in sorted(conjuncts[len(old) :], key=lambda x: -self._costs.get(x, 3 + 9 * x.doubtful)):
+        # Minimise: try to do without each added conjunct, the most expensive first.
+        for conjunct in sorted(conjuncts[len(in_use) :], key=lambda x: -self._costs.get(x, 3 + 9 * x.doubtful)):
             others = [x for x in conjuncts if x is not conjunct]
             if (fewer := find_core(others) if conjunct in used else used) is not None:
                 conjuncts, used = others, fewer

@@ -43,13 +43,13 @@ def find_message_axis(shape: Entries) -> int | None:
 
 def find_redundant_fields(protocol: SymbolicProtocol) -> dict[Symbol, Term]:
     """Return a definition for each redundant field. Z3 has shown that every step preserves it in all entries."""
-    options = dict(_candidate_definitions(protocol))
+    candidates = dict(_candidate_definitions(protocol))
     while True:
-        chosen = {symbol: terms[0] for symbol, terms in options.items() if terms}
-        unpreserved = next(_find_unpreserved(protocol, chosen), None)
+        definitions = {symbol: terms[0] for symbol, terms in candidates.items() if terms}
+        unpreserved = next(_find_unpreserved(protocol, definitions), None)
         if unpreserved is None:
-            return chosen
-        del options[unpreserved][0]
+            return definitions
+        del candidates[unpreserved][0]
 
 
 def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol, list[Term]]]:
@@ -57,23 +57,24 @@ def _candidate_definitions(protocol: SymbolicProtocol) -> Iterator[tuple[Symbol,
     for slot in (*find_slots(protocol.state, STATE, STATE), *find_slots(protocol.control, CONTROL, CONTROL)):
         if slot.symbol.sort == INT and slot.present is smt.TRUE and len(slot.symbol.takes) <= (slot.holder == STATE):
             yield slot.symbol, [smt.ZERO]
-    sources = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
+    metadata = [global_symbol(slot.symbol) for slot in find_slots(protocol.control, CONTROL, CONTROL)]
     for path, shape in find_collections(protocol.state):
         if (axis := find_message_axis(shape)) is not None:
             for symbol in [slot.symbol for slot in find_slots(shape, path, path)][1:]:
-                message, rest = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
-                form = tuple(x.sort for x in rest), symbol.sort
-                found = [one(*message, ME, *rest) for one in sources if (one.takes[3:], one.sort) == form]
-                found += [smt.ZERO] * (form == ((), INT))
-                yield symbol, [DEST(*message, *rest), *found] if form == ((PROCESS,), BOOL) else found
+                message, indices = symbol.axes[axis : axis + 2], symbol.axes[len(shape.keys()) :]
+                signature = tuple(x.sort for x in indices), symbol.sort
+                found = [one(*message, ME, *indices) for one in metadata if (one.takes[3:], one.sort) == signature]
+                found += [smt.ZERO] * (signature == ((), INT))
+                yield symbol, [DEST(*message, *indices), *found] if signature == ((PROCESS,), BOOL) else found
 
 
-def _find_unpreserved(protocol: SymbolicProtocol, chosen: dict[Symbol, Term]) -> Iterator[Symbol]:
+def _find_unpreserved(protocol: SymbolicProtocol, definitions: dict[Symbol, Term]) -> Iterator[Symbol]:
+    """Yield the fields to which some step may assign a value that differs from their definition."""
     for handler in protocol.handlers:
         for move in handler.moves:
             sent_cells = (cell for one in move.transmissions for cell in one.cells)
-            for cell in (cell for cell in (*move.cells, *sent_cells) if cell.symbol in chosen):
+            for cell in (cell for cell in (*move.cells, *sent_cells) if cell.symbol in definitions):
                 given = smt.and_(move.guard, cell.present, *(choice.formula for choice in handler.choices))
-                is_preserved = smt.implies(given, smt.eq(cell.value, chosen[cell.symbol]))
-                if not is_valid(to_global(smt.expand(is_preserved, chosen))):
+                is_preserved = smt.implies(given, smt.eq(cell.value, definitions[cell.symbol]))
+                if not is_valid(to_global(smt.expand(is_preserved, definitions))):
                     yield cell.symbol

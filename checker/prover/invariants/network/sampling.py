@@ -60,8 +60,8 @@ def bind_queue_heads(handler: Handler, sample: Interpretation) -> None:
     """Assign values to the interpretation's variables that stand for the heads of queues."""
     for choice in handler.choices:
         sample.variables |= dict.fromkeys(choice.names, 1)
-        is_there = smt.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
-        next(bind_solutions(sample, choice.names, smt.and_(is_there, choice.formula)), None)
+        is_in_queue = smt.substitute(choice.branch.test, dict(zip(choice.branch.bound, choice.names, strict=True)))
+        next(bind_solutions(sample, choice.names, smt.and_(is_in_queue, choice.formula)), None)
 
 
 def allows_packet_order(
@@ -133,7 +133,7 @@ class Observer:
     `history` has those that never change once set; `tabulate_state` adds the current states and signals.
     """
 
-    between: tuple[Tables, ...] = ()
+    intermediate_states: tuple[Tables, ...] = ()
     """The intermediate global states of the latest step, if a subclass splits it into parts."""
 
     def __init__(
@@ -157,34 +157,34 @@ class Observer:
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the network theory does not describe it."""
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        p, old, new = event.process, self.history, defaultdict[smt.Symbol, Any](dict)
+        p, history, additions = event.process, self.history, defaultdict[smt.Symbol, Any](dict)
         known, taken = count_by_sender(self.run.pasts[p]), self.run.take(event)
         handler = self.find_handler(event, taken.taken)
         if handler.name == "send":
             assert taken.message
             for d, (_, t, dests) in product(self.run.processes, [taken.message]):
-                new[DEST][p, t, d], new[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
-                new[COUNT_TO][p, t, d] = old.get(COUNT_TO, {}).get((p, t - 1, d), 0) + (d in dests)
+                additions[DEST][p, t, d], additions[CLOCK][p, t, d] = d in dests, known.get((d,), 0)
+                additions[COUNT_TO][p, t, d] = history.get(COUNT_TO, {}).get((p, t - 1, d), 0) + (d in dests)
         elif taken.message:
-            new[axioms.ARRIVED][*taken.message[:2], p] = True
+            additions[axioms.ARRIVED][*taken.message[:2], p] = True
         _require(len(taken.delivered) < 2, ONE_DELIVERY, handler.location)
         for message in taken.delivered:
             _require(taken.message in (None, message), DELIVERS_OWN_PACKET, handler.location)
-            has_arrived = bool(taken.message) or (*message[:2], p) in old.get(axioms.ARRIVED, ())
+            has_arrived = bool(taken.message) or (*message[:2], p) in history.get(axioms.ARRIVED, ())
             _require(has_arrived, DELIVERS_ARRIVED, handler.location)
         for packet in (one.packet for one in taken.transmitted if isinstance(one.packet, Packet)):
             at = (*packet.message[:2], packet.to)
             is_relayed = self.protocol.relays and (at[0] == p or packet.message == taken.message)
             _require(is_relayed or (at[0] == p and packet.to in packet.message.dests), OWN_COPIES, handler.location)
-            is_new = at not in old.get(axioms.TRANSMITTED, ()) and at not in new[axioms.TRANSMITTED]
+            is_new = at not in history.get(axioms.TRANSMITTED, ()) and at not in additions[axioms.TRANSMITTED]
             _require(is_new, TRANSMITTED_ONCE, handler.location)
-            new[axioms.TRANSMITTED][at], new[axioms.TRANSMITTER][at] = True, p
+            additions[axioms.TRANSMITTED][at], additions[axioms.TRANSMITTER][at] = True, p
             if self.run.bounds.channel.startswith("fifo"):
-                earlier = [*old.get(axioms.TRANSMITTED, {}), *new[axioms.TRANSMITTED]][:-1]
-                new[axioms.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
+                earlier = [*history.get(axioms.TRANSMITTED, {}), *additions[axioms.TRANSMITTED]][:-1]
+                additions[axioms.OLDER] |= {(k, t, *at): True for k, t, d in earlier if d == packet.to}
             arguments = tuple(zip(at, axioms.COPY_SORTS, strict=True))
-            tabulate(self.protocol.control, packet.control, f"all {CONTROL}", new, arguments)
-        self.history = old | {symbol: old.get(symbol, {}) | table for symbol, table in new.items()}
+            tabulate(self.protocol.control, packet.control, f"all {CONTROL}", additions, arguments)
+        self.history = history | {symbol: history.get(symbol, {}) | table for symbol, table in additions.items()}
         return taken
 
     def find_handler(self, event: Event | None, transit: Transit | None) -> Handler:
@@ -199,18 +199,18 @@ class Observer:
 
     def tabulate_state(self) -> Tables:
         """Return the tables of the global functions in the current state."""
-        run, found = self.run, dict(self.history)
-        found[smt.FIRST_PROCESS.data] = {(): 1}
-        found[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
+        run, tables = self.run, dict(self.history)
+        tables[smt.FIRST_PROCESS.data] = {(): 1}
+        tables[axioms.KNOWN] = {(p, k): t for p, past in run.pasts.items() for (k,), t in count_by_sender(past).items()}
         for p, state in run.states.items():
-            tabulate(self.protocol.state, state, f"all {STATE}", found, ((p, PROCESS),))
+            tabulate(self.protocol.state, state, f"all {STATE}", tables, ((p, PROCESS),))
         for transit in run.in_transit.values():
             if (kind := self.find_handler(None, transit).kind) is not None:
                 numbers = entry_key(Entries(set, self.protocol.signals[kind]), transit.packet.control)
-                one, several = (found.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
+                one, several = (tables.setdefault(symbol, {}) for symbol in axioms.signal_symbols(self.protocol, kind))
                 key = (*transit.packet[:2], *(x for x, _ in numbers))
                 (several if key in one else one)[key] = True
-        return found
+        return tables
 
     def interpret_call(self, p: int, arg: Transit | Message | None, results: Any = ()) -> Interpretation:
         """Build the interpretation of one call at process p; `arg` is the offered packet or the message to send.
@@ -218,15 +218,15 @@ class Observer:
         Quantifiers also range over the numbers in `results`.
         """
         run, sent, offered = self.run, arg if isinstance(arg, Message) else None, None
-        more: Tables = {}
+        signal_tables: Tables = {}
         if isinstance(arg, Transit) and isinstance(arg.packet, Packet) and arg.sent:
             offered = arg.packet, arg.sent.past
         elif isinstance(arg, Transit):
             kind = self.find_handler(None, arg).kind or 0
-            tabulate(self.protocol.signals[kind], arg.packet.control, SIGNAL, more)
+            tabulate(self.protocol.signals[kind], arg.packet.control, SIGNAL, signal_tables)
         local = p, run.states[p], run.pasts[p]
         sample = build_interpretation(self.protocol, len(run.processes), local, offered, sent)
-        sample.tables |= more | {DEST: self.history.get(DEST, {}) | sample.tables[DEST]}
+        sample.tables |= signal_tables | {DEST: self.history.get(DEST, {}) | sample.tables[DEST]}
         sample.add_numbers(base.collect_integers(sample.tables) | integers_in(results))
         sample.variables |= {FROM: arg.packet.sender} if isinstance(arg, Transit) else {}
         return sample
@@ -275,42 +275,42 @@ def explore_levels(start: AnyObserver, on_progress: Callable[[str], None]) -> It
 
 def random_events(observer: Observer, seed: int) -> Iterator[SendEvent | ReceiveEvent | InternalEvent]:
     """Yield the events of a random run, for the caller to take. Some channels and kinds of steps are made slow."""
-    run, rng, last = observer.run, Random(seed), 0
+    run, rng, last_process = observer.run, Random(seed), 0
     speed = defaultdict[Any, float](lambda: rng.choice((0.05, 1, 1, 3)))
     send_weight, unicast_bias = rng.choice((0.3, 1, 3)), rng.choice((0, 2))
     sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
     for _ in range(MAX_STEPS):
-        others: list[Any] = [*run.enabled_receives(), *run.enabled_internals()]
-        weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in others]
+        events: list[Any] = [*run.enabled_receives(), *run.enabled_internals()]
+        weights = [speed[e.process, getattr(e, "sender", 0), not getattr(e, "message", None)] for e in events]
         if sum(local.sent for local in run.locals.values()) < run.bounds.sends and not observer.is_in_rendezvous():
-            send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last else 1) for e in sends]
+            send_weights = [len(e.dests) ** -unicast_bias * (4 if e.process == last_process else 1) for e in sends]
             for one in rng.choices(sends, send_weights, k=12):
-                if ways := run.ways_to_send(one.process, one.dests):
-                    others.append(SendEvent(one.process, one.dests, rng.randrange(ways)))
+                if alternatives := run.ways_to_send(one.process, one.dests):
+                    events.append(SendEvent(one.process, one.dests, rng.randrange(alternatives)))
                     weights.append(send_weight)
                     break
-        if not others:
+        if not events:
             return
-        yield (event := rng.choices(others, weights)[0])
-        last = event.process
+        yield (event := rng.choices(events, weights)[0])
+        last_process = event.process
 
 
 def checked_steps(
-    observed: Observer, seed: int, samples: Samples, tick: Callable[[str], None]
+    observer: Observer, seed: int, samples: Samples, on_progress: Callable[[str], None]
 ) -> Iterator[tuple[Observer, StepTaken, int]]:
     """Take a random run, and yield for each step the state before it, the step and its process.
 
     The calls of the COMPARED_RUNS are compared with the formulas. A violation ends the run; `samples` has it.
     """
-    run, schedule, compares = observed.run, list[Event](), seed < len(COMPARED_RUNS)
+    run, schedule, compares = observer.run, list[Event](), seed < len(COMPARED_RUNS)
     for p in run.processes if compares else ():
-        compare_steps(observed, observed.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
-    for event in random_events(observed, seed):
-        tick(f"comparing the formulas with Python: {samples.values:,} values")
-        before = observed.fork()
+        compare_steps(observer, observer.protocol.handler("start"), p, None, (Step(run.states[p]),), samples)
+    for event in random_events(observer, seed):
+        on_progress(f"comparing the formulas with Python: {samples.values:,} values")
+        before = observer.fork()
         schedule.append(event)
-        if (taken := observed.take(event)).wrong:
-            for name in () if observed.is_rendezvous else taken.wrong:
+        if (taken := observer.take(event)).wrong:
+            for name in () if observer.is_rendezvous else taken.wrong:
                 samples.violations.setdefault(name, (run.bounds, tuple(schedule)))
             return
         if compares:
@@ -331,33 +331,33 @@ def sample_protocol(
     Raises Unsupported if the formulas disagree with the Python model, and ModelError if the model fails.
     """
     samples, states = Samples(), defaultdict[int, list[Tables]](list)
-    for seed, larger in enumerate(sized_bounds(bounds, runs)):
-        observer = observe(loaded, protocol, larger)
-        run, processes, local = observer.run, larger.processes, samples.interpretations
+    for seed, run_bounds in enumerate(sized_bounds(bounds, runs)):
+        observer = observe(loaded, protocol, run_bounds)
+        run, processes, local = observer.run, run_bounds.processes, samples.interpretations
         states[processes].append(observer.tabulate_state())
         local[STATE].append(build_interpretation(protocol, processes, (1, run.states[1], run.pasts[1])))
         for _, taken, p in checked_steps(observer, seed, samples, on_progress):
-            states[processes] += [*observer.between, observer.tabulate_state()]
+            states[processes] += [*observer.intermediate_states, observer.tabulate_state()]
             if seed < len(RUNS) // 2:
                 local[STATE].append(build_interpretation(protocol, processes, (p, run.states[p], run.pasts[p])))
                 for packet, sent, _ in taken.transmitted:
                     if sent and isinstance(packet, Packet):
                         local[CONTROL].append(build_interpretation(protocol, processes, copy=(packet, sent.past)))
-    for seed, larger in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
+    for seed, run_bounds in enumerate(sized_bounds(bounds, runs[len(COMPARED_RUNS) :: 2])):
         if protocol.signals and bounds.channel.startswith("fifo"):
             on_progress("taking runs in which signals overtake")
-            observer = observe(loaded, protocol, larger, _OvertakingRun)
+            observer = observe(loaded, protocol, run_bounds, _OvertakingRun)
             with suppress(ModelError, Unsupported):  # such a run is not real, so nothing in it is the model's fault
                 for event in random_events(observer, seed):
                     if observer.take(event).wrong:
                         break
-                    states[larger.processes].append(observer.tabulate_state())
+                    states[run_bounds.processes].append(observer.tabulate_state())
     samples.global_states = [batch_states(processes, some) for processes, some in states.items()]
     return samples
 
 
 def compare_calls(before: Observer, taken: StepTaken, p: int, samples: Samples) -> None:
-    """Compare formulas and Python on the call that gave this step, and on the blocked calls of its process."""
+    """Compare formulas and Python on the call that gave this step, and on the calls at p that return no step."""
     run, state = before.run, before.run.states[p]
     dests = taken.event.dests if isinstance(taken.event, SendEvent) else run.bounds.destination_sets(p)[-1]
     message = Message(p, run.locals[p].sent + 1, dests)
@@ -400,10 +400,10 @@ MAX_ITERATIONS = 200
 
 class IteratingObserver(Observer):
     """An observer for loops. Python delivers three buffered messages in one step, but the formulas take one step for
-    each. This class finds those smaller steps, and records the states `between` them: the invariant must hold there.
+    each. This class finds those smaller steps, and records their `intermediate_states`: the invariant must hold there.
     """
 
-    def _decompose(
+    def _split_into_iterations(
         self, handler: Handler, p: int, arg: Any, target: StepEffect, samples: Samples, seen: set[Any]
     ) -> Iterator[list[StepEffect]]:
         """Yield the ways in which a call of the handler and the iterations after it produce the `target` step."""
@@ -411,45 +411,45 @@ class IteratingObserver(Observer):
         sample = self.interpret_call(p, arg, target)
         for move in handler.moves:
             for part in evaluate_steps(self.protocol, replace(handler, moves=[move]), sample, samples):
-                (state, some, first), unsent = part, Counter(dict(packets))
-                unsent.subtract(dict(some))
-                rest = final, frozenset((+unsent).items()), messages[len(first) :]
-                if -unsent or messages[: len(first)] != first:
+                (state, step_packets, step_deliveries), remaining_packets = part, Counter(dict(packets))
+                remaining_packets.subtract(dict(step_packets))
+                rest = final, frozenset((+remaining_packets).items()), messages[len(step_deliveries) :]
+                if -remaining_packets or messages[: len(step_deliveries)] != step_deliveries:
                     continue
                 if not move.next_loop and rest == (state, frozenset(), ()):
                     yield [part]
                 elif move.next_loop and (state, rest) not in seen and len(seen) < MAX_ITERATIONS:
                     seen.add((state, rest))
-                    later = self.fork()
-                    later.run.locals[p] = later.run.locals[p]._replace(state=state)
-                    later.history = self.history | {DEST: sample.tables[DEST]}
-                    for more in later._decompose(move.next_loop, p, None, rest, samples, seen):
-                        yield [part, *more]
+                    successor = self.fork()
+                    successor.run.locals[p] = successor.run.locals[p]._replace(state=state)
+                    successor.history = self.history | {DEST: sample.tables[DEST]}
+                    for later_steps in successor._split_into_iterations(move.next_loop, p, None, rest, samples, seen):
+                        yield [part, *later_steps]
 
     def agrees(self, handler: Handler, p: int, arg: Any, target: set[StepEffect], samples: Samples) -> bool:
         """Return whether the formulas of a call allow Python's steps, and allow none if Python gave none."""
         if not target or not any(move.next_loop for move in handler.moves):
             return super().agrees(handler, p, arg, target, samples)
-        return all(any(self._decompose(handler, p, arg, one, samples, set())) for one in target)
+        return all(any(self._split_into_iterations(handler, p, arg, one, samples, set())) for one in target)
 
     def take(self, event: Event) -> StepTaken:
         """Take a step. Raises Unsupported if the formulas or the network theory do not describe it."""
         if not self.protocol.loops:
             return super().take(event)
         assert isinstance(event, SendEvent | ReceiveEvent | InternalEvent)
-        self.between, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
+        self.intermediate_states, p, atomic, stepwise = (), event.process, self.fork(), self.fork()
         handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
         packets, arg = [one.packet for one in taken.transmitted], taken.taken or taken.message
         target = atomic.run.states[p], frozenset(Counter(packets).items()), taken.delivered
-        parts = next(self._decompose(handler, p, arg, target, Samples(), set()), [])
+        parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
         steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
         reproduced = [one for step in steps for one in step.packets]
         if not steps or _copies_by_receiver(reproduced) != _copies_by_receiver(packets):
             raise diagnose_mismatch(self, handler, p, arg, {target})
         for i, step in enumerate(steps):
-            self.between += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
+            self.intermediate_states += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
             stepwise.run.calls = _stub_model((step,) * (event.alternative + 1))
             Observer.take(stepwise, InternalEvent(p, 0) if i else event)
         self.history = stepwise.history

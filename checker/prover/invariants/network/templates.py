@@ -8,7 +8,8 @@ atoms that may share a clause; houdini.py combines them, and keeps the clauses t
 queue entries also store flags or numbers. It relates these fields to earlier messages, as in "if an entry of U has
 needs = False, then all earlier messages of its sender are delivered".
 
-A copy is a message to one destination, a signal is a control message, and a slot is one stored variable.
+A copy is a message to one destination, a signal is a control message, and a slot is one stored variable. The key of a
+set or queue entry is the tuple of numbers and processes that identifies it; `hidden` parts of a key are wildcards.
 """
 
 from __future__ import annotations
@@ -58,7 +59,7 @@ class Relation(NamedTuple):
     """A set, queue, flag or kind of signal as a predicate: "the buffer of d has k.t" is `symbol(d, k, t)`."""
 
     symbol: Symbol
-    ends: int  # how many leading arguments say where it is: 1 for an owner, 2 for a signal's sender and receiver
+    location_arity: int  # leading arguments that locate it: 1 for an owner, 2 for a signal's sender and receiver
     describe: Callable[[Sequence[str]], str]  # puts it into words, given the names of the arguments
     message: int | None = None  # if an entry has a Message, the position of its sender among the arguments
     ahead: Symbol | None = None  # for a queue, the predicate "the first entry is ahead of the second"
@@ -77,7 +78,7 @@ class Relation(NamedTuple):
             options = [[x for x in some if x is not t] for some in options]
             options[self.message : self.message + 2] = [k], [t]
         keys = [list(key) for key in product(*options) if key.count(t) < 2]
-        keys += [[*others[: self.ends - 1], p, *others[self.ends :]] for p in (k, d)]
+        keys += [[*others[: self.location_arity - 1], p, *others[self.location_arity :]] for p in (k, d)]
         return ((key, [x for x in key if x in others]) for key in keys)
 
 
@@ -153,49 +154,52 @@ SENT = Atom(sent(k, t, d), "{k}.{t} was sent to {d}", 0.5)
 def generate_families(conditions: NetworkConditions, occurs: Callable[[Term], bool]) -> Iterator[Family]:
     """Yield the templates for a protocol. `occurs` tests whether a formula over k, t and d holds in any sample."""
     protocol, skipped = conditions.protocol, conditions.redundant_fields
-    own, orders, differ = [DELIVERED, *_comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
+    copy_atoms, queue_patterns, differ = [DELIVERED, *_comparison_atoms(protocol, skipped)], [], not_(eq(k, d))
     yield Family((k, t, d), SENT._replace(cost=0), [DELIVERED, HAS_ARRIVED, HAS_LEFT], 2)
-    own += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
+    copy_atoms += [x for x, like in ((HAS_ARRIVED, DELIVERED), (HAS_LEFT, SENT)) if occurs(not_(eq(x.term, like.term)))]
     if protocol.relays:
         about_process_1 = [equality_atom(p, smt.FIRST_PROCESS) for p in (k, d)]
         about_process_1 += [x.rename({d: smt.FIRST_PROCESS}) for x in (HAS_LEFT, HAS_ARRIVED)]
         by = [Atom(eq(TRANSMITTER(k, t, d), p), f"{format_term(p)} has transmitted it") for p in (k, smt.FIRST_PROCESS)]
         yield Family((k, t, d), HAS_LEFT._replace(cost=0), [SENT, equality_atom(k, d), *about_process_1, *by])
-        own += about_process_1
-    elif HAS_LEFT in own or HAS_ARRIVED in own:
+        copy_atoms += about_process_1
+    elif HAS_LEFT in copy_atoms or HAS_ARRIVED in copy_atoms:
         n, p = smt.fresh(INT), smt.fresh(PROCESS)
         for to, words in ((d, " to {d}"), (p, "")):
-            travels = exists([n, p], and_(TRANSMITTED(k, n, to), not_(ARRIVED(k, n, to))))
-            own.append(Atom(travels, "a copy is in transit from {k}" + words, 1.6))
+            in_transit = exists([n, p], and_(TRANSMITTED(k, n, to), not_(ARRIVED(k, n, to))))
+            copy_atoms.append(Atom(in_transit, "a copy is in transit from {k}" + words, 1.6))
     for relation in find_relations(protocol, skipped):
         yield key_equality_family(protocol, relation)
         for key, hidden in relation.key_patterns():
             atom = relation.contains(key, hidden)
-            if atom not in own and occurs(and_(differ, atom.term)):
-                own.append(atom)
+            if atom not in copy_atoms and occurs(and_(differ, atom.term)):
+                copy_atoms.append(atom)
                 if relation.ahead and t in key:
-                    own.append(_head_atom(relation, key, hidden))
-                    orders.append((relation, key, hidden))
-    exists_yet = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
+                    copy_atoms.append(_head_atom(relation, key, hidden))
+                    queue_patterns.append((relation, key, hidden))
+    was_sent = Atom(within(t, KNOWN(k, k)), "{k}.{t} was sent", 0.6)
     is_last = Atom(eq(t, KNOWN(k, k)), "{k}.{t} is the latest message of {k}", 1.4)
-    two = Atom(differ, "{k} is not {d}", 0)
-    if any(atom.cost >= 2 for atom in own):
-        yield Family((k, d, t), two, [SENT, exists_yet, is_last, *own])
-    own = [atom for atom in own if atom.cost < 2]
-    yield Family((k, d, t), two, [SENT, exists_yet, is_last, *own], 4)
-    yield from _pair_families(conditions, own, orders)
+    distinct_processes = Atom(differ, "{k} is not {d}", 0)
+    if any(atom.cost >= 2 for atom in copy_atoms):
+        yield Family((k, d, t), distinct_processes, [SENT, was_sent, is_last, *copy_atoms])
+    copy_atoms = [atom for atom in copy_atoms if atom.cost < 2]
+    yield Family((k, d, t), distinct_processes, [SENT, was_sent, is_last, *copy_atoms], 4)
+    yield from _pair_families(conditions, copy_atoms, queue_patterns)
 
 
 def _pair_families(
-    conditions: NetworkConditions, own: list[Atom], orders: list[tuple[Relation, list[Term], list[Term]]]
+    conditions: NetworkConditions, copy_atoms: list[Atom], queue_patterns: list[tuple[Relation, list[Term], list[Term]]]
 ) -> Iterator[Family]:
-    """Yield the templates that relate a copy to another copy or process. `own` are the atoms about one copy."""
+    """Yield the templates that relate a copy to another copy or process.
+
+    `copy_atoms` are about the copy of k.t to d. `queue_patterns` are the keys, with wildcards, of its queue entries.
+    """
     protocol, apart = conditions.protocol, not_(eq(k, d))
-    about_processes = [atom for atom in own if t not in atom.term.free]
+    about_processes = [atom for atom in copy_atoms if t not in atom.term.free]
     is_known = and_(SENT.term, not_(eq(q, k)), le(t, KNOWN(q, k)))
     knows = Atom(is_known, SENT.text + " and another process {q} knows of it")
     direct = Atom(DEST(k, KNOWN(q, k), q), "the latest message of {k} that {q} knows went to {q}")
-    atoms = _deduplicate(*own, direct, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
+    atoms = _deduplicate(*copy_atoms, direct, equality_atom(q, d), *(a.rename({d: q}) for a in about_processes))
     yield Family((k, t, d, q), knows, atoms)
     in_past = and_(not_(eq(q, k)), le(t, CLOCK(q, u, k)))
     for names, term, text in (
@@ -204,16 +208,17 @@ def _pair_families(
         ({k: q, t: u, d: e}, in_past, "in the past of {q}.{u} of another sender to {e}"),
     ):
         context = Atom(and_(SENT.term, SENT.rename(names).term, term), f"{SENT.text} {text}", 0.9 + len(names) / 10)
-        between = [equality_atom(d, e), *(_behind_atom(*order, names) for order in orders)]
+        relating = [equality_atom(d, e), *(_behind_atom(*order, names) for order in queue_patterns)]
         tracks_order = conditions.is_fifo and not conditions.is_prompt
         for to in (d, smt.FIRST_PROCESS)[: 1 + protocol.relays] if tracks_order else ():
             later = names.get(k, k), names.get(t, t)
             words = f"{{k}}.{{t}} left for {format_term(to)} before {'.'.join(map(format_term, later))} did"
-            between.append(Atom(OLDER(k, t, *later, to), words))
-        between += [equality_atom(k, e), equality_atom(q, d)] * (k in names)
-        yield Family((k, t, d, *names.values()), context, _deduplicate(*own, *(a.rename(names) for a in own), *between))
+            relating.append(Atom(OLDER(k, t, *later, to), words))
+        relating += [equality_atom(k, e), equality_atom(q, d)] * (k in names)
+        atoms = _deduplicate(*copy_atoms, *(a.rename(names) for a in copy_atoms), *relating)
+        yield Family((k, t, d, *names.values()), context, atoms)
     with_two_processes = Atom(and_(SENT.term, not_(eq(q, e))), SENT.text + " and {q} is not {e}", 1.8)  # as for a token
-    stages = [atom for atom in own if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
+    stages = [atom for atom in copy_atoms if atom in (DELIVERED, HAS_ARRIVED, HAS_LEFT)]
     yield Family(
         (k, t, d, q, e), with_two_processes, [*stages, *(atom.rename({k: q, d: e}) for atom in about_processes)], 2
     )
@@ -366,7 +371,7 @@ def _is_previous(number: Term) -> Term:
     return _is_message_or_zero(number, k, d, smt.plus(t, -1))
 
 
-def _anomaly_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
+def _invalid_number_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom]:
     """Yield atoms that are often never true: two numbers for one process, or a number not yet issued."""
     x, y = smt.fresh(INT), smt.fresh(INT)
     for has, name in one.fields_of_sort(BOOL, d, x):
@@ -386,10 +391,11 @@ def _anomaly_atoms(conditions: NetworkConditions, one: Mention) -> Iterator[Atom
 
 
 def _wildcard_numbers(one: Mention) -> list[tuple[Term, str]]:
+    """Return the integer wildcards in a mention's key, such as a sequence number, with their names."""
     return [(x, name) for x, name in zip(one.key[1:], one.names, strict=False) if x in one.hidden and x.sort == INT]
 
 
-def _below_atoms(one: Mention, p: Term) -> Iterator[Atom]:
+def _number_below_t_atoms(one: Mention, p: Term) -> Iterator[Atom]:
     """Yield the atoms "a number of the mention, or its number for process p, is below t"."""
     x, P = smt.fresh(INT), format_term(p)
     yield from (one.satisfying(lt(number, t), f"with {name} below {{t}}") for number, name in one.fields_of_sort(INT))
@@ -427,6 +433,7 @@ def _queue_order_families(mentions: Sequence[Mention]) -> Iterator[Family]:
 
 
 def _is_message_or_zero(number: Term, sender: Term, receiver: Term, top: Term) -> Term:
+    """Return the formula "`number` is 0, or that of a message from sender to receiver and at most `top`"."""
     return or_(eq(number, smt.ZERO), and_(DEST(sender, number, receiver), le(number, top)))
 
 
@@ -451,6 +458,7 @@ def _waiting_families(conditions: NetworkConditions, mention: Mention, queues: S
 
 
 def _for_earlier_message(atom: Atom) -> Atom:
+    """Return the atom "the same holds for some earlier message of k"."""
     other = atom.rename(LATER_MESSAGE)
     return Atom(exists([u, e], and_(other.term, lt(u, t))), other.text + " for some {u} below {t}")
 
@@ -464,9 +472,9 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
     stages = [atom for one in mentions for atom in _flag_atoms(one) if occurs(atom.term)]
     vectors = [*_counters(conditions, k, d), *_counters(conditions, d, k)]
     reached = [Atom(le(t, x), text + " is at least {t}", 1.1) for x, text in vectors]
-    beyond = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
-    anomalies = [x for one in mentions for x in _anomaly_atoms(conditions, one)]
-    yield Family((k, d, t), ALWAYS, [*beyond, *anomalies], 1)
+    too_high = [Atom(lt(KNOWN(k, k), x), text + " is above the count of messages of {k}") for x, text in vectors]
+    anomalies = [x for one in mentions for x in _invalid_number_atoms(conditions, one)]
+    yield Family((k, d, t), ALWAYS, [*too_high, *anomalies], 1)
     yield Family((k, d, t), ALWAYS, [SENT, WAS_SENT, DELIVERED, HAS_ARRIVED, *stages], 2)
     yield Family((k, t, d), SENT, [DELIVERED, HAS_ARRIVED, *stages, *reached])
     yield from _queue_order_families(mentions)
@@ -487,7 +495,7 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
 
     # Order within one sender: what holds of k.t once its later message k.u has come so far?
     later = [atom.rename(LATER_MESSAGE) for atom in stages]
-    later += [x for one in mentions for x in _below_atoms(one.rename(LATER_MESSAGE), d)]
+    later += [x for one in mentions for x in _number_below_t_atoms(one.rename(LATER_MESSAGE), d)]
     older = [Atom(OLDER(k, t, k, u, d), "{k}.{t} left for {d} before {k}.{u} did", 0.7)] * conditions.is_fifo
     earlier = [DELIVERED, *(one.atom for one in mentions if one.ahead), *older, equality_atom(d, e)]
     before = Atom(and_(SENT.term, SENT.rename(LATER_MESSAGE).term, lt(t, u)), SENT.text + " before {k}.{u} to {e}")
@@ -505,14 +513,16 @@ def generate_queue_families(conditions: NetworkConditions, occurs: Callable[[Ter
 
     # What holds back a message q.u that has the undelivered k.t in its past?
     follows = and_(pending, SENT.rename(OTHER_SENDER).term, le(t, CLOCK(q, u, k)))
-    own = [one.rename(OTHER_SENDER) for one in queues]
-    waits = [HAS_LEFT.rename(OTHER_SENDER)]
-    waits += [x for one in own for x in (*_below_atoms(one, k), *_no_older_successor_atoms(one, received))]
-    for one, entry in product(own, (x.rename({d: q}) for x in received)):
+    queued_at_q = [one.rename(OTHER_SENDER) for one in queues]
+    blockers = [HAS_LEFT.rename(OTHER_SENDER)]
+    blockers += [
+        x for one in queued_at_q for x in (*_number_below_t_atoms(one, k), *_no_older_successor_atoms(one, received))
+    ]
+    for one, entry in product(queued_at_q, (x.rename({d: q}) for x in received)):
         for (number, name), (place, its_name) in product(one.fields_of_sort(INT), _wildcard_numbers(entry)):
             prior = entry.satisfying(lt(place, number), f"with {its_name} below that entry's {name}")
             both = one.satisfying(prior.term, f"and {prior.text}")
             in_past = Atom(le(t, CLOCK(q, u, k)), "{k}.{t} is in the past of {q}.{u}", 2)
             yield Family(list(both.term.free), both, [in_past], 1)
     context = Atom(follows, text + " which knew of it when it sent {q}.{u} to {e}")
-    yield Family((k, t, d, q, u, e), context, [*waits, equality_atom(k, e)], 2)
+    yield Family((k, t, d, q, u, e), context, [*blockers, equality_atom(k, e)], 2)
