@@ -47,7 +47,7 @@ FAIR_STEPS = "finitely many messages are sent, and a step that stays possible is
 class Outcome:
     """The result of a proof attempt; `formats.THEOREM` describes its JSON form."""
 
-    question: Problem
+    question: Problem  # the model, the properties to prove, and the bound for the checks without Z3
     seeds: int  # with how many random seeds Z3 must prove each condition
     proved: list[str] = field(default_factory=list)  # names of properties, as is `violated`
     violated: list[str] = field(default_factory=list)
@@ -60,7 +60,7 @@ class Outcome:
     notes: dict[str, str] = field(default_factory=dict)
     """An explanation of each special term that conjuncts may use."""
     lemmas: list[str] = field(default_factory=list)
-    """Further arguments that are not mechanised."""
+    """Steps of the proof that are argued by hand, not checked by Z3."""
     queries: list[Query] = field(default_factory=list)
     """The verification conditions that `--smt2` writes."""
     long_runs: LongRuns | None = None
@@ -68,7 +68,7 @@ class Outcome:
     violation_code: int = VIOLATED
     outside: Unsupported | None = None  # the error for code that cannot be translated
     stopped: str | None = None  # why the attempt ended early
-    holds_within_bound: bool = False
+    holds_within_bound: bool = False  # whether model checking found no violation before the proof
     calls: int = 0  # calls of the model in which the formulas were compared with Python
     values: int = 0  # values compared in those calls
     conditions: int = 0  # proved verification conditions

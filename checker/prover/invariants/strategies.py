@@ -1,7 +1,8 @@
 """Chooses the proof strategies to try for a model, in order, and defines the main ones.
 
 A strategy pairs a theory with its sampling and its invariant search. A direct model has no buffers, relays or signals.
-Signals are control messages. A template is a candidate meaning of a stored variable; a hint is one from the user.
+A theory is a set of axioms and verification conditions; an encoding is the model translated into formulas. Signals are
+control messages. A candidate is a guessed conjunct of the invariant; a hint is a candidate from the user.
 """
 
 from __future__ import annotations
@@ -49,8 +50,8 @@ def choose_strategies(
 
     Raises UsageError for a channel that no theory covers.
     """
-    is_weak = problem.calls.model.semantic or "CausalOrder" not in problem.properties
-    if not is_weak and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
+    weak_order = problem.calls.model.semantic or "CausalOrder" not in problem.properties
+    if not weak_order and (ghost_strategy := create_ghost_strategy(problem, on_progress)):
         yield ghost_strategy
     try:
         encoding = _translate_model(problem)
@@ -59,7 +60,7 @@ def choose_strategies(
         return
     if isinstance(encoding, SymbolicAlgorithm) and problem.bounds.channel == "rendezvous":
         raise UsageError("a proof covers --channel rendezvous only for a model that says direct = False")
-    if not is_weak and all(isinstance(p, str) and p != "Minimality" for p in (*problem.properties, *hints)):
+    if not weak_order and all(isinstance(p, str) and p != "Minimality" for p in (*problem.properties, *hints)):
         # These two strategies redefine states and pasts, so they cannot express the user's properties.
         if found := delta_templates.extend_problem(problem, encoding, on_progress):
             yield DeltaStrategy(*found, on_progress)
@@ -70,7 +71,7 @@ def choose_strategies(
     if isinstance(encoding, SymbolicProtocol):
         yield NetworkStrategy(problem, encoding, on_progress)
     else:
-        yield (WeakOrderStrategy if is_weak else CausalPastStrategy)(problem, encoding, on_progress)
+        yield (WeakOrderStrategy if weak_order else CausalPastStrategy)(problem, encoding, on_progress)
 
 
 def _translate_model(problem: Problem) -> SymbolicAlgorithm | SymbolicProtocol:
@@ -94,11 +95,11 @@ class CausalPastStrategy(Strategy[SymbolicAlgorithm]):
         self, samples: Samples, hints: Sequence[Conjunct], effort: int, deadline: float | None
     ) -> InvariantSearch:
         """Create the search in the base theory of causal pasts."""
-        more = incremental_templates.find_candidates(
+        incremental = incremental_templates.find_candidates(
             self.encoding.state, self.encoding.control, samples.interpretations
         )
         conditions, generators = DirectConditions(self.encoding, self.bounds), self.create_generators(samples)
-        return InvariantSearch(conditions, generators, [*hints, *more], self.on_progress, effort, deadline)
+        return InvariantSearch(conditions, generators, [*hints, *incremental], self.on_progress, effort, deadline)
 
 
 class WeakOrderStrategy(Strategy[SymbolicAlgorithm]):
@@ -131,7 +132,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
     """The strategy for a model with signals, buffers or relays."""
 
     skipped_paths: Sequence[str] = ()
-    """The paths of further fields for which no candidates are generated."""
+    """Further fields of the state, by their dotted names, for which no candidates are generated."""
 
     def sample_runs(self) -> Samples:
         """Sample random runs. If a loop iterates twice, switch to an encoding with one step per iteration."""
@@ -168,7 +169,7 @@ class NetworkStrategy(Strategy[SymbolicProtocol]):
 
 
 class DeltaStrategy(NetworkStrategy):
-    """The strategy for a model that transmits differences. Its problem is about the `DecodingModel` wrapper."""
+    """The strategy for a model that transmits differences. It proves a wrapper that also rebuilds the full values."""
 
     def __init__(
         self, problem: Problem, encoding: SymbolicProtocol, samples: Samples, on_progress: Callable[[str], None]

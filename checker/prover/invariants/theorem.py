@@ -94,6 +94,7 @@ def prove_model(
 
 
 def _export_query(theory: Theory, condition: Condition, conjuncts: Sequence[Conjunct], verdict: str) -> Query:
+    """Return a verification condition as a query that `--smt2` can write."""
     usable = [conjunct for conjunct in conjuncts if conjunct.holder in condition.holders]
     name = f"{condition.step}: {condition.text}"
     return Query(name, verdict, lambda: render_terms(*theory.build_query(condition, usable)))
@@ -131,27 +132,27 @@ class _ProofAttempt:
         outcome, problem = self.outcome, self.problem
         properties = [*problem.properties, *(h for h in self.hints if h.name not in outcome.names)]
         strategies, lookahead = tee(choose_strategies(problem, self.hints, self._report_progress))
-        first = self._model_check(problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
-        if first.result.verdict == "incomplete" and first.result.stop_reason is StopReason.STATE_LIMIT:
-            if all(isinstance(strategy, Unsupported) for strategy in lookahead):
+        bounded = self._model_check(problem, properties, None if self.loaded.model.direct else INITIAL_STATE_LIMIT)
+        if bounded.result.verdict == "incomplete" and bounded.result.stop_reason is StopReason.STATE_LIMIT:
+            if all(isinstance(strategy, Unsupported) for strategy in lookahead):  # no proof can follow: report why
                 self._try_strategy(next(strategies))
                 return
-            first = self._model_check(problem, properties)
-        outcome.sending = first.result.sending
-        if first.result.verdict == "violated":
-            outcome.violated = [p.name for p in first.result.properties if p.verdict == "violated"]
-            outcome.trace, outcome.violation_code = first.trace, first.result.exit_code
+            bounded = self._model_check(problem, properties)
+        outcome.sending = bounded.result.sending
+        if bounded.result.verdict == "violated":
+            outcome.violated = [p.name for p in bounded.result.properties if p.verdict == "violated"]
+            outcome.trace, outcome.violation_code = bounded.trace, bounded.result.exit_code
             return
-        if first.result.verdict != "holds":
-            outcome.stopped = explain_incomplete(first.result)
+        if bounded.result.verdict != "holds":
+            outcome.stopped = explain_incomplete(bounded.result)
             return
         outcome.holds_within_bound = True
-        untried = copy(outcome)
+        initial = copy(outcome)
         self._try_strategy(next(strategies))
         while outcome.verdict not in ("proved", "violated") and not outcome.stopped:
             if not (strategy := next(strategies, None)):
                 break
-            other = replace(untried, reasons={}, uses={})
+            other = replace(initial, reasons={}, uses={})
             _ProofAttempt(other, self.hints, self.effort, self.deadline, self.on_text)._try_strategy(strategy)
             if not other.outside and (outcome.outside or other.violated or len(other.proved) > len(outcome.proved)):
                 vars(outcome).update(vars(other))
@@ -186,24 +187,24 @@ class _ProofAttempt:
         outcome.calls, outcome.values = samples.calls, samples.values
         for name, (bounds, schedule) in samples.violations.items():
             if name in outcome.names:
-                shrinking = Shrinker(self.loaded, name, lambda: False, self.on_text)
-                small = shrinking.shrink(shrinking.replay(bounds, schedule))
-                outcome.violated, outcome.trace = [name], record_found_run(self.loaded, small, name, "precede prove")
+                shrinker = Shrinker(self.loaded, name, lambda: False, self.on_text)
+                shortest = shrinker.shrink(shrinker.replay(bounds, schedule))
+                outcome.violated, outcome.trace = [name], record_found_run(self.loaded, shortest, name, "precede prove")
                 return False
         return True
 
     def _prove_by_induction(self, strategy: Strategy[Any], samples: Samples) -> tuple[list[str], list[Conjunct]]:
         """Search for the invariant; return the properties that Z3 proves, and their joint invariant."""
         outcome, model = self.outcome, self.loaded.model
-        custom = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
-        required = {p.name: [strategy.translate_property(p)] for p in custom}
+        user_written = [p for p in (*self.problem.properties, *self.hints) if not isinstance(p, str)]
+        required = {p.name: [strategy.translate_property(p)] for p in user_written}
         hints = [conjunct for (conjunct,) in required.values()]
         if "Minimality" in outcome.names and self.problem.calls.has_facts():
             required["Minimality"] = user_properties.minimality_conjuncts(model, strategy.encoding)
         search = strategy.create_search(samples, hints, self.effort, self.deadline)
         outcome.notes, outcome.lemmas = strategy.notes, strategy.lemmas
         outcome.lost, outcome.guessed, goals = search.dropped, search.candidates(), search.conditions.goals
-        proved, conjuncts, decided = [], list[Conjunct](), outcome.uses
+        proved, conjuncts, proved_conditions = [], list[Conjunct](), outcome.uses
         queries: dict[Condition, Query] = {}
         with defer_signals():
             for name in outcome.names:
@@ -219,13 +220,13 @@ class _ProofAttempt:
                 else:
                     proved.append(name)
                     conjuncts += proof.conjuncts
-                    decided |= proof.uses
+                    proved_conditions |= proof.uses
                     queries |= {
                         c: _export_query(search.conditions, c, search.confirmed[c], "proved") for c in proof.uses
                     }
             if proved and search.is_vacuous(conjuncts):
                 outcome.stopped, proved = f"the hypotheses of the proof contradict each other; {INTERNAL_ERROR}", []
-        outcome.conditions, outcome.hard = len(decided), len(decided.keys() & search.hard)
+        outcome.conditions, outcome.hard = len(proved_conditions), len(proved_conditions.keys() & search.hard)
         outcome.queries = list(queries.values())
         order = [*search.candidates(), *conjuncts]
         return proved, sorted(set(conjuncts), key=order.index)

@@ -1,4 +1,4 @@
-"""Axioms of the base theory, which represents causal pasts by counters. k.t is message number t of process k.
+"""Axioms that describe causal pasts to Z3 by counters (the base theory). k.t is message number t of process k.
 
 The theory describes a run up to its first violation of causal order. Until then a process has delivered exactly the
 messages to it that are in its past, so one counter per sender determines the past. To make every k.t exist, each
@@ -67,7 +67,7 @@ class SymbolicPast(NamedTuple):
         return and_(le(t, self.known(k)), DEST(k, t, d), lt(self.seen(k, d), t))
 
     def required(self, k: Term, t: Term, d: Term) -> Term:
-        """Return the formula "the Propagation Constraints of Kshemkalyani and Singhal require tracking k.t for d"."""
+        """Return the formula "k.t is pending at d, and no message to d follows it" (Kshemkalyani and Singhal)."""
         return and_(self.pending(k, t, d), lt(self.covered(k, d), t))
 
     def after_send(self, sender: Term, number: Term = NUMBER) -> SymbolicPast:
@@ -91,7 +91,7 @@ class SymbolicPast(NamedTuple):
     def axioms(self, owner: Term, load: str) -> list[Term]:
         """Return the axioms that hold of every past of the process `owner`."""
         known, seen, covered, followed = self.known(k), self.seen(k, d), self.covered(k, d), self.followed(k)
-        to_all = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
+        if_broadcast = [forall([k, d], le(followed, maximum(covered, seen)))] if load == "broadcast" else []
         return [
             forall([k], le(ZERO, known)),
             forall([k, d], and_(le(ZERO, seen), le(seen, known), implies(eq(d, owner), eq(seen, known)))),
@@ -99,7 +99,7 @@ class SymbolicPast(NamedTuple):
             forall([k], and_(le(ZERO, followed), le(followed, known), le(plus(known, -1), followed))),
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), known))),
             forall([q, u, k], implies(self.has(q, u), le(CLOCK(q, u, k), followed))),
-            *to_all,
+            *if_broadcast,
         ]
 
 
@@ -172,28 +172,28 @@ def step_axioms(step: str, load: str) -> list[Term]:
         found.append(forall([k, t, d, q], implies(and_(DEST(k, t, d), DEST(k, t, q)), eq(d, q))))
     if step == "start":
         return found
-    here = STATE_PAST
+    my_past = STATE_PAST
     if step not in ("send", "receive"):
-        return [*found, *here.axioms(ME, load)]
-    sender, before = (ME, here) if step == "send" else (SENDER, COPY_PAST)
-    old_count = COUNT_TO(sender, before.known(sender), d)
+        return [*found, *my_past.axioms(ME, load)]
+    sender, sender_past = (ME, my_past) if step == "send" else (SENDER, COPY_PAST)
+    old_count = COUNT_TO(sender, sender_past.known(sender), d)
     found += [
-        *here.axioms(ME, load),
-        eq(NUMBER, plus(before.known(sender), 1)),
-        forall([k], eq(CLOCK(sender, NUMBER, k), before.known(k))),
+        *my_past.axioms(ME, load),
+        eq(NUMBER, plus(sender_past.known(sender), 1)),
+        forall([k], eq(CLOCK(sender, NUMBER, k), sender_past.known(k))),
         forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(old_count, 1), old_count))),
     ]
     if step == "send":
         return [*found, smt.exists([d], DEST(ME, NUMBER, d))]
-    knows_all = forall([k], le(before.known(k), here.known(k)))
+    knows_sender_past = forall([k], le(sender_past.known(k), my_past.known(k)))
     return [
         *found,
-        *before.axioms(SENDER, load),
-        and_(DEST(SENDER, NUMBER, ME), lt(here.known(SENDER), NUMBER), le(before.known(ME), here.known(ME))),
-        forall([k], le(before.seen(k, ME), here.known(k))),
-        forall([k], le(here.seen(k, SENDER), before.known(k))),
-        implies(DELIVERABLE, forall([k], le(before.covered(k, ME), here.known(k)))),
-        implies(knows_all, forall([k], le(before.followed(k), here.followed(k)))),
+        *sender_past.axioms(SENDER, load),
+        and_(DEST(SENDER, NUMBER, ME), lt(my_past.known(SENDER), NUMBER), le(sender_past.known(ME), my_past.known(ME))),
+        forall([k], le(sender_past.seen(k, ME), my_past.known(k))),
+        forall([k], le(my_past.seen(k, SENDER), sender_past.known(k))),
+        implies(DELIVERABLE, forall([k], le(sender_past.covered(k, ME), my_past.known(k)))),
+        implies(knows_sender_past, forall([k], le(sender_past.followed(k), my_past.followed(k)))),
     ]
 
 
@@ -206,15 +206,15 @@ g = smt.variable("g", smt.GROUP)
 
 @cache
 def group_axioms(step: str) -> list[Term]:
-    """Return the axioms of the group counters. They mirror those of the counters per destination."""
-    latest, amount, own = LATEST_IN(k, t, g), COUNT_IN(k, t, g), smt.message_group(k, u)
+    """Return the axioms of the counters per group. The group of a message is its sender and its destinations."""
+    latest, count, own_group = LATEST_IN(k, t, g), COUNT_IN(k, t, g), smt.message_group(k, u)
     found = [
         forall([k, t, g], implies(le(ZERO, t), smt.or_(
             eq(latest, ZERO), and_(within(latest, t), eq(smt.message_group(k, latest), g))))),
-        forall([k, t, u], implies(within(u, t), le(u, LATEST_IN(k, t, own)))),
-        forall([k, t, g], implies(le(ZERO, t), and_(le(ZERO, amount), eq(eq(amount, ZERO), eq(latest, ZERO))))),
+        forall([k, t, u], implies(within(u, t), le(u, LATEST_IN(k, t, own_group)))),
+        forall([k, t, g], implies(le(ZERO, t), and_(le(ZERO, count), eq(eq(count, ZERO), eq(latest, ZERO))))),
         forall([k, t, u, g], implies(and_(le(ZERO, u), le(ZERO, t)), eq(
-            le(amount, COUNT_IN(k, u, g)), le(latest, u)))),
+            le(count, COUNT_IN(k, u, g)), le(latest, u)))),
     ]  # fmt: skip
     if step in ("send", "receive"):
         sender, past = (ME, STATE_PAST) if step == "send" else (SENDER, COPY_PAST)

@@ -33,9 +33,9 @@ class Conjunct:
     formula: Term
     text: str
     template: Term | None = None
-    """For a generated candidate, its statement without the restriction to a part of the slot."""
+    """For a generated candidate, its statement without the restriction to some indices, such as k = d."""
     doubtful: bool = False
-    """Whether it is only a bound on a part of a slot. These often hold in the samples by chance and seldom help."""
+    """Whether it is a mere bound, for some indices only. These often hold in the samples by chance and seldom help."""
 
 
 class Bound(NamedTuple):
@@ -53,38 +53,38 @@ class CandidateGenerator:
         self, slot: Slot, interpretations: list[Interpretation], load: str, on_progress: Callable[[str], None],
         custom_templates: Iterable[Template] | None = None,
     ) -> None:  # fmt: skip
-        """`custom_templates` replace the default templates of the base theory."""
+        """`load` is unicast, multicast or broadcast. `custom_templates` replace those of templates.py."""
         self.slot, self.interpretations, self.on_progress = slot, interpretations, on_progress
         self.points = _sample_points(slot, interpretations)
         self._values_at_points: dict[Term, Any] = {}
         self.values = self._evaluate_at_points(slot.value)
         self.cases = [(case, self._evaluate_at_points(case.term) > 0) for case in templates.case_splits(slot)]
         self.bounds: list[Bound] = []
-        self.statements: list[tuple[Conjunct, Any]] = []
-        self._confirmed: dict[Conjunct, bool] = {}
+        self._predicates: list[tuple[Conjunct, Any]] = []
+        self._sample_verdicts: dict[Conjunct, bool] = {}
         if custom_templates is not None:
-            found = list(custom_templates)
+            to_try = list(custom_templates)
         elif slot.symbol.sort == PROCESS:
-            found = [Template(p, name) for p, name in slot.processes.items()]
+            to_try = [Template(p, name) for p, name in slot.processes.items()]
         elif slot.symbol.sort == BOOL:
-            found = list(templates.boolean_templates(slot, load))
+            to_try = list(templates.boolean_templates(slot, load))
         else:
-            found = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
+            to_try = [*templates.integer_templates(slot, load), *templates.resettable_templates(slot, load)]
         known = templates.known_message_templates(slot) if slot.symbol.sort == BOOL else ()
-        self.basics = [conjunct for template in known for conjunct, _ in self._check_statement(template)[:1]]
-        self._untried_templates = iter(found)
+        self._only_known_messages = [conjunct for one in known for conjunct, _ in self._check_statement(one)[:1]]
+        self._untried_templates = iter(to_try)
         self._exact: Conjunct | None = None
         if slot.symbol.sort == INT and custom_templates is None:
-            self.statements = [x for one in templates.predicate_templates(slot) for x in self._check_statement(one)]
+            self._predicates = [x for one in templates.predicate_templates(slot) for x in self._check_statement(one)]
 
     def _find_exact(self, dropped: Container[Term | None]) -> Conjunct | None:
         """Return a candidate that determines the whole slot. Templates are tried only until one is found."""
         if self._exact is None or self._exact.template in dropped:
             self._exact = None
             for template in self._untried_templates:
-                more = list(self._derive_bounds(template))
-                self.bounds += more
-                exact = (b.conjunct for b in more if (b.low == b.high).all() and self._holds(b.conjunct))
+                bounds = list(self._compare_with_template(template))
+                self.bounds += bounds
+                exact = (b.conjunct for b in bounds if (b.low == b.high).all() and self._holds_in_samples(b.conjunct))
                 self._exact = next(exact, None)
                 if self._exact:
                     break
@@ -100,6 +100,7 @@ class CandidateGenerator:
         return self._values_at_points[term]
 
     def _restrict_to_cases(self, holds: Any, term: Term, text: str) -> Iterator[tuple[Conjunct, Any]]:
+        """Yield `term` as a candidate for each case (such as k = d) in which it holds, with the mask of its points."""
         slot = self.slot
         for case, region in self.cases:
             if region.any() and holds[region].all():
@@ -107,42 +108,43 @@ class CandidateGenerator:
                 yield Conjunct(slot.holder, formula, case.text + text, term, bool(case.text) and term.op != "="), region
 
     def _check_statement(self, template: Template) -> list[tuple[Conjunct, Any]]:
+        """Return the candidates of a template that is a complete statement, each with its mask of sample points."""
         holds = self._evaluate_at_points(template.term) > 0
         return list(self._restrict_to_cases(holds, template.term, f"{self.slot.text} {template.text}"))
 
-    def _derive_bounds(self, template: Template) -> Iterator[Bound]:
+    def _compare_with_template(self, template: Template) -> Iterator[Bound]:
         """Yield each relation of slot and template (=, <=, >=, off by one) that holds at the sample points."""
-        (term, words, when), x, name = template, self.slot.value, self.slot.text
-        column, infinity = self._evaluate_at_points(term), np.inf
-        forms: list[tuple[Term, str, Any, Any]] = []
+        (term, words, when), stored, name = template, self.slot.value, self.slot.text
+        value, infinity = self._evaluate_at_points(term), np.inf
+        relations: list[tuple[Term, str, Any, Any]] = []
         if when:
-            least = np.where(self._evaluate_at_points(when) > 0, column, -infinity)
-            forms += [(smt.implies(when, smt.le(term, x)), f"{name} is at least {words}", least, infinity)]
-        elif term.op == "const" and x.sort == BOOL:
-            forms += [(x if term.data else smt.not_(x), f"it is {words} so that {name}", column, column)]
-        elif x.sort == BOOL:
-            forms += [(smt.eq(x, term), f"{name} exactly if {words}", column, column)]
-            forms += [(smt.implies(x, term), f"{name} only if {words}", -infinity, column)]
-            forms += [(smt.implies(term, x), f"{name} if {words}", column, infinity)]
+            least = np.where(self._evaluate_at_points(when) > 0, value, -infinity)
+            relations += [(smt.implies(when, smt.le(term, stored)), f"{name} is at least {words}", least, infinity)]
+        elif term.op == "const" and stored.sort == BOOL:
+            relations += [(stored if term.data else smt.not_(stored), f"it is {words} so that {name}", value, value)]
+        elif stored.sort == BOOL:
+            relations += [(smt.eq(stored, term), f"{name} exactly if {words}", value, value)]
+            relations += [(smt.implies(stored, term), f"{name} only if {words}", -infinity, value)]
+            relations += [(smt.implies(term, stored), f"{name} if {words}", value, infinity)]
         else:
-            forms += [(smt.eq(x, term), f"{name} is {words}", column, column)]
-            if x.sort == INT:
-                forms += [(smt.le(x, term), f"{name} is at most {words}", -infinity, column)]
-                forms += [(smt.le(term, x), f"{name} is at least {words}", column, infinity)]
-                for by, more in ((1, "more"), (-1, "less")):
+            relations += [(smt.eq(stored, term), f"{name} is {words}", value, value)]
+            if stored.sort == INT:
+                relations += [(smt.le(stored, term), f"{name} is at most {words}", -infinity, value)]
+                relations += [(smt.le(term, stored), f"{name} is at least {words}", value, infinity)]
+                for offset, more in ((1, "more"), (-1, "less")):
                     text = f"{name} is one {more} than {words}"
-                    forms += [(smt.eq(x, smt.plus(term, by)), text, column + by, column + by)]
-        for formula, text, low, high in forms:
+                    relations += [(smt.eq(stored, smt.plus(term, offset)), text, value + offset, value + offset)]
+        for formula, text, low, high in relations:
             holds = (low <= self.values) & (self.values <= high)
             for conjunct, region in self._restrict_to_cases(holds, formula, text):
                 yield Bound(conjunct, np.where(region, low, -infinity), np.where(region, high, infinity))
 
-    def _holds(self, conjunct: Conjunct) -> bool:
+    def _holds_in_samples(self, conjunct: Conjunct) -> bool:
         """Return whether the candidate holds in all samples, not only at the sample points."""
-        if conjunct not in self._confirmed:
+        if conjunct not in self._sample_verdicts:
             self.on_progress(f"trying on the samples: {conjunct.text}")
-            self._confirmed[conjunct] = holds_in_all(conjunct.formula, self.interpretations)
-        return self._confirmed[conjunct]
+            self._sample_verdicts[conjunct] = holds_in_all(conjunct.formula, self.interpretations)
+        return self._sample_verdicts[conjunct]
 
     def select_strongest(self, dropped: Container[Term | None]) -> list[Conjunct]:
         """Greedily select a few candidates that constrain the samples as tightly as all that are not `dropped`."""
@@ -153,17 +155,17 @@ class CandidateGenerator:
         remaining = [bound for bound in self.bounds if bound.conjunct.template not in dropped]
         if len(remaining) < len(self.bounds) and self.slot.symbol.sort == BOOL:  # try the two directions apart now
             remaining = [bound for bound in remaining if not (bound.low == bound.high).any()]
-        chosen = [conjunct for conjunct in self.basics if conjunct.template not in dropped and self._holds(conjunct)]
-        while remaining:
+        chosen = [c for c in self._only_known_messages if c.template not in dropped and self._holds_in_samples(c)]
+        while remaining:  # take the bound that narrows the intervals [low, high] most
             gains = [np.maximum(b.low - low, 0).sum() + np.maximum(high - b.high, 0).sum() for b in remaining]
             best = remaining[int(np.argmax(gains))]
             remaining = [b for b, gain in zip(remaining, gains, strict=True) if gain > 0 and b is not best]
-            if max(gains) > 0 and self._holds(best.conjunct):
+            if max(gains) > 0 and self._holds_in_samples(best.conjunct):
                 chosen += [best.conjunct] * all(best.conjunct.formula is not conjunct.formula for conjunct in chosen)
                 low, high = np.maximum(low, best.low), np.minimum(high, best.high)
         is_loose = (low < high) & (self.values != 0)
-        for conjunct, region in sorted(self.statements, key=lambda one: -one[1].sum()):
-            if conjunct.template not in dropped and (is_loose & region).any() and self._holds(conjunct):
+        for conjunct, region in sorted(self._predicates, key=lambda one: -one[1].sum()):
+            if conjunct.template not in dropped and (is_loose & region).any() and self._holds_in_samples(conjunct):
                 chosen.append(conjunct)
                 is_loose &= ~region
         return chosen
@@ -174,9 +176,9 @@ def _sample_points(slot: Slot, samples: list[Interpretation]) -> list[tuple[Inte
     rng, axes = Random(0), slot.symbol.axes
     nonzero = [(x, at) for x in samples for at, value in sorted(x.tables.get(slot.symbol, {}).items()) if value]
     entry = smt.conjuncts(slot.present)[-1]
-    outer = [(x, at) for x in samples for at in ([()] if entry is smt.TRUE else sorted(x.tables.get(entry.data, ())))]
+    existing = [(x, a) for x in samples for a in ([()] if entry is smt.TRUE else sorted(x.tables.get(entry.data, ())))]
     points = rng.sample(nonzero, min(len(nonzero), SAMPLE_POINTS // 3))
-    for sample, at in rng.choices(outer, k=SAMPLE_POINTS - len(points)) if outer else ():
+    for sample, at in rng.choices(existing, k=SAMPLE_POINTS - len(points)) if existing else ():
         numbers = sample.domains[INT]
         domains = {**sample.domains, INT: [-1, *numbers, numbers[-1] + 1]}
         points.append((sample, (*at, *(rng.choice(domains[axis.sort]) for axis in axes[len(at) :]))))

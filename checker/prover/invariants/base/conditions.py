@@ -30,8 +30,8 @@ WAITS_NO_LONGER = "a copy waits no longer than causal order demands"
 class Condition:
     """A verification condition: at this `step`, the invariant and `assumed` imply `goal`; `text` describes it."""
 
-    step: str
-    place: tuple[str, int]
+    step: str  # such as start, send or receive
+    place: tuple[str, int]  # the file and line of the model's method
     assumed: tuple[Term, ...]
     goal: Term
     text: str
@@ -44,7 +44,7 @@ class Condition:
 
     @property
     def holders(self) -> tuple[str, ...]:
-        """The holders (state, copy, system) whose conjuncts may serve as hypotheses."""
+        """Which conjuncts may serve as hypotheses: those about a state, the whole system, or a copy (CONTROL)."""
         if self.step == "start":
             return ()
         return (STATE, SYSTEM, CONTROL) if self.has_copy or self.step == "receive" else (STATE, SYSTEM)
@@ -105,16 +105,16 @@ class DirectConditions(Theory):
         fifo = (axioms.IN_FIFO_ORDER,) if bounds.channel == "fifo-delivery" else ()
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         too_early = (*fifo, axioms.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t))
-        readiness = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
-        obligations = [
+        accepts_if_deliverable = [at_step(receive, (axioms.DELIVERABLE,), receive.guard, WAITS_NO_LONGER)]
+        side_conditions = [
             Condition(action.name, location, (), formula, text)
             for action in (algorithm.start, algorithm.send, receive)
             for formula, text, location in dict.fromkeys(action.obligations)
         ]
         self.goals = {
-            "CausalOrder": [at_step(receive, too_early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *obligations],
-            "Delivery": readiness, "NoNeedlessDelay": readiness,
-            "Integrity": [],  # each copy is taken once, and by the obligations it delivers its own message only
+            "CausalOrder": [at_step(receive, too_early, smt.not_(receive.guard), WAITS_LONG_ENOUGH), *side_conditions],
+            "Delivery": accepts_if_deliverable, "NoNeedlessDelay": accepts_if_deliverable,
+            "Integrity": [],  # each copy is taken once, and by the side conditions it delivers its own message only
         }  # fmt: skip
         self.vacuity_checks = [
             [at_step(algorithm.send, (algorithm.send.guard, DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
@@ -134,20 +134,21 @@ class DirectConditions(Theory):
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
-        symbols = smt.and_(*known).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
-        given = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
-        return list(map(self.specialise, given)), self.specialise(condition.goal), list(map(self.specialise, known))
+        invariant = [smt.substitute(conjunct.formula, {TO: ME}) for conjunct in conjuncts]
+        symbols = smt.and_(*invariant).symbols.union(condition.goal.symbols, *(a.symbols for a in condition.assumed))
+        hypotheses = [*self.relevant_axioms(condition, symbols | {axioms.LATEST}), *condition.assumed]
+        specialise = self.specialise
+        return list(map(specialise, hypotheses)), specialise(condition.goal), list(map(specialise, invariant))
 
 
 def _split_formula(formula: Term) -> tuple[Term, ...]:
     """Split a formula into conjuncts. An equivalence becomes two implications, which Z3 proves more easily."""
     if formula.op == "not" and formula.args[0].op == "exists":
-        bound, wrong = smt.open_binder(formula.args[0])
-        *given, last = smt.conjuncts(wrong)
+        variables, counterexample = smt.open_binder(formula.args[0])
+        *premises, last = smt.conjuncts(counterexample)
         if last.op == "not" and last.args[0].op == "=" and last.args[0].args[0].sort == smt.BOOL:
             a, b = last.args[0].args
-            return tuple(smt.forall(bound, smt.implies(smt.and_(*given, x), y)) for x, y in ((a, b), (b, a)))
+            return tuple(smt.forall(variables, smt.implies(smt.and_(*premises, x), y)) for x, y in ((a, b), (b, a)))
     return smt.conjuncts(formula)
 
 
@@ -167,7 +168,7 @@ def at_step(action: Action, assumed: tuple[Term, ...], goal: Term, text: str) ->
     return Condition(action.name, action.location, assumed, goal, text)
 
 
-def _post_state(action: Action, after: dict[str, axioms.SymbolicPast]) -> dict[smt.Symbol, Term]:
+def _post_state(action: Action, past_after: dict[str, axioms.SymbolicPast]) -> dict[smt.Symbol, Term]:
     """Define the state and its past after the step, and any copy sent with its past, in terms of the pre-state."""
-    pasts = axioms.define_past(STATE, after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
+    pasts = axioms.define_past(STATE, past_after[action.name]) | axioms.define_past(CONTROL, axioms.STATE_PAST)
     return pasts | {cell.symbol: cell.value for cell in action.cells}

@@ -37,18 +37,18 @@ def counts_events(algorithm: SymbolicAlgorithm) -> bool:
     for action, sender in ((algorithm.send, ME), (algorithm.receive, SENDER)):
         any_dests = {DEST: smt.Symbol("goes to", (smt.PROCESS,), smt.BOOL)(DEST.axes[2])}
         for term in (action.guard, *(x.value for x in action.cells), *(x.formula for x in action.obligations)):
-            others = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
-            if others or NUMBER in smt.expand(term, any_dests).free:
+            reads_other_message = any(read.args[:2] != (sender, NUMBER) for read in smt.find_applications(term, [DEST]))
+            if reads_other_message or NUMBER in smt.expand(term, any_dests).free:
                 return False
     with defer_signals():
-        at_send, at_receipt = (
+        grown_by_send, grown_by_receipt = (
             {
                 x.symbol for x in action.cells if x.symbol.sort == smt.INT and x.symbol.takes in ((), (smt.PROCESS,))
                 if is_valid(smt.substitute(smt.lt(x.symbol(*x.symbol.axes), x.value), dict.fromkeys(x.symbol.axes, ME)))
             }
             for action in (algorithm.send, algorithm.receive)
         )  # fmt: skip
-    return bool(at_send & at_receipt)
+    return bool(grown_by_send & grown_by_receipt)
 
 
 class EventConditions(DirectConditions):
@@ -63,16 +63,18 @@ class EventConditions(DirectConditions):
 
 
 def _renumber_message(message: Message, before: Past) -> Message:
+    """Number a message by its position among all sends and deliveries of its sender."""
     return message._replace(number=message.number + len(before.delivered_at(message.sender)))
 
 
 @lru_cache(maxsize=4096)
 def _renumber_past(past: Past) -> Past:
     """Number the sends of a past as events, and add the sends to nobody, whose own pasts stay empty."""
-    found = [Sent(_renumber_message(one.message, one.past), _renumber_past(one.past)) for one in past.sent]
-    events, sends = Counter([*(one.id[0] for one in found), *(p for _, p in past.delivered)]), {x.id for x in found}
-    ticks = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
-    return Past(frozenset([*found, *(Sent(Message(p, t, frozenset()), Past()) for p, t in ticks)]))
+    renumbered = [Sent(_renumber_message(one.message, one.past), _renumber_past(one.past)) for one in past.sent]
+    events = Counter([*(one.id[0] for one in renumbered), *(p for _, p in past.delivered)])
+    sends = {x.id for x in renumbered}
+    deliveries = {(p, t) for p, count in events.items() for t in range(1, count + 1)} - sends
+    return Past(frozenset([*renumbered, *(Sent(Message(p, t, frozenset()), Past()) for p, t in deliveries)]))
 
 
 def interpret_with_events(
@@ -82,15 +84,15 @@ def interpret_with_events(
     """Like `build_interpretation` for one state or one copy, but with messages numbered as events."""
     if state is not None:
         holder, owner = STATE, state[0]
-        found = build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2])))
+        result = build_interpretation(algorithm, processes, (*state[:2], _renumber_past(state[2])))
     else:
         assert copy is not None
         packet = copy[0]._replace(message=_renumber_message(copy[0].message, copy[1]))
         holder, owner = CONTROL, packet.sender
-        found = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1])))
+        result = build_interpretation(algorithm, processes, copy=(packet, _renumber_past(copy[1])))
     known, *_, followed = axioms.past_symbols(holder)  # the owner's last event is a send, which follows all others
-    found.tables[followed] = {at: count - (at == (owner,)) for at, count in found.tables[known].items()}
-    return found
+    result.tables[followed] = {at: count - (at == (owner,)) for at, count in result.tables[known].items()}
+    return result
 
 
 class EventClockStrategy(Strategy[SymbolicAlgorithm]):

@@ -48,7 +48,7 @@ class InvariantSearch:
         self.conditions, self.generators, self.hints, self.on_progress = conditions, generators, hints, on_progress
         self.effort, self.deadline = effort, deadline
         self.dropped: dict[Conjunct, Condition] = {}
-        self.hard: set[Condition] = set()
+        self.hard: set[Condition] = set()  # the conditions at which Z3 hit its resource limit in `recheck`
         self.confirmed: dict[Condition, tuple[Conjunct, ...]] = {}
         """The conditions that `recheck` has proved again, each with the conjuncts that Z3 was given."""
         self._preservation_conditions = cache(conditions.preservation_conditions)
@@ -68,26 +68,27 @@ class InvariantSearch:
     def find_invariant(self, goals: Sequence[Condition], wanted: Sequence[Conjunct] = ()) -> InductiveProof:
         """Look for an inductive invariant that contains the `wanted` conjuncts and implies the goals."""
         while True:
-            found, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
-            todo: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
-            todo += [(None, condition) for conjunct in wanted for condition in self._preservation_conditions(conjunct)]
-            goal_of: dict[Conjunct | None, Condition] = {}
-            for conjunct, condition in todo:
+            proof, candidates = InductiveProof(list(wanted)), list(dict.fromkeys([*self.candidates(), *wanted]))
+            worklist: list[tuple[Conjunct | None, Condition]] = [(None, goal) for goal in goals]
+            worklist += [(None, check) for conjunct in wanted for check in self._preservation_conditions(conjunct)]
+            needed_for_goal: dict[Conjunct | None, Condition] = {}
+            for conjunct, condition in worklist:
                 used = self._prove(condition, candidates)
                 if used is None:
                     if conjunct is None or self.should_give_up():
-                        return InductiveProof(failed=goal_of.get(conjunct, condition))
+                        return InductiveProof(failed=needed_for_goal.get(conjunct, condition))
                     self.dropped[conjunct] = condition
                     break
-                found.uses[condition] = used
-                for new in (one for one in used if one not in found.conjuncts):
-                    found.conjuncts.append(new)
-                    goal_of[new] = goal_of.get(conjunct, condition)
-                    todo += [(new, check) for check in self._preservation_conditions(new)]
+                proof.uses[condition] = used
+                for new in (one for one in used if one not in proof.conjuncts):
+                    proof.conjuncts.append(new)
+                    needed_for_goal[new] = needed_for_goal.get(conjunct, condition)
+                    worklist += [(new, check) for check in self._preservation_conditions(new)]
             else:
-                return found
+                return proof
 
     def _prove(self, condition: Condition, candidates: list[Conjunct]) -> tuple[Conjunct, ...] | None:
+        """Return the conjuncts that prove the condition, or None. Reuse a proof if its conjuncts are candidates."""
         if condition in self._proofs and set(self._proofs[condition]) <= set(candidates):
             return self._proofs[condition]
         return self._prove_from(condition, candidates, RESOURCE_LIMITS)
@@ -95,7 +96,7 @@ class InvariantSearch:
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
     ) -> tuple[Conjunct, ...] | None:
-        """Return the conjuncts that prove the condition, or None. Try without the doubtful candidates first."""
+        """Return the conjuncts that prove the condition, or None. Try without `doubtful` bounds first."""
         usable = tuple(conjunct for conjunct in candidates if conjunct.holder in condition.holders)
         for conjuncts, attempts in ((tuple(x for x in usable if not x.doubtful), limits[:3]), (usable, limits)):
             for seed, limit in enumerate(attempts):
@@ -109,9 +110,9 @@ class InvariantSearch:
 
     def _minimise_core(self, condition: Condition, used: tuple[Conjunct, ...]) -> tuple[Conjunct, ...]:
         """Remove the conjuncts that Z3 used without need: each would have to be proved, and read by the user."""
-        in_use = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
+        needed_elsewhere = {conjunct for conjuncts in self._proofs.values() for conjunct in conjuncts}
         for conjunct in reversed(used):
-            if conjunct in used and conjunct not in in_use:
+            if conjunct in used and conjunct not in needed_elsewhere:
                 others = tuple(one for one in used if one is not conjunct)
                 follows, indexes = self._solve(condition, others, 0, RESOURCE_LIMITS[0] // 2)
                 used = tuple(others[i] for i in indexes) if follows else used
@@ -145,7 +146,7 @@ class InvariantSearch:
         for condition in (*goals, *preserving):
             usable = tuple(conjunct for conjunct in proof.conjuncts if conjunct.holder in condition.holders)
             used = tuple(conjunct for conjunct in proof.uses.get(condition, ()) if conjunct in usable)
-            answers: list[bool | None] = []
+            answers: list[bool | None] = []  # one for each seed: proved, refuted, or None at the resource limit
             while answers.count(True) < seeds:
                 undecided = answers.count(None)
                 if False in answers or undecided >= MAX_UNDECIDED * (1 + answers.count(True)):

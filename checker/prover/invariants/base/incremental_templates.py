@@ -31,11 +31,11 @@ def find_candidates(state: Shape, control: Shape, samples: Mapping[str, Sequence
     some others."""
     found, measures = dict[Term, Conjunct](), dict[str, None]()
     for slot in find_slots(control, CONTROL, CONTROL):
-        for words, always, conjunct in _copy_templates(slot):
+        for measure, always, conjunct in _copy_templates(slot):
             if not holds_in_all(always, samples[CONTROL]) and holds_in_all(conjunct.formula, samples[CONTROL]):
-                found[conjunct.formula], measures[words] = conjunct, None
-    for slot, words in product(find_slots(state, STATE, STATE), measures):
-        found |= {c.formula: c for c in _state_templates(slot, words) if holds_in_all(c.formula, samples[STATE])}
+                found[conjunct.formula], measures[measure] = conjunct, None
+    for slot, measure in product(find_slots(state, STATE, STATE), measures):
+        found |= {c.formula: c for c in _state_templates(slot, measure) if holds_in_all(c.formula, samples[STATE])}
     return list(found.values())
 
 
@@ -55,24 +55,24 @@ def _copy_templates(slot: Slot) -> Iterator[tuple[str, Term, Conjunct]]:
     if slot.present is not smt.TRUE or (slot.symbol.sort, len(numbers)) not in ((BOOL, 1), (INT, 0)):
         return
     pairs = permutations(axes, 2) if len(axes) > 1 else ((k, TO) for k in axes)
-    for (k, d), (words, measure), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
-        now, at_last_send = (measure(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
-        has = smt.substitute(slot.value, {numbers[0]: now}) if numbers else smt.eq(slot.value, now)
-        always, if_new = (forall(slot.symbol.axes, implies(lt(old, now), has)) for old in (smt.ZERO, at_last_send))
-        value = words.format(known=known, k=axes[k], d=slot.processes[d])
+    for (k, d), (measure, compute), (known, past) in product(pairs, MEASURES.items(), PASTS[CONTROL].items()):
+        now, at_last_send = (compute(k, t, d) for t in (past.known(k), _known_at_last_send(COPY_PAST, SENDER, TO, k)))
+        stored = smt.substitute(slot.value, {numbers[0]: now}) if numbers else smt.eq(slot.value, now)
+        always, if_grown = (forall(slot.symbol.axes, implies(lt(old, now), stored)) for old in (smt.ZERO, at_last_send))
+        value = measure.format(known=known, k=axes[k], d=slot.processes[d])
         verb = "where t is" if numbers else "is"
         text = f"{slot.text} {verb} {value}, if that grew since the last copy on the channel"
-        yield words, always, Conjunct(CONTROL, if_new, text)
+        yield measure, always, Conjunct(CONTROL, if_grown, text)
 
 
 def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
     """Yield candidates which say that a slot records what each process was last sent, or what has changed since."""
     axes, numbers = slot.axes(PROCESS), [slot.value] if slot.symbol.sort == INT else list(slot.axes(INT))
-    for e, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
-        d = rest[0] if rest else e
-        counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, e, k))
+    for receiver, k, *rest in permutations(axes) if len(axes) in (2, 3) and slot.symbol.sort != PROCESS else ():
+        d = rest[0] if rest else receiver
+        counts = (STATE_PAST.known(k), _known_at_last_send(STATE_PAST, ME, receiver, k))
         now, at_last_send = (MEASURES[measure](k, t, d) for t in counts)
-        value, last = measure.format(known="known", k=axes[k], d=axes[d]), f"the last send to {axes[e]}"
+        value, last = measure.format(known="known", k=axes[k], d=axes[d]), f"the last send to {axes[receiver]}"
         if not numbers:
             term, text = implies(lt(at_last_send, now), slot.value), f"if {value} grew since {last}"
         elif slot.symbol.sort == INT:
@@ -82,5 +82,5 @@ def _state_templates(slot: Slot, measure: str) -> Iterator[Conjunct]:
                 implies(slot.value, smt.le(numbers[0], at_last_send)),
                 f"only if t is at most {value} at {last}",
             )
-        elsewhere = smt.and_(slot.present, smt.not_(smt.eq(e, ME)))
-        yield Conjunct(STATE, forall(slot.symbol.axes, implies(elsewhere, term)), f"{slot.text} {text}")
+        for_others = smt.and_(slot.present, smt.not_(smt.eq(receiver, ME)))
+        yield Conjunct(STATE, forall(slot.symbol.axes, implies(for_others, term)), f"{slot.text} {text}")

@@ -124,9 +124,9 @@ def sized_bounds(bounds: Bounds, sizes: Sequence[tuple[int, int]]) -> list[Bound
 def take_walks(
     loaded: LoadedModel, bounds: Bounds, tick: Callable[[str], None], start: Callable[[Run, int], RandomWalk]
 ) -> None:
-    """Take all RUNS of a direct model to their ends. `start` makes the walk of a new run and its seed."""
-    for seed, larger in enumerate(sized_bounds(bounds, RUNS)):
-        walk = start(Run(ModelCalls(loaded, larger), larger), seed)
+    """Complete each of the random RUNS. `start` makes the walk for a new run and its seed; `tick` reports progress."""
+    for seed, run_bounds in enumerate(sized_bounds(bounds, RUNS)):
+        walk = start(Run(ModelCalls(loaded, run_bounds), run_bounds), seed)
         while walk.step():
             tick(f"comparing the formulas with Python: {walk.samples.values:,} values")
 
@@ -156,7 +156,10 @@ def mismatch_error(method: str, state: Any) -> Unsupported:
 
 
 class RandomWalk:
-    """One random run, which adds to the samples."""
+    """One random run. Each step adds its state and copies to the samples, and tests the formulas against Python.
+
+    `receive_bias` favours receipts over sends, `unicast_bias` small destination sets, and `speed` some channels.
+    """
 
     def __init__(
         self,
@@ -174,9 +177,9 @@ class RandomWalk:
         self.speed = {(p, q): rng.choice((1, 10, 10)) for p in run.processes for q in run.processes}
         for p in run.processes:
             self._compare(algorithm.start, p, (Step(run.states[p]),))
-        samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(1)))
+        samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._state_and_past(1)))
 
-    def _local_view(self, p: int) -> tuple[int, Any, Past]:
+    def _state_and_past(self, p: int) -> tuple[int, Any, Past]:
         return p, self.run.states[p], self.run.pasts[p]
 
     def step(self) -> bool:
@@ -187,7 +190,7 @@ class RandomWalk:
         if not send and not receives:
             return False
         event = send or rng.choices(receives, [self.speed[e.message[0], e.process] for e in receives])[0]
-        p, state, past = self._local_view(event.process)
+        p, state, past = self._state_and_past(event.process)
         for transit in run.in_transit.values():
             if transit.packet.to == p and isinstance(transit.packet, Packet) and transit.sent is not None:
                 steps = run.calls.receive(state, transit.packet)
@@ -200,7 +203,8 @@ class RandomWalk:
         if result.wrong:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
-        self.samples.interpretations[STATE].append(self._interpret(algorithm, self.process_count, self._local_view(p)))
+        sample = self._interpret(algorithm, self.process_count, self._state_and_past(p))
+        self.samples.interpretations[STATE].append(sample)
         for transit in result.transmitted:
             assert isinstance(transit.packet, Packet)
             sample = self._interpret(algorithm, self.process_count, copy=(transit.packet, past))
@@ -215,7 +219,7 @@ class RandomWalk:
         sends = [SendEvent(p, dests) for p in run.processes for dests in run.bounds.destination_sets(p)]
         weights = [len(e.dests) ** -self.unicast_bias * (3 if e.process == last else 1) for e in sends]
         for event in self.rng.choices(sends, weights, k=10):
-            p, state, past = self._local_view(event.process)
+            p, state, past = self._state_and_past(event.process)
             message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
             steps = run.calls.send(state, message)
             self._compare(self.algorithm.send, p, steps, sent=message)
@@ -236,17 +240,17 @@ class RandomWalk:
                     tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
         except (TypeError, ValueError, IndexError):
             raise mismatch from None
-        view = self._local_view(p)
+        view = self._state_and_past(p)
         interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **inputs)
         interpretation.variables[DEPENDS_ON] = (steps[0].depends_on or 0) if steps else 0
         reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
-        same = interpretation.evaluate(action.guard) == len(steps)
+        agrees = interpretation.evaluate(action.guard) == len(steps)
         for step in steps:
-            same = same and reader.read(algorithm.state, STATE) == step.state
+            agrees = agrees and reader.read(algorithm.state, STATE) == step.state
             for packet in step.packets:
                 interpretation.variables[TO] = packet.to
-                same = same and reader.read(algorithm.control, CONTROL) == packet.control
-        if not same:
+                agrees = agrees and reader.read(algorithm.control, CONTROL) == packet.control
+        if not agrees:
             for formula, text, location in action.obligations:
                 if not interpretation.holds_universally(formula):
                     raise Unsupported(f"it is not always so that {text}", "keep one entry for each key").at(location)

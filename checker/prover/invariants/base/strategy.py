@@ -26,7 +26,7 @@ Encoding = TypeVar("Encoding", SymbolicAlgorithm, SymbolicProtocol)
 class Strategy(ABC, Generic[Encoding]):
     """Samples runs, searches for an invariant, and checks that invariant again without Z3.
 
-    `notes` explain the special terms in its conjuncts, and `lemmas` are the arguments that are not mechanised.
+    `encoding` is the model as formulas. `notes` explain terms to the user; `lemmas` are arguments that Z3 never checks.
     """
 
     def __init__(self, problem: Problem, encoding: Encoding, on_progress: Callable[[str], None]) -> None:
@@ -63,7 +63,7 @@ class Strategy(ABC, Generic[Encoding]):
         yield from ()
 
     def is_local(self, conjunct: Conjunct) -> bool:
-        """Return whether `check` can evaluate the conjunct as a property of one state or one copy."""
+        """Return whether the model checker can evaluate the conjunct as a property of one state or one copy."""
         return conjunct.holder != SYSTEM
 
     def build_interpretations(self, **subject: Any) -> Sequence[Interpretation]:

@@ -1,9 +1,10 @@
-"""Invariant templates of the base theory: what a stored number or set entry may say about the causal past.
+"""Lists the possible meanings (templates) of a model's variables in terms of the causal past, to guess an invariant.
 
-An example is "V[k] is the count of known messages of k". Templates are instantiated for each `Slot`: one function of a
-process's state or of a copy's control information. k.t is message t of process k. A copy is a message to one
-destination. A message is *required* for d until its delivery at d, or a later message to d, is in the past. Capitals
-such as K and D are the printed names of the variables k and d.
+In the guess "V[k] is the count of known messages of k", the stored value V[k] is a `Slot`, and the rest is a
+`Template`. A slot belongs to a process's state, or to the control information of a copy (a message to one destination).
+
+k.t is message t of process k. It is *required* for d until its delivery at d, or a later message to d, is in the past.
+K and D are the printed names of the variables k and d. `load` is unicast, multicast or broadcast.
 """
 
 from __future__ import annotations
@@ -26,21 +27,20 @@ PASTS = {
     STATE: {"known": STATE_PAST},
     CONTROL: {"earlier": COPY_PAST, "earlier or present": COPY_PAST.after_send(SENDER)},
 }
+"""The causal pasts that a slot may describe, by the adjective that is printed for their messages: a process's past
+("known"), and the sender's past without ("earlier") or with ("earlier or present") the copy's own message."""
 LETTERS = {PROCESS: "kdqrs", INT: "tuvw", BOOL: "bc", smt.GROUP: "gh"}
 
 
 @dataclass(frozen=True)
 class Slot:
-    """One function of the state or of the control information (the `holder`); it exists where `present` holds.
+    """A stored number, flag or set, as a function of its indices (axes): a matrix is a function of two processes."""
 
-    `text` names a number, as in "LAST[k][d]", or states a membership, as in "LOG has (k, t)"; `letters` name the axes.
-    """
-
-    holder: str
-    symbol: Symbol
-    present: Term
-    text: str
-    letters: tuple[str, ...]
+    holder: str  # where it is stored: STATE, or CONTROL for a copy
+    symbol: Symbol  # the function
+    present: Term  # true of the indices at which it exists, such as the keys of a dictionary
+    text: str  # as printed: "LAST[k][d]" for a number, "LOG has (k, t)" for membership in a set
+    letters: tuple[str, ...]  # the printed names of the indices
 
     @property
     def value(self) -> Term:
@@ -70,7 +70,10 @@ def choose_letters(sorts: tuple[str, ...]) -> tuple[str, ...]:
 def find_slots(
     shape: Shape, path: str, text: str, takes: tuple[str, ...] = (), present: Term = smt.TRUE
 ) -> Iterator[Slot]:
-    """Yield the slots of a value of this shape. `text` is the value's name for the user."""
+    """Yield the slots of a value whose type is `shape`, whose symbol is named `path`, and which is printed as `text`.
+
+    `takes` has the sorts of the indices of the enclosing containers, and `present` says that they contain the value.
+    """
     holder = path.partition(".")[0]
     if isinstance(shape, Scalar):
         yield Slot(holder, Symbol(path, takes, shape.sort), present, text, choose_letters(takes))
@@ -79,34 +82,35 @@ def find_slots(
         names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
         if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
             names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
-        alone = path.endswith(".entry") and sum(not _is_blank(part) for part in shape.parts) == 1
-        for i, (inner, part) in enumerate(shape.with_paths(path)):
-            yield from find_slots(part, inner, names[i] if names else text if alone else f"{text}[{i}]", takes, present)
+        is_sole_field = path.endswith(".entry") and sum(not _is_constant(part) for part in shape.parts) == 1
+        for i, (part_path, part) in enumerate(shape.with_paths(path)):
+            part_text = names[i] if names else text if is_sole_field else f"{text}[{i}]"
+            yield from find_slots(part, part_path, part_text, takes, present)
     elif isinstance(shape, Vector):
         item = f"{text}[{choose_letters((*takes, PROCESS))[-1]}]"
         yield from find_slots(shape.item, path, item, (*takes, PROCESS), present)
     elif isinstance(shape, Entries) and shape.item is not None:
         sorts = (*takes, *(key.sort for key in shape.keys().values()))
         key = ", ".join(choose_letters(sorts)[len(takes) :])
-        has = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
-        yield (slot := Slot(holder, Symbol(path, sorts, BOOL), present, has, choose_letters(sorts)))
+        membership = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
+        yield (slot := Slot(holder, Symbol(path, sorts, BOOL), present, membership, choose_letters(sorts)))
         yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
 
 
-def _is_blank(shape: Shape) -> bool:
-    return isinstance(shape, Fixed) or (isinstance(shape, Fields) and all(map(_is_blank, shape.parts)))
+def _is_constant(shape: Shape) -> bool:
+    return isinstance(shape, Fixed) or (isinstance(shape, Fields) and all(map(_is_constant, shape.parts)))
 
 
 class Template(NamedTuple):
-    """A term with its description. With `when`, the term is only a lower bound, and only under that condition."""
+    """An expression with its wording: a number or a formula to compare a slot with, or a condition on the slot."""
 
     term: Term
     text: str
-    when: Term | None = None
+    when: Term | None = None  # if given, `term` is only a lower bound of the slot, and only where this holds
 
 
 def case_splits(slot: Slot) -> Iterator[Template]:
-    """Yield the parts of a slot that may need their own template, such as the diagonal; the whole slot first."""
+    """Yield conditions on the indices, such as k = d, under which a slot may have its own meaning; first "true"."""
     yield Template(smt.TRUE, "")
     for (a, first), (b, second) in combinations(slot.processes.items(), 2):
         if a in slot.symbol.axes:
@@ -121,17 +125,17 @@ def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal or be bounded by, simplest first."""
     yield Template(smt.ZERO, "0")
     pasts = PASTS[slot.holder].items()
-    for (g, G), (known, past), (k, K) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
-        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {known} messages of {K} in the group {G}")
-        text = f"the number of the latest {known} message of {K} in the group {G}"
+    for (g, G), (word, past), (k, K) in product(slot.axes(smt.GROUP).items(), pasts, slot.processes.items()):
+        yield Template(COUNT_IN(k, past.known(k), g), f"the count of {word} messages of {K} in the group {G}")
+        text = f"the number of the latest {word} message of {K} in the group {G}"
         yield Template(LATEST_IN(k, past.known(k), g), text)
-    for (known, past), (k, K) in product(pasts, slot.processes.items()):
-        yield Template(past.known(k), f"the count of {known} messages of {K}")
-    for (known, past), ((k, K), (d, D)) in product(pasts, permutations(slot.processes.items(), 2)):
+    for (word, past), (k, K) in product(pasts, slot.processes.items()):
+        yield Template(past.known(k), f"the count of {word} messages of {K}")
+    for (word, past), ((k, K), (d, D)) in product(pasts, permutations(slot.processes.items(), 2)):
         if load != "broadcast":
-            yield Template(past.latest(k, d), f"the number of the latest {known} message of {K} to {D}")
-            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {known} messages of {K} to {D}")
-    known, past = next(iter(pasts))
+            yield Template(past.latest(k, d), f"the number of the latest {word} message of {K} to {D}")
+            yield Template(COUNT_TO(k, past.known(k), d), f"the count of {word} messages of {K} to {D}")
+    word, past = next(iter(pasts))
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
         yield Template(past.seen(k, d), f"the count of messages of {K} that {D} is known to know")
         if load != "broadcast":
@@ -141,33 +145,33 @@ def integer_templates(slot: Slot, load: str) -> Iterator[Template]:
         required = and_(smt.lt(past.seen(k, d), latest), smt.lt(past.covered(k, d), latest))
         unseen = smt.lt(past.seen(k, d), latest)
         for when, words in ((required, "is required"), (unseen, "is not known to be delivered")):
-            text = f"the latest {known} message of {K} to {D}, if that {words}"
+            text = f"the latest {word} message of {K} to {D}, if that {words}"
             yield Template(latest, f"the number of {text}", when)
             yield Template(COUNT_TO(k, past.known(k), d), f"the position in its channel of {text}", when)
 
 
 def resettable_templates(slot: Slot, load: str) -> Iterator[Template]:
     """Yield the terms that an integer may equal if it is reset to 0 once it is no longer needed."""
-    known, past = next(iter(PASTS[slot.holder].items()))
+    word, past = next(iter(PASTS[slot.holder].items()))
     for k, K in slot.axes(PROCESS).items() if load == "broadcast" else ():
-        text = f"the number of the latest {known} message of {K} if no {known} message follows that, and else 0"
+        text = f"the number of the latest {word} message of {K} if no {word} message follows that, and else 0"
         yield Template(smt.ite(smt.lt(past.followed(k), past.known(k)), past.known(k), smt.ZERO), text)
 
 
 def predicate_templates(slot: Slot) -> Iterator[Template]:
-    """Yield further statements about an integer that are not bounds."""
-    x, (known, past) = slot.value, next(iter(PASTS[slot.holder].items()))
+    """Yield complete statements about an integer slot, such as "it is 0 or the number of a message to d"."""
+    x, (word, past) = slot.value, next(iter(PASTS[slot.holder].items()))
     for (k, K), (d, D) in permutations(slot.processes.items(), 2):
         is_bounded = le(x, maximum(past.covered(k, d), past.latest(k, d)))
         yield Template(or_(eq(x, smt.ZERO), DEST(k, x, d)), f"is 0 or the number of a message of {K} to {D}")
-        yield Template(is_bounded, f"counts only messages of {K} up to some {known} message to {D}")
+        yield Template(is_bounded, f"counts only messages of {K} up to some {word} message to {D}")
 
 
 def known_message_templates(slot: Slot) -> Iterator[Template]:
     """Yield "the set names only messages in the past": a weak statement, easy to prove and often enough."""
-    known, past = next(iter(PASTS[slot.holder].items()))
+    word, past = next(iter(PASTS[slot.holder].items()))
     for (k, K), (t, T) in product(slot.axes(PROCESS).items(), slot.axes(INT).items()):
-        yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {known}")
+        yield Template(smt.implies(slot.value, past.has(k, t)), f"only if {K}.{T} is {word}")
 
 
 def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
@@ -176,12 +180,13 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
     yield Template(smt.TRUE, "always")
     for g, G in slot.axes(smt.GROUP).items():
         p, q = smt.fresh(PROCESS), smt.fresh(PROCESS)
-        two = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
-        yield Template(two, f"the group {G} has two members or more")
+        has_two_members = exists([p, q], and_(MEMBER(g, p), MEMBER(g, q), not_(eq(p, q))))
+        yield Template(has_two_members, f"the group {G} has two members or more")
         yield Template(exists([p], MEMBER(g, p)), f"the group {G} has a member")
-        for known, past in PASTS[slot.holder].items():
-            used = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
-            yield Template(used, f"some {known} message is in the group {G}")
+        for word, past in PASTS[slot.holder].items():
+            has_message = exists([p], le(smt.ONE, LATEST_IN(p, past.known(p), g)))
+            yield Template(has_message, f"some {word} message is in the group {G}")
+    # An integer index may be a count, or together with a process index it may identify a message.
     senders = slot.processes if len(slot.axes(PROCESS)) < 2 else slot.axes(PROCESS)
     messages = [(k, t, f"{K}.{T}" if len(K) == 1 else f"message {T} of {K}")
                 for t, T in slot.axes(INT).items() for k, K in senders.items()]  # fmt: skip
@@ -194,44 +199,49 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
                 yield Template(eq(t, term), f"{T} is {text}")
                 yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
     for k, t, M in messages:
-        for known, past in PASTS[slot.holder].items():
+        for word, past in PASTS[slot.holder].items():
             is_last = and_(past.has(k, t), smt.lt(past.followed(k), t))
-            yield Template(is_last, f"{M} is {known}, and no {known} message follows it")
+            yield Template(is_last, f"{M} is {word}, and no {word} message follows it")
         for d, D in slot.processes.items():
             if d is not k:
                 yield from _destination_templates(slot, k, t, d, M, D)
                 yield Template(DEST(k, t, d), f"{M} goes to {D}")
         d = smt.fresh(PROCESS)
-        to_some = _destination_templates(slot, k, t, d, M, "some process")
-        yield from (Template(exists([d], m.term), m.text) for m in to_some)
+        for_some_process = _destination_templates(slot, k, t, d, M, "some process")
+        yield from (Template(exists([d], each.term), each.text) for each in for_some_process)
     for (k, t, M), (q, u, N) in permutations(messages, 2):
         if t is not u and k is not q:
             yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
     for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") else ():
         if not when and term is not smt.ZERO:
             yield Template(le(smt.ONE, term), f"{text} is not 0")
-    known, past = next(iter(PASTS[slot.holder].items()))
+    word, past = next(iter(PASTS[slot.holder].items()))
+    # A slot whose indices identify no message may say that some message exists.
     for k, K in () if messages else slot.axes(PROCESS).items():
-        yield Template(smt.lt(past.followed(k), past.known(k)), f"some {known} message of {K} is followed by no other")
+        yield Template(smt.lt(past.followed(k), past.known(k)), f"some {word} message of {K} is followed by no other")
     for d, D in () if messages else slot.processes.items():
         q, t = smt.fresh(PROCESS), smt.fresh(INT)
         for k, M in ((q, "some message"), *((k, f"some message of {K}") for k, K in slot.processes.items())):
-            yield from (Template(exists([q, t], m.term), m.text) for m in _destination_templates(slot, k, t, d, M, D))
+            yield from (Template(exists([q, t], x.term), x.text) for x in _destination_templates(slot, k, t, d, M, D))
 
 
 def _destination_templates(slot: Slot, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
-    known, past = next(iter(PASTS[slot.holder].items()))
-    goes = and_(past.has(k, t), DEST(k, t, d))
-    yield Template(goes, f"{M} is {known} and goes to {D}")
+    """Yield what may be known of the delivery of message k.t (printed as M) at process d (printed as D)."""
+    word, past = next(iter(PASTS[slot.holder].items()))
+    is_in_past_for_d = and_(past.has(k, t), DEST(k, t, d))
+    yield Template(is_in_past_for_d, f"{M} is {word} and goes to {D}")
     yield Template(and_(DEST(k, t, d), le(t, past.seen(k, d))), f"{M} is known to be delivered at {D}")
-    yield Template(past.pending(k, t, d), f"{M} is {known}, goes to {D}, and is not known to be delivered there")
+    yield Template(past.pending(k, t, d), f"{M} is {word}, goes to {D}, and is not known to be delivered there")
     yield Template(past.required(k, t, d), f"{M} is required for {D}")
     if slot.holder == CONTROL:
-        elsewhere = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
+        required_by_third_party = and_(past.required(k, t, d), not_(DEST(SENDER, NUMBER, d)))
         yield Template(required_on_copy(k, t, d), f"{M} is required on this copy for {D}")
-        yield Template(elsewhere, f"{M} is required for {D}, to which the message does not go")
+        yield Template(required_by_third_party, f"{M} is required for {D}, to which the message does not go")
 
 
 def required_on_copy(k: Term, t: Term, d: Term) -> Term:
-    """Return the formula "k.t was required for d before the send, and d is no other destination of the message"."""
+    """Return the formula "the copy must carry the fact that k.t is still to be delivered at d".
+
+    That is so if k.t was required for d before the send, unless d gets a different copy of the same message.
+    """
     return and_(COPY_PAST.required(k, t, d), or_(eq(d, TO), not_(DEST(SENDER, NUMBER, d))))

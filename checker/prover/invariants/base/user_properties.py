@@ -42,8 +42,10 @@ PASTS = {STATE: STATE_PAST, CONTROL: COPY_PAST}
 
 
 class Past:
-    """The type tag of a symbolic causal past. Its items are the holder, or None within a Sent; and its count for each
-    process. Once it is taken out of a Sent, it has `DELIVERIES` as a third item."""
+    """The type tag of the symbolic `past` argument, a tuple (holder, number of messages of each process).
+
+    For the past of an earlier message, `sent.past`, the holder is None, and evaluation appends `DELIVERIES`.
+    """
 
 
 DELIVERIES = sym.Opaque("the past of a message")
@@ -93,9 +95,9 @@ class PropertyInterpreter(Interpreter):
         if name == "required":
             return facts_where(PASTS[holder].required)
         addressed = facts_where(lambda k, t, d: smt.and_(DEST(k, t, d), within(t, counts.at(k))))
-        pairs = addressed if name == "to" else self.attribute(value, "delivered")
-        matches = sym.filter_branches(pairs, lambda fact: sym.equal(fact.items[1], args[0]))
-        return SymCollection(frozenset, tuple(b._replace(item=b.item.items[0]) for b in matches))
+        facts = addressed if name == "to" else self.attribute(value, "delivered")
+        matches = sym.filter_branches(facts, lambda fact: sym.equal(fact.items[1], args[0]))
+        return SymCollection(frozenset, tuple(fact._replace(item=fact.item.items[0]) for fact in matches))
 
     def build_conjunct(self, holder: str, formula: Term, text: str) -> Conjunct:
         """Return the conjunct "the formula is true, and the code that it came from raises no error"."""
@@ -122,9 +124,9 @@ def translate_property(
             raise Unsupported(what, "state it of one `state` or one `packet`")
         if holder == CONTROL:
             _require_no_relays(algorithm)
-        bound = {name: to_symbolic(value) for name, value in keywords.items()}
-        bound |= {name: inputs[name] for name in user_property.needs}
-        answer = interpreter.call(function, list(map(to_symbolic, args)), bound)
+        arguments = {name: to_symbolic(value) for name, value in keywords.items()}
+        arguments |= {name: inputs[name] for name in user_property.needs}
+        answer = interpreter.call(function, list(map(to_symbolic, args)), arguments)
         returned = answer.value if isinstance(answer, sym.Maybe) else answer  # None counts as false
         if not isinstance(returned, Term) or returned.sort != smt.BOOL:
             what = f"{user_property.name} may return {sym.describe(answer)}"

@@ -66,9 +66,9 @@ class PastCounters(NamedTuple):
         return and_(self.has_message_to(k, t, d), lt(self.seen(k, d), t), lt(self.covered(k, d), t))
 
 
-def _combine(how: Callable[[Term, Term], Term], a: PastCounters, b: PastCounters) -> PastCounters:
+def _combine(merge: Callable[[Term, Term], Term], a: PastCounters, b: PastCounters) -> PastCounters:
     def field(x: Function, y: Function) -> Function:
-        return lambda *at: how(x(*at), y(*at))
+        return lambda *at: merge(x(*at), y(*at))
 
     return PastCounters._make(map(field, a, b))
 
@@ -100,13 +100,13 @@ class View(NamedTuple):
         """Return the view after the sender has sent its message NUMBER."""
         known, seen, covered = self.past
 
-        def waited(k: Term) -> Term:
+        def waits_for(k: Term) -> Term:
             return ite(eq(k, sender), known(k), self.awaited.known(k))
 
         past = PastCounters(
             lambda k: ite(eq(k, sender), NUMBER, known(k)),
             lambda k, d: ite(and_(eq(k, sender), eq(d, sender)), NUMBER, seen(k, d)),
-            lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waited(k)), covered(k, d)),
+            lambda k, d: ite(DEST(sender, NUMBER, d), maximum(covered(k, d), waits_for(k)), covered(k, d)),
         )
         return self._replace(past=past).after_event(sender)
 
@@ -196,28 +196,29 @@ def dependency_axioms(step: str) -> list[Term]:
 
 
 def _event_axioms(event: tuple[Term, Term], sources: list[tuple[Term, Term]], sender: Term | None) -> list[Term]:
-    own = eq(k, sender) if sender else smt.FALSE
-    depends, top, highest_to = and_(own, eq(t, NUMBER)), ite(own, NUMBER, ZERO), ZERO
+    """Define the dependencies of an event (process, number): those of `sources`, and message NUMBER of `sender`."""
+    is_sender = eq(k, sender) if sender else smt.FALSE
+    depends, highest, highest_to = and_(is_sender, eq(t, NUMBER)), ite(is_sender, NUMBER, ZERO), ZERO
     if sender:
-        highest_to = ite(and_(own, DEST(sender, NUMBER, d)), NUMBER, ZERO)
+        highest_to = ite(and_(is_sender, DEST(sender, NUMBER, d)), NUMBER, ZERO)
     for source in sources:
         depends = or_(depends, DEPENDS(*source, k, t))
-        top, highest_to = maximum(top, HIGHEST(*source, k)), maximum(highest_to, HIGHEST_TO(*source, k, d))
+        highest, highest_to = maximum(highest, HIGHEST(*source, k)), maximum(highest_to, HIGHEST_TO(*source, k, d))
     return [
         forall([u, k, t], implies(and_(le(u, event[1]), le(event[1], u)), eq(DEPENDS(event[0], u, k, t), depends))),
-        forall([k], eq(HIGHEST(*event, k), top)),
+        forall([k], eq(HIGHEST(*event, k), highest)),
         forall([k, d], eq(HIGHEST_TO(*event, k, d), highest_to)),
     ]
 
 
-def _up_to_seen(delivered: Symbol, seen: Function) -> Term:
+def _delivered_under_fifo(delivered: Symbol, seen: Function) -> Term:
     *message, k, t, d = delivered.axes
     return and_(DEST(k, t, d), le(t, seen(*message, k, d)))
 
 
 FIFO_DEFINITIONS = {
-    DELIVERED_BEFORE: _up_to_seen(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
-    **{view_symbols(h)[-1]: _up_to_seen(view_symbols(h)[-1], view.past.seen) for h, view in VIEWS.items()},
+    DELIVERED_BEFORE: _delivered_under_fifo(DELIVERED_BEFORE, lambda *at: SEEN_BEFORE(*at)),
+    **{view_symbols(h)[-1]: _delivered_under_fifo(view_symbols(h)[-1], view.past.seen) for h, view in VIEWS.items()},
 }
 """Definitions of the delivered messages, valid while each process delivers each sender's messages in order."""
 IN_FIFO_ORDER = le(LATEST(SENDER, COPY_VIEW.past.known(SENDER), ME), STATE_VIEW.past.seen(SENDER, ME))
@@ -247,27 +248,27 @@ def last_missing(k: Term, t: Term) -> Term:
 def weak_axioms(step: str, load: str) -> list[Term]:
     """Return the axioms for a step of ME: `start`, `send` of its message NUMBER, `receive` (a copy to ME is not yet
     delivered), or an `internal` event."""
-    top, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
+    highest, highest_to = HIGHEST(q, u, k), HIGHEST_TO(q, u, k, d)
     found = [
         *base.step_axioms("start", load),
         forall([q, u, k, t], implies(DEPENDS(q, u, k, t), and_(lt(ZERO, u), lt(ZERO, t)))),
-        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, top))),
+        forall([q, u, k, t], implies(DEPENDS(q, u, k, t), le(t, highest))),
         forall([q, u, k, t, d], implies(and_(DEPENDS(q, u, k, t), DEST(k, t, d)), le(t, highest_to))),
-        forall([q, u, k], or_(eq(top, ZERO), and_(lt(ZERO, u), lt(ZERO, top)))),
+        forall([q, u, k], or_(eq(highest, ZERO), and_(lt(ZERO, u), lt(ZERO, highest)))),
         forall([q, u, k, d], or_(eq(highest_to, ZERO), and_(lt(ZERO, u), DEST(k, highest_to, d)))),
         forall([q, u], implies(lt(ZERO, u), eq(CLOCK(q, u, q), plus(u, -1)))),
         *(STATE_VIEW.axioms() if step != "start" else ()),
     ]
     if step not in ("send", "receive"):
         return found
-    sender, before = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
-    earlier = COUNT_TO(sender, before.past.known(sender), d)
+    sender, sender_view = (ME, STATE_VIEW) if step == "send" else (SENDER, COPY_VIEW)
+    old_count = COUNT_TO(sender, sender_view.past.known(sender), d)
     found += [
-        eq(NUMBER, plus(before.past.known(sender), 1)),
-        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(earlier, 1), earlier))),
-        forall([k], eq(CLOCK(sender, NUMBER, k), before.past.known(k))),
-        forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), before.past.seen(k, d))),
-        forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), before.delivered(k, t, d))),
+        eq(NUMBER, plus(sender_view.past.known(sender), 1)),
+        forall([d], eq(COUNT_TO(sender, NUMBER, d), ite(DEST(sender, NUMBER, d), plus(old_count, 1), old_count))),
+        forall([k], eq(CLOCK(sender, NUMBER, k), sender_view.past.known(k))),
+        forall([k, d], eq(SEEN_BEFORE(sender, NUMBER, k, d), sender_view.past.seen(k, d))),
+        forall([k, t, d], eq(DELIVERED_BEFORE(sender, NUMBER, k, t, d), sender_view.delivered(k, t, d))),
     ]
     if step == "send":
         return [*found, smt.exists([d], DEST(ME, NUMBER, d))]

@@ -27,7 +27,7 @@ WAIT_RULES: dict[str, weak.Function] = {
     "the messages up to those that its sender had delivered": lambda k: COPY_VIEW.past.seen(k, SENDER),
     AWAITED: COPY_VIEW.awaited.known,
 }
-"""For each rule, how many messages of k a copy waits for. A sender's later message never waits for fewer."""
+"""What a copy may wait for, in words and as a count of messages of k. A later copy never waits for fewer."""
 
 
 class Plan(NamedTuple):
@@ -53,23 +53,25 @@ class WeakConditions(Theory):
         self._axioms = cache(lambda step, load: [self._assume_fifo(x) for x in weak.weak_axioms(step, load)])
         self._at_delivery: tuple[Term, ...] = (IN_FIFO_ORDER,) if plan.in_order else ()
         self._at_delivery += (weak.has_delivered_up_to(WAIT_RULES[plan.waits]),) if plan.waits else ()
-        tried = (smt.substitute(receive.guard, {DEPENDS_ON: x}) for x in (smt.ZERO, STATE_VIEW.events(ME)))
-        self._ready = smt.or_(*tried, smt.exists([DEPENDS_ON], receive.guard))
+        guard_instances = (smt.substitute(receive.guard, {DEPENDS_ON: x}) for x in (smt.ZERO, STATE_VIEW.events(ME)))
+        self._ready = smt.or_(*guard_instances, smt.exists([DEPENDS_ON], receive.guard))  # the model accepts the copy
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
-        lacks = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
-        due: tuple[Term, ...] = (smt.forall([k, t], smt.not_(lacks)),)
-        due = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known)) if plan.in_order else due
-        own = dict.fromkeys(("Delivery", "NoNeedlessDelay"), at_step(receive, due, self._ready, WAITS_NO_LONGER))
+        is_undelivered = smt.and_(COPY_VIEW.past.has_message_to(k, t, ME), weak.missing(k, t))
+        all_arrived: tuple[Term, ...] = (smt.forall([k, t], smt.not_(is_undelivered)),)
+        if plan.in_order:
+            all_arrived = (IN_FIFO_ORDER, weak.has_delivered_up_to(COPY_VIEW.past.known))
+        accepts = at_step(receive, all_arrived, self._ready, WAITS_NO_LONGER)
+        goals = dict.fromkeys(("Delivery", "NoNeedlessDelay"), accepts)
         if algorithm.semantic:
             needed = smt.and_(DEPENDS(SENDER, COPY_DEPENDS_ON, k, t), weak.missing(k, t))
-            early = (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t))
+            too_early = (*self._at_delivery, needed, *instantiation_hints(receive.guard.symbols, k, t))
             text, blocked = "on which it depends", smt.not_(receive.guard)
-            own["CausalOrder"] = at_step(receive, early, blocked, f"a copy waits for the messages {text}")
-            none = smt.not_(smt.exists([k, t], needed))
-            own["NoNeedlessDelay"] = at_step(receive, (none,), self._ready, f"a copy waits only for messages {text}")
+            goals["CausalOrder"] = at_step(receive, too_early, blocked, f"a copy waits for the messages {text}")
+            met = smt.not_(smt.exists([k, t], needed))
+            goals["NoNeedlessDelay"] = at_step(receive, (met,), self._ready, f"a copy waits only for messages {text}")
         assert "Minimality" not in names and (algorithm.semantic or "CausalOrder" not in names)
-        common = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
-        self.goals = {name: [*([own[name]] if name in own else []), *common] for name in names}
+        shared_goals = [*self._plan_conditions(bounds.channel), *self._side_conditions()]
+        self.goals = {name: [*([goals[name]] if name in goals else []), *shared_goals] for name in names}
         self.vacuity_checks = [
             [at_step(send, (*self._step_hypotheses(send), DEST(ME, NUMBER, TO)), smt.FALSE, "no send happens")],
             [at_step(receive, self._step_hypotheses(receive), smt.FALSE, "no delivery happens")],
@@ -86,8 +88,8 @@ class WeakConditions(Theory):
         k, t = smt.fresh(smt.PROCESS), smt.fresh(smt.INT)
         if waits:
             last = [weak.last_missing(k, t), *instantiation_hints(receive.guard.symbols, k, t)] * (waits == AWAITED)
-            early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
-            yield at_step(receive, early, blocked, f"a copy waits for {waits}")
+            too_early = (*fifo, smt.not_(weak.has_delivered_up_to(WAIT_RULES[waits])), *last)
+            yield at_step(receive, too_early, blocked, f"a copy waits for {waits}")
         if waits and in_order == "channel" and channel == "fifo":
             yield at_step(receive, self._at_delivery, self._ready, f"a copy waits for {waits}, and for no others")
         elif in_order and not fifo:
@@ -120,20 +122,22 @@ class WeakConditions(Theory):
             yield at_step(action, tuple(assumed), smt.expand(formula, after), conjunct.text)
 
     def _assume_fifo(self, term: Term) -> Term:
+        """Express "delivered" by counters if the plan has FIFO delivery."""
         return smt.expand(term, weak.FIFO_DEFINITIONS) if self.plan.in_order else term
 
     def build_query(self, condition: Condition, conjuncts: Sequence[Conjunct]) -> tuple[list[Term], Term, list[Term]]:
         """Return the hypotheses of the step with the relevant axioms, the goal, and the conjuncts."""
         assert all(conjunct.holder in condition.holders for conjunct in conjuncts)
-        known = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
+        invariant = [self._assume_fifo(smt.substitute(conjunct.formula, {TO: ME})) for conjunct in conjuncts]
         goal, *assumed = map(self._assume_fifo, (condition.goal, *condition.assumed))
-        symbols = goal.symbols.union(*(x.symbols for x in (*known, *assumed)), {LATEST, DEST, smt.PROCESS_COUNT.data})
+        symbols = goal.symbols.union(*(x.symbols for x in (*invariant, *assumed)))
+        symbols |= {LATEST, DEST, smt.PROCESS_COUNT.data}
         symbols |= {view.past.known(ME).data for view in (STATE_VIEW, COPY_VIEW)}
         if symbols & {DEPENDS, weak.HIGHEST, weak.HIGHEST_TO}:
             symbols |= {COPY_DEPENDS_ON.data, *(view.events(ME).data for view in (STATE_VIEW, COPY_VIEW))}
-        given = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
+        hypotheses = [*(x for x in self._axioms(condition.step, self.load) if x.symbols <= symbols), *assumed]
         if self.load == "broadcast" and CLOCK in goal.symbols:  # Z3 finds the messages of a nested past by `dest`
             used = ((x, value) for x, value in BROADCAST_DEFINITIONS.items() if x in symbols)
-            given += [smt.forall(x.axes, smt.eq(x(*x.axes), value)) for x, value in used]
-            return given, goal, known
-        return list(map(self.specialise, given)), self.specialise(goal), list(map(self.specialise, known))
+            hypotheses += [smt.forall(x.axes, smt.eq(x(*x.axes), value)) for x, value in used]
+            return hypotheses, goal, invariant
+        return list(map(self.specialise, hypotheses)), self.specialise(goal), list(map(self.specialise, invariant))

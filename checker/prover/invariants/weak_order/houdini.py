@@ -50,18 +50,19 @@ class WeakSearch(InvariantSearch):
         on_progress: Callable[[str], None], effort: int = 1, deadline: float | None = None,
     ) -> None:  # fmt: skip
         self.algorithm, self.bounds = algorithm, problem.bounds
-        stored = [*find_slots(algorithm.state, STATE, STATE), *find_slots(algorithm.control, CONTROL, CONTROL)]
+        slots = [*find_slots(algorithm.state, STATE, STATE), *find_slots(algorithm.control, CONTROL, CONTROL)]
 
         def prepare(plan: Plan) -> tuple[Plan, dict[str, list[Interpretation]], list[CandidateGenerator]]:
+            """Interpret the samples under a plan, and create a candidate generator for each slot."""
             interpretations, load = samples.interpret(plan.barriers), self.bounds.dests
             templates = partial(WeakTemplates, plan=plan, semantic=algorithm.semantic)
-            found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in stored]
+            found = [CandidateGenerator(x, interpretations[x.holder], load, on_progress, templates(x)) for x in slots]
             return plan, interpretations, found
 
         options = map(prepare, samples.find_plans(algorithm, self.bounds.channel)[:MAX_PLANS])
         self.plan, interpretations, generators = max(options, key=lambda one: _count_exact_slots(one[2]))
-        used, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
-        lists = dependency_candidates(algorithm, barriers, used) if algorithm.semantic else ()
+        nonzero_slots, barriers = [one.slot for one in generators if one.values.any()], self.plan.barriers
+        lists = dependency_candidates(algorithm, barriers, nonzero_slots) if algorithm.semantic else ()
         self._dependencies = [[c for c in x if holds_in_all(c.formula, interpretations[c.holder])] for x in lists]
         self._builder = InterpretationBuilder(EventGraph(problem.calls, algorithm, self.bounds.processes), barriers)
         conditions = WeakConditions(algorithm, self.bounds, self.plan, list(map(property_name, problem.properties)))
@@ -75,7 +76,7 @@ class WeakSearch(InvariantSearch):
     def _prove_from(
         self, condition: Condition, candidates: list[Conjunct], limits: Sequence[int]
     ) -> tuple[Conjunct, ...] | None:
-        """Try a few more seeds than usual: on two nested logs, Z3 answers quickly or not at all."""
+        """Try a few more seeds than usual: on nested sets, Z3 answers quickly or not at all."""
         return super()._prove_from(condition, candidates, (*limits, *list(limits[2:3]) * 3))
 
     def build_interpretations(
@@ -95,15 +96,15 @@ class WeakSearch(InvariantSearch):
     def notes(self) -> dict[str, str]:
         """Return explanations of the special terms in the conjuncts."""
         send, internal, at_sender, at_receiver = self.plan.barriers
-        roots = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
+        variables = {path: (name, shape) for name, (_, path, shape) in state_variables(self.algorithm.state).items()}
         events = []
         for name, test in (("send", send), ("internal event", internal)):
-            writer = DefinitionWriter(roots, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
+            writer = DefinitionWriter(variables, {ME: "i", DEPENDS_ON: "depends_on"}, "", ())
             words = writer.format_definition("", test).split()[1:]
             if test is not smt.FALSE:
                 events.append(f"each {name}" + f" of a process i with {' '.join(words)}" * (test is not smt.TRUE))
-        own = "; so is its own message" + ("" if at_receiver else ", at its sender")
-        awaited = f'the messages in the causal past of a known barrier are "awaited"{own * at_sender}'
+        own_message = "; so is its own message" + ("" if at_receiver else ", at its sender")
+        awaited = f'the messages in the causal past of a known barrier are "awaited"{own_message * at_sender}'
         return {"awaited": f"{awaited}\n  a barrier is {', and '.join(events)}", "outstanding": OUTSTANDING_NOTE}
 
 

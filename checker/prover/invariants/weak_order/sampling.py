@@ -44,22 +44,24 @@ Counts = Counter[tuple[int, ...]]
 class EventNode:
     """A process at its start or after one of its events, under semantic order.
 
-    `before` is its previous node, `sent` the send if the event is one, `origin` the node of the send if it is a
+    `before` is its previous node, `sent` the send if the event is one, `send_node` the node of the send if it is a
     delivery, and `depends_on` the number of the earlier event of the process on which it depends.
     """
 
     def __init__(
         self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
-        origin: EventNode | None = None,
+        send_node: EventNode | None = None,
     ) -> None:  # fmt: skip
-        self.process, self.before, self.sent, self.depends_on, self.origin = process, before, sent, depends_on, origin
+        self.process, self.before, self.sent = process, before, sent
+        self.depends_on, self.send_node = depends_on, send_node
         self.timeline: tuple[EventNode, ...] = (*(before.timeline if before else ()), self)
         """The nodes of this process up to this one, indexed by event number."""
-        sources = [x for x in (before and before.timeline[depends_on], origin) if x]
+        sources = [x for x in (before and before.timeline[depends_on], send_node) if x]
         own = [sent.message] if sent else []
         self.dependencies: frozenset[Any] = frozenset(own).union(*(x.dependencies for x in sources))
         """The messages that this event sends or depends on."""
-        self.known: frozenset[EventNode] = frozenset([self]).union(*(x.known for x in (before, origin) if x))
+        self.known: frozenset[EventNode] = frozenset([self]).union(*(x.known for x in (before, send_node) if x))
+        """The nodes in the causal past of this one, including itself."""
 
 
 class EventGraph:
@@ -76,8 +78,8 @@ class EventGraph:
         """Return the node of a process with this past."""
         node = self._intern(process)
         for kind, sent, depends_on in past.events:
-            origin = self.node_of_send(sent) if sent and kind != "send" else None
-            node = self._intern(process, node, sent, depends_on, origin)
+            send_node = self.node_of_send(sent) if sent and kind != "send" else None
+            node = self._intern(process, node, sent, depends_on, send_node)
         return node
 
     def node_of_send(self, sent: Sent) -> EventNode:
@@ -90,10 +92,10 @@ class EventGraph:
 
     def _intern(
         self, process: int, before: EventNode | None = None, sent: Sent | None = None, depends_on: int = 0,
-        origin: EventNode | None = None,
+        send_node: EventNode | None = None,
     ) -> EventNode:  # fmt: skip
-        if (key := (process, before, sent and sent.message, depends_on, origin)) not in self._nodes:
-            self._nodes[key] = EventNode(process, before, sent, depends_on, origin)
+        if (key := (process, before, sent and sent.message, depends_on, send_node)) not in self._nodes:
+            self._nodes[key] = EventNode(process, before, sent, depends_on, send_node)
         return self._nodes[key]
 
     def state(self, node: EventNode) -> Any:
@@ -102,8 +104,8 @@ class EventGraph:
 
     def _step(self, node: EventNode) -> Any:
         state, p = self.state(node.timeline[-2]), node.process
-        if node.origin:
-            steps = self.calls.receive(state, next(x for x in self.step(node.origin).packets if x.to == p))
+        if node.send_node:
+            steps = self.calls.receive(state, next(x for x in self.step(node.send_node).packets if x.to == p))
         else:
             steps = self.calls.send(state, node.sent.message) if node.sent else self.calls.internal(p, state)
         return next(step for step in steps if step.depends_on == node.depends_on)
@@ -115,6 +117,7 @@ class EventGraph:
         return Interpretation(self.processes, numbers, tables, {ME: node.process, DEPENDS_ON: node.depends_on})
 
     def _holds(self, test: Term, node: EventNode) -> bool:
+        """Evaluate a formula in the state before the event."""
         return bool(test.data if test.op == "const" else self._interpretation(node).evaluate(test))
 
     def find_sends(self, packet: Packet, past: Past) -> list[Sent]:
@@ -157,7 +160,7 @@ class InterpretationBuilder:
             return ViewTables(*[(Counts(),) * 3] * 2)
         if node.sent is None:  # an internal event
             return self.tables_before(node)
-        send, (sender, number, dests), p = node.origin or node, node.sent.message, node.process
+        send, (sender, number, dests), p = node.send_node or node, node.sent.message, node.process
         (known, seen, covered), awaited = self.tables_before(send)
         waited = awaited[0] | Counts({(sender,): number - 1})  # the awaited messages, and the sender's earlier ones
         past = (
@@ -165,12 +168,12 @@ class InterpretationBuilder:
             seen | Counts({(sender, sender): number, (sender, p): number}),
             covered | Counts({(k, d): t for (k,), t in waited.items() for d in dests}),
         )
-        at_once = self.barriers.at_receiver if node.origin else self.barriers.at_sender
-        sent = ViewTables(past, awaited).after_barrier(at_once and self.is_barrier(send))
-        if node.origin is None:  # a send; a delivery goes on to merge these tables into the receiver's
+        awaits_own_message = self.barriers.at_receiver if node.send_node else self.barriers.at_sender
+        sent = ViewTables(past, awaited).after_barrier(awaits_own_message and self.is_barrier(send))
+        if node.send_node is None:  # a send; a delivery goes on to merge these tables into the receiver's
             return sent
-        both = zip(self._tables_after(node.before), sent, strict=True)
-        whole, (known, seen, covered) = (tuple(a | b for a, b in zip(*x, strict=True)) for x in both)
+        mine_and_sent = zip(self._tables_after(node.before), sent, strict=True)
+        whole, (known, seen, covered) = (tuple(a | b for a, b in zip(*x, strict=True)) for x in mine_and_sent)
         seen = seen | Counts({(k, p): min(t, whole[1][k, p]) for (k,), t in known.items()})
         return ViewTables(whole, (known, seen, covered))
 
@@ -252,20 +255,20 @@ class WeakSamples(Samples):
 
     def find_plans(self, algorithm: SymbolicAlgorithm, channel: str) -> list[Plan]:
         """Return the plans that predict exactly when the model lets a copy wait in these runs; at least one plan."""
-        in_order = "channel" if channel == "fifo-delivery" or not any(walk.overtaken for walk in self.walks) else ""
+        in_order = "channel" if channel == "fifo-delivery" or not any(walk.broke_fifo for walk in self.walks) else ""
         if all(offer.in_fifo_order for walk in self.walks for offer in walk.offers if offer.ready):
             in_order = "guard"
         options = [(waits, Barriers()) for waits in WAIT_RULES if waits != AWAITED]
         options += [(AWAITED, barriers) for barriers in _candidate_barriers(algorithm)]
-        found: dict[Any, Plan] = {}
+        plans: dict[Any, Plan] = {}
         for waits, barriers in options:
-            if (waited := self._predict_waits(waits, barriers)) is not None:
-                found.setdefault(waited, Plan(in_order, waits if in_order else "", barriers))
-        return list(found.values()) or [Plan(in_order)]
+            if (prediction := self._predict_waits(waits, barriers)) is not None:
+                plans.setdefault(prediction, Plan(in_order, waits if in_order else "", barriers))
+        return list(plans.values()) or [Plan(in_order)]
 
     def _predict_waits(self, waits: str, barriers: Barriers) -> tuple[Any, ...] | None:
         """Return how many messages of each process each copy waits for by this rule; None if the model differs."""
-        found = []
+        predictions = []
         for walk in self.walks:
             builder = InterpretationBuilder(walk.graph, barriers)
             for offer in (one for one in walk.offers if one.in_fifo_order):
@@ -276,16 +279,16 @@ class WeakSamples(Samples):
                     count = {(k,): t for (k, d), t in tabulate_seen(sent.past).items() if d == sent.message.sender}
                 if offer.ready != all(count.get((k,), 0) < t for k, t in offer.missing):
                     return None
-                found.append(frozenset(count.items()))
-        return tuple(found)
+                predictions.append(frozenset(count.items()))
+        return tuple(predictions)
 
 
 def find_predicates(action: Action | None, holder: str, variables: Container[Term]) -> list[Term]:
     """Return a step's Boolean subterms that read only `holder` and these variables, and their negations."""
 
     def fits(term: Term) -> bool:
-        own = all(symbol.name.partition(".")[0] == holder for symbol in term.symbols)
-        return own and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
+        is_local = all(symbol.name.partition(".")[0] == holder for symbol in term.symbols)
+        return is_local and term.sort == smt.BOOL and term.op != "const" and all(x in variables for x in term.free)
 
     todo, found = [cell.value for cell in action.cells] if action else [], dict[Term, None]()
     seen = set(todo)
@@ -315,15 +318,15 @@ def sample_weak(
 
 
 class WeakWalk(RandomWalk):
-    """A random run that records its `states`, `copies` and `offers`, and whether FIFO order was ever `overtaken`."""
+    """A random run that records its `states`, `copies` and `offers`, and whether a delivery `broke_fifo` order."""
 
     def __init__(self, run: Run, algorithm: SymbolicAlgorithm, samples: WeakSamples, seed: int) -> None:
         super().__init__(run, algorithm, samples, seed)
         samples.walks.append(self)
-        self.graph, self.overtaken = EventGraph(run.calls, algorithm, self.process_count), False
+        self.graph, self.broke_fifo = EventGraph(run.calls, algorithm, self.process_count), False
         self.unicast_bias *= 2
         self.receive_bias *= 2
-        self.states: list[tuple[int, Any, Past]] = [self._local_view(1)]
+        self.states: list[tuple[int, Any, Past]] = [self._state_and_past(1)]
         self.copies: list[tuple[Packet, Sent]] = []
         self.offers: list[Offer] = []
 
@@ -332,7 +335,7 @@ class WeakWalk(RandomWalk):
         run, event = self.run, self._choose_event()
         if event is None:
             return False
-        p, state, past = self._local_view(event.process)
+        p, state, past = self._state_and_past(event.process)
         if isinstance(event, SendEvent):
             message = Message(p, count_by_sender(past).get((p,), 0) + 1, event.dests)
             event = event._replace(alternative=self.rng.randrange(len(run.calls.send(state, message))))
@@ -340,16 +343,16 @@ class WeakWalk(RandomWalk):
             if packet.to == p and isinstance(packet, Packet) and sent is not None:
                 steps = run.calls.receive(state, packet)
                 self.offers.append(Offer(sent, bool(steps), sent.past.to(p) - past.delivered_at(p)))
-                if taking := isinstance(event, ReceiveEvent) and event.message == sent.id:
-                    self.overtaken |= not self.offers[-1].in_fifo_order
-                if taking or not steps:
+                if is_received := isinstance(event, ReceiveEvent) and event.message == sent.id:
+                    self.broke_fifo |= not self.offers[-1].in_fifo_order
+                if is_received or not steps:
                     self._compare(self.algorithm.receive, p, steps, copy=(packet, sent.past))
         self.schedule.append(event)
         result = run.take(event)
         if result.wrong and self.algorithm.semantic:
             self.samples.violations.setdefault("CausalOrder", (run.bounds, tuple(self.schedule)))
             return False
-        self.states.append(self._local_view(p))
+        self.states.append(self._state_and_past(p))
         self.copies += [(packet, sent) for packet, sent, _ in result.transmitted if isinstance(packet, Packet) and sent]
         return True
 
@@ -362,8 +365,8 @@ class WeakWalk(RandomWalk):
             if steps:
                 return InternalEvent(p, rng.randrange(len(steps)))
         receives: Any = run.enabled_receives()
-        ways = Counter(e[:2] for e in receives)
-        speeds = [(self.speed[e.message[0], e.process] / 10) ** 3 / ways[e[:2]] for e in receives]
+        alternatives = Counter(e[:2] for e in receives)
+        speeds = [(self.speed[e.message[0], e.process] / 10) ** 3 / alternatives[e[:2]] for e in receives]
         send = self._choose_send() if rng.random() < 1 / (1 + sum(speeds) * self.receive_bias) else None
         return send or (rng.choices(receives, speeds)[0] if receives else None)
 
@@ -371,7 +374,7 @@ class WeakWalk(RandomWalk):
         """Under semantic order, compare the dependencies that the model offers, and two of its alternatives."""
         if not self.algorithm.semantic or action.name == "start" or not self.compares:
             return super()._compare(action, p, steps, **inputs)
-        interpretation = build_interpretation(self.algorithm, self.process_count, self._local_view(p), **inputs)
+        interpretation = build_interpretation(self.algorithm, self.process_count, self._state_and_past(p), **inputs)
         offered = [step.depends_on for step in steps]
         if len(set(offered)) < len(offered):
             what = f"{action.name} gives two alternatives with the same depends_on"

@@ -25,7 +25,10 @@ OWNERS = {STATE: ME, CONTROL: SENDER}
 
 
 class WeakTemplates:
-    """The templates for one slot, simplest first."""
+    """The templates for one slot, simplest first. `owner` is the process that stores the slot or sent the copy.
+
+    `views` and `pasts` map the adjective printed for a message (known, earlier, awaited) to the knowledge meant.
+    """
 
     def __init__(self, slot: Slot, plan: Plan, semantic: bool) -> None:
         self.slot, self.plan, self.semantic = slot, plan, semantic
@@ -34,16 +37,16 @@ class WeakTemplates:
         if slot.holder == CONTROL:
             self.views = {"earlier": COPY_VIEW, "earlier or present": COPY_VIEW.after_send(SENDER)}
         self.has_barriers = plan.barriers != Barriers()
-        self.parts: dict[str, weak.PastCounters] = {word: view.past for word, view in self.views.items()}
-        self.parts |= {"awaited": self.view.awaited} if self.has_barriers else {}
-        self.pairs = list(permutations(slot.processes.items(), 2))
+        self.pasts: dict[str, weak.PastCounters] = {word: view.past for word, view in self.views.items()}
+        self.pasts |= {"awaited": self.view.awaited} if self.has_barriers else {}
+        self.process_pairs = list(permutations(slot.processes.items(), 2))
 
     def __iter__(self) -> Iterator[Template]:
         if self.slot.symbol.sort == PROCESS:
             return (Template(p, name) for p, name in self.slot.processes.items())
         return self._boolean_templates() if self.slot.symbol.sort == BOOL else self._integer_templates()
 
-    def _events(self) -> Iterator[tuple[Term, str]]:
+    def _dependent_events(self) -> Iterator[tuple[Term, str]]:
         """Yield the owner's events that the slot may refer to, each with a phrase for its dependencies."""
         if self.semantic:
             yield from ((u, f"event {U} sends or depends on") for u, U in self.slot.axes(INT).items())
@@ -58,8 +61,8 @@ class WeakTemplates:
 
     def _count_templates(self) -> Iterator[Template]:
         """Yield the counts of the messages, or of the events, of a process in the past."""
-        for (word, part), (k, K) in product(self.parts.items(), self.slot.processes.items()):
-            yield Template(part.known(k), f"the count of {word} messages of {K}")
+        for (word, past), (k, K) in product(self.pasts.items(), self.slot.processes.items()):
+            yield Template(past.known(k), f"the count of {word} messages of {K}")
         for (word, view), (k, K) in product(self.views.items(), self.slot.processes.items()) if self.semantic else ():
             yield Template(view.events(k), f"the count of {word} events of {K}")
         if self.semantic and self.slot.holder == STATE:
@@ -72,20 +75,20 @@ class WeakTemplates:
         for k, K in self.slot.axes(PROCESS).items() if self.plan.in_order and self.slot.holder == STATE else ():
             yield from _prefix_templates(seen(k, ME), k, ME, f"of {K} delivered here")
         yield from self._count_templates()
-        for (k, K), (d, D) in self.pairs:
-            for word, part in self.parts.items():
-                yield from _prefix_templates(part.known(k), k, d, f"of {K} to {D}", f"{word} ")
+        for (k, K), (d, D) in self.process_pairs:
+            for word, past in self.pasts.items():
+                yield from _prefix_templates(past.known(k), k, d, f"of {K} to {D}", f"{word} ")
             if self.plan.in_order:
-                heard = f"up to the last message of {K} that {self.slot.processes[self.owner]} has sent or delivered"
+                up_to = f"up to the last message of {K} that {self.slot.processes[self.owner]} has sent or delivered"
                 yield from _prefix_templates(seen(k, d), k, d, f"of {K} known to be delivered at {D}")
-                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {K} to {D}, {heard}")
+                yield from _prefix_templates(seen(k, self.owner), k, d, f"of {K} to {D}, {up_to}")
             for word, view in self.views.items() if self.has_barriers else ():
                 rest = smt.arithmetic("-", COUNT_TO(k, view.past.known(k), d), COUNT_TO(k, view.awaited.known(k), d))
                 yield Template(rest, f"the count of {word} messages of {K} to {D} that are not awaited")
-            for u, text in self._events():
+            for u, text in self._dependent_events():
                 yield Template(HIGHEST_TO(self.owner, u, k, d), f"the latest message of {K} to {D} that {text}")
             yield Template(seen(k, d), f"the latest message of {K} that {D} is known to have sent or delivered")
-        for (u, text), (k, K) in product(self._events(), self.slot.processes.items()):
+        for (u, text), (k, K) in product(self._dependent_events(), self.slot.processes.items()):
             yield Template(HIGHEST(self.owner, u, k), f"the latest message of {K} that {text}")
 
     def _boolean_templates(self) -> Iterator[Template]:
@@ -103,26 +106,26 @@ class WeakTemplates:
             if len(slot.axes(PROCESS)) > 1 and slot.present is smt.TRUE:
                 yield Template(and_(le(smt.ONE, t), eq(t, term)), f"{T} is {text}, and not 0")
         for (t, T), (k, K) in product(slot.axes(INT).items(), slot.axes(PROCESS).items()):
-            M, some = f"{K}.{T}", smt.fresh(PROCESS)
-            yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._events() if u is not t)
+            M, any_process = f"{K}.{T}", smt.fresh(PROCESS)
+            yield from (Template(self._depends(u, k, t), f"{x} {M}") for u, x in self._dependent_events() if u is not t)
             for d, D in slot.processes.items():
                 yield from self._destination_templates(k, t, d, M, D) if d is not k else ()
             if len(slot.axes(PROCESS)) < 2:
-                for term, text, _ in self._destination_templates(k, t, some, M, "some process"):
-                    yield Template(smt.exists([some], term), text)
+                for term, text, _ in self._destination_templates(k, t, any_process, M, "some process"):
+                    yield Template(smt.exists([any_process], term), text)
 
     def _destination_templates(self, k: Term, t: Term, d: Term, M: str, D: str) -> Iterator[Template]:
         """Yield statements about the message k.t and the process d, whose printed names are M and D."""
         yield Template(DEST(k, t, d), f"{M} goes to {D}")
         yield Template(self.view.delivered(k, t, d), f"{M} is known to be delivered at {D}")
-        for word, part in self.parts.items():
-            yield Template(part.has_message_to(k, t, d), f"{M} is {word} and goes to {D}")
+        for word, past in self.pasts.items():
+            yield Template(past.has_message_to(k, t, d), f"{M} is {word} and goes to {D}")
             if self.has_barriers and self.plan.in_order:
-                yield Template(part.outstanding(k, t, d), f"{M} is outstanding at {D} among the {word} messages")
-            if self.has_barriers and part is not self.view.awaited:
-                later = and_(part.has_message_to(k, t, d), lt(self.view.awaited.known(k), t))
-                yield Template(later, f"{M} is {word}, goes to {D}, and is not awaited")
-        for u, text in self._events():
+                yield Template(past.outstanding(k, t, d), f"{M} is outstanding at {D} among the {word} messages")
+            if self.has_barriers and past is not self.view.awaited:
+                is_not_awaited = and_(past.has_message_to(k, t, d), lt(self.view.awaited.known(k), t))
+                yield Template(is_not_awaited, f"{M} is {word}, goes to {D}, and is not awaited")
+        for u, text in self._dependent_events():
             if u is not t:
                 yield Template(and_(self._depends(u, k, t), DEST(k, t, d)), f"{text} {M}, which goes to {D}")
 
@@ -139,26 +142,27 @@ def dependency_candidates(
     """Yield lists of candidates about the messages on which events depend. Each implies the later ones in its list."""
     u, k = smt.fresh(INT), smt.fresh(PROCESS)
 
-    def awaited(holder: str, bound: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:
+    def only_awaited(holder: str, indices: Sequence[Term], q: Term, test: Term, text: str) -> list[Conjunct]:
+        """Return "each event u of q that passes the test depends only on awaited messages", and a weaker form."""
         view = VIEWS[holder]
-        if holder == CONTROL and bound and barriers.at_receiver:
+        if holder == CONTROL and indices and barriers.at_receiver:
             view = view.after_send(SENDER).after_barrier(IS_BARRIER)
-        top = le(HIGHEST(q, u, k), view.awaited.known(k))
-        text, variables = f"{text} only on awaited messages", [*bound, u, k]
-        cases = (top, ""), (smt.or_(eq(k, q), top), ", and on messages of its own process")
-        return [Conjunct(holder, smt.forall(variables, smt.implies(test, x)), text + more) for x, more in cases]
+        is_awaited = le(HIGHEST(q, u, k), view.awaited.known(k))
+        text, variables = f"{text} only on awaited messages", [*indices, u, k]
+        cases = (is_awaited, ""), (smt.or_(eq(k, q), is_awaited), ", and on messages of its own process")
+        return [Conjunct(holder, smt.forall(variables, smt.implies(test, x)), text + suffix) for x, suffix in cases]
 
     yield [Conjunct(CONTROL, eq(COPY_DEPENDS_ON, smt.ZERO), "the send depends on no event")]
     if barriers == Barriers():
         return
     yield [Conjunct(CONTROL, IS_BARRIER, "the send is a barrier")]
-    yield awaited(CONTROL, (), SENDER, eq(u, COPY_DEPENDS_ON), "the send depends")
+    yield only_awaited(CONTROL, (), SENDER, eq(u, COPY_DEPENDS_ON), "the send depends")
     for slot in slots:
         if slot.symbol.sort == INT and slot.symbol.takes == (PROCESS,):
             (q,) = slot.symbol.axes
-            yield awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
-    plain = and_(le(u, STATE_VIEW.events(ME)), smt.not_(smt.substitute(barriers.send, {DEPENDS_ON: u})))
-    yield awaited(STATE, (), ME, plain, "a send that is no barrier would depend")
+            yield only_awaited(slot.holder, [q], q, le(u, slot.value), f"each event of k up to {slot.text} depends")
+    is_no_barrier = and_(le(u, STATE_VIEW.events(ME)), smt.not_(smt.substitute(barriers.send, {DEPENDS_ON: u})))
+    yield only_awaited(STATE, (), ME, is_no_barrier, "a send that is no barrier would depend")
     for test in find_predicates(algorithm.receive, CONTROL, [SENDER]) if barriers.at_receiver else ():
         names = " and ".join(sorted(symbol.name for symbol in test.symbols))
         yield [Conjunct(CONTROL, eq(test, IS_BARRIER), f"receive tells from {names} whether the send is a barrier")]
