@@ -40,7 +40,7 @@ MAPPING = StepMapping(
     stored={
         "tuple": lambda s, m: has_tuple(s.CI, m),
         "D": lambda s, m, d: D(s.CI, m, d),
-        "heard": lambda s, k: s.DLV[k - 1] > 0,
+        "has_DLV": lambda s, k: s.DLV[k - 1] > 0,
         "DLV": lambda s, k: (k, s.DLV[k - 1]),
     },
     carried={
@@ -49,7 +49,7 @@ MAPPING = StepMapping(
         "DC": lambda c, m: m in c.DC,
     },
     per_copy=("DC",),
-    where={"D": "tuple", "D_m": "CI_m", "DLV": "heard"},
+    where={"D": "tuple", "D_m": "CI_m", "DLV": "has_DLV"},
 )  # fmt: skip
 
 

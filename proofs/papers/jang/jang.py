@@ -41,7 +41,7 @@ class Jang:
     CI_m: Relation  # (x, m): the CI that all copies of x carry has a tuple for m
     D_m: Relation  # (x, m, d): that tuple lists d
     DC: Relation  # (x, e, m): the copy of x to e waits for m
-    heard: Relation  # (p, k): p has delivered some message of k
+    has_DLV: Relation  # (p, k): p has delivered some message of k
     DLV: Relation  # (p, k): the last of them
 
 
@@ -61,7 +61,7 @@ def some_state() -> Jang:
 
 def initial(s: Jang) -> z3.BoolRef:
     """Return the initial condition: no event has happened, and all variables are zero or empty."""
-    return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.heard(p, q))))
+    return And(s.pasts.initially(), ForAll([p, m], Not(s.tuple(p, m))), ForAll([p, q], Not(s.has_DLV(p, q))))
 
 
 def prune(tuples: Relation, D: Relation) -> Relation:
@@ -106,7 +106,7 @@ def send(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Act
 def has_reached(s: Jang, i: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: the timestamp of m is at most DLV of its sender at i."""
     last = s.DLV(i, sender(m))
-    return And(s.heard(i, sender(m)), Or(m == last, before(m, last)))
+    return And(s.has_DLV(i, sender(m)), Or(m == last, before(m, last)))
 
 
 def ready(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -120,7 +120,11 @@ def in_transit(s: Jang, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 def merge_tuples(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> tuple[Relation, Relation]:
-    """Return the tuples of CI and their sets D after steps R4 to R7."""
+    """Return the tuples of CI and their sets D after steps R4 to R7.
+
+    R4 adds M's own tuple to CI_m. R5 drops a tuple if the other side lacks it but has a newer one of its sender
+    (`CI_left` and `CI_m_left` remain). R6 intersects the sets D of common tuples, and R7 unites the two sides.
+    """
 
     def CI(m: z3.ExprRef) -> z3.BoolRef:
         return s.tuple(i, m)
@@ -155,18 +159,18 @@ def receive(s: Jang, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
     union, D_union = merge_tuples(s, i, M, steps)
 
     def D(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        again = Exists([other], And(union(other), before(m, other), D_union(other, d)))
-        return steps("R8", And(D_union(m, d), Not(again)), D_union(m, d))
+        in_newer_tuple = Exists([other], And(union(other), before(m, other), D_union(other, d)))
+        return steps("R8", And(D_union(m, d), Not(in_newer_tuple)), D_union(m, d))
 
     tuples = steps("R9", prune(union, D), union)
-    heard = steps("R3", lambda p, q: Or(s.heard(p, q), And(p == i, q == sender(M))), s.heard)
+    has_DLV = steps("R3", lambda p, q: Or(s.has_DLV(p, q), And(p == i, q == sender(M))), s.has_DLV)
     DLV = steps("R3", lambda p, q: If(And(p == i, q == sender(M)), M, s.DLV(p, q)), s.DLV)
     after = replace(
         s,
         pasts=s.pasts.after_delivery(i, M),
         tuple=lambda p, m: If(p == i, tuples(m), s.tuple(p, m)),
         D=lambda p, m, d: If(p == i, D(m, d), s.D(p, m, d)),
-        heard=heard,
+        has_DLV=has_DLV,
         DLV=DLV,
     )
     return Action("RECEIVE", And(in_transit(s, i, M), steps("R1", ready(s, i, M), BoolVal(True))), after)
@@ -192,7 +196,7 @@ def exactness(s: Jang) -> list[tuple[str, z3.BoolRef]]:
         ("CI_m has the latest message of every known sender",
          ForAll([x, m], Implies(And(s.pasts.sent(x), hb(m, x)), s.CI_m(x, newest_x)))),
         ("DLV is a message that is delivered",
-         ForAll([p, q], Implies(s.heard(p, q), And(sender(last) == q, s.pasts.delivered(p, last, p))))),
+         ForAll([p, q], Implies(s.has_DLV(p, q), And(sender(last) == q, s.pasts.delivered(p, last, p))))),
         ("DLV has reached what is delivered",
          ForAll([p, m], Implies(s.pasts.delivered(p, m, p), has_reached(s, p, m)))),
         ("what DLV has reached is delivered",

@@ -45,22 +45,24 @@ def size_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for at most n - 1 tuples per sender: `place` maps them to distinct processes other than the
     sender. The one empty tuple that the last send step, S5, may leave in the sender's own CI is counted separately."""
     places = ForAll([m], Implies(S.tuple(p, m), is_place(lambda d: S.D(p, m, d), place(p, m), m)))
-    two = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
-    unlike = And(two, m != n, is_latest_or_nonempty(p, m), is_latest_or_nonempty(p, n))
-    yield Condition("J-B1: places in CI", (*HYPOTHESES, places, unlike), place(p, m) != place(p, n))
+    same_sender = And(S.tuple(p, m), S.tuple(p, n), sender(m) == sender(n))
+    distinct = And(same_sender, m != n, is_latest_or_nonempty(p, m), is_latest_or_nonempty(p, n))
+    yield Condition("J-B1: places in CI", (*HYPOTHESES, places, distinct), place(p, m) != place(p, n))
     yield Condition(
         "J-B1: the sender is no place in CI", (*HYPOTHESES, places, S.tuple(p, m)), place(p, m) != sender(m)
     )
-    left = And(S.tuple(p, m), Not(is_latest_or_nonempty(p, m)))
-    yield Condition("J-B1: the empty tuple before the latest is the process's own", (*HYPOTHESES, left), sender(m) == p)
-    both = And(two, Not(is_latest_or_nonempty(p, m)), Not(is_latest_or_nonempty(p, n)))
-    yield Condition("J-B1: it is one at most", (*HYPOTHESES, both), m == n)
+    extra = And(S.tuple(p, m), Not(is_latest_or_nonempty(p, m)))
+    yield Condition(
+        "J-B1: the empty tuple before the latest is the process's own", (*HYPOTHESES, extra), sender(m) == p
+    )
+    two_extra = And(same_sender, Not(is_latest_or_nonempty(p, m)), Not(is_latest_or_nonempty(p, n)))
+    yield Condition("J-B1: it is one at most", (*HYPOTHESES, two_extra), m == n)
     sent = S.pasts.sent(x)
     places = ForAll([m], Implies(S.CI_m(x, m), is_place(lambda d: S.D_m(x, m, d), place_m(x, m), m)))
-    two = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)
-    yield Condition("J-B1: places in CI_m", (*HYPOTHESES, sent, places, two), place_m(x, m) != place_m(x, n))
-    alone = (*HYPOTHESES, sent, places, S.CI_m(x, m))
-    yield Condition("J-B1: the sender is no place in CI_m", alone, place_m(x, m) != sender(m))
+    same_sender = And(S.CI_m(x, m), S.CI_m(x, n), sender(m) == sender(n), m != n)
+    yield Condition("J-B1: places in CI_m", (*HYPOTHESES, sent, places, same_sender), place_m(x, m) != place_m(x, n))
+    one_tuple = (*HYPOTHESES, sent, places, S.CI_m(x, m))
+    yield Condition("J-B1: the sender is no place in CI_m", one_tuple, place_m(x, m) != sender(m))
 
 
 def refute_size_bound() -> Sequence[Condition]:
@@ -78,11 +80,11 @@ def refute_r6_remark() -> Sequence[Condition]:
     """Refute that R6 matters only for multicast. Process 1 sends to process 3, which delivers and replies. At process
     1, CI says that the first message must reach process 3 and CI_m does not, so R6 removes it."""
     domain = interpretation_of(a=(1, {3}), b=(3, {1}))
-    P, named = domain.process, domain.message
-    run = start_run(domain, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), named("a")))
-    run = run.step(lambda s: jang.receive(s, P(3), named("a"))).step(lambda s: jang.send(s, P(3), named("b")))
-    without_R6 = jang.receive(run.state, P(1), named("b"), Steps(frozenset({"R6 CI", "R6 CI_m"}))).after
-    run = run.step(lambda s: jang.receive(s, P(1), named("b")))
+    P, message = domain.process, domain.message
+    run = start_run(domain, jang.some_state(), jang.initial).step(lambda s: jang.send(s, P(1), message("a")))
+    run = run.step(lambda s: jang.receive(s, P(3), message("a"))).step(lambda s: jang.send(s, P(3), message("b")))
+    without_R6 = jang.receive(run.state, P(1), message("b"), Steps(frozenset({"R6 CI", "R6 CI_m"}))).after
+    run = run.step(lambda s: jang.receive(s, P(1), message("b")))
     after = And(run.state.tuple(P(1), m), run.state.D(P(1), m, d))
     same = ForAll([m, d], after == And(without_R6.tuple(P(1), m), without_R6.D(P(1), m, d)))
     return [run.condition("J-I4 as printed: without multicast R6 changes nothing", same)]
@@ -92,9 +94,11 @@ def equivalent_to_ks(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that Jang and KS hold the same facts over the same pasts. A joint action is one action of
     each system. Each invariant concerns only its own relations and the pasts, so both are preserved."""
     assert KS.pasts == S.pasts
-    known = (*HYPOTHESES, *KS_KNOWN)
-    copy = jang.in_transit(S, j, M)
-    yield Condition("J-14: the same copies are receivable", (*known, copy), jang.ready(S, j, M) == ks.ready(KS, j, M))
+    given = (*HYPOTHESES, *KS_KNOWN)
+    in_transit = jang.in_transit(S, j, M)
+    yield Condition(
+        "J-14: the same copies are receivable", (*given, in_transit), jang.ready(S, j, M) == ks.ready(KS, j, M)
+    )
     exact = select_facts(jang.exactness(S), "CI is exact") + select_facts(ks.facts(KS), "LOG is exact")
     stored = And(S.tuple(p, m), S.D(p, m, d)) == And(KS.entry(p, m), KS.D(p, m, d))
     yield Condition("J-14: CI and LOG", exact, stored)

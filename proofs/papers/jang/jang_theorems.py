@@ -123,43 +123,47 @@ def latest_kept(steps: Steps) -> Iterable[Condition]:
 
 def disjoint_tuples(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that no two tuples of a sender share a destination: in CI, CI_m, and before R8."""
-    ordered = select_facts(MESSAGE_AXIOMS, *(name for name, _ in MESSAGE_AXIOMS))
+    axioms = select_facts(MESSAGE_AXIOMS, *(name for name, _ in MESSAGE_AXIOMS))
     order = "a sender's messages happen in their order"
-    used = select_facts(jang.invariant(S), "CI is exact", "a later send to the same destination covers", order)
+    exact = select_facts(jang.invariant(S), "CI is exact", "a later send to the same destination covers", order)
     known = select_facts(jang.invariant(S), "CI has tuples of known messages", "what is known is sent")
-    two = And(sender(m) == sender(n), S.tuple(p, m), S.D(p, m, d), S.tuple(p, n), S.D(p, n, d))
-    yield Condition("J-I5: CI", (*ordered, *used, *known, two), m == n)
-    used = select_facts(jang.invariant(S), "CI_m is exact", "it covered before a send", order)
+    both_list_d = And(sender(m) == sender(n), S.tuple(p, m), S.D(p, m, d), S.tuple(p, n), S.D(p, n, d))
+    yield Condition("J-I5: CI", (*axioms, *exact, *known, both_list_d), m == n)
+    exact = select_facts(jang.invariant(S), "CI_m is exact", "it covered before a send", order)
     known = select_facts(jang.invariant(S), "what happened before a send is sent")
-    two = And(sender(m) == sender(n), S.CI_m(x, m), S.D_m(x, m, d), S.CI_m(x, n), S.D_m(x, n, d))
-    yield Condition("J-I5: CI_m", (*ordered, *used, *known, S.pasts.sent(x), two), m == n)
+    both_list_d = And(sender(m) == sender(n), S.CI_m(x, m), S.D_m(x, m, d), S.CI_m(x, n), S.D_m(x, n, d))
+    yield Condition("J-I5: CI_m", (*axioms, *exact, *known, S.pasts.sent(x), both_list_d), m == n)
     tuples, D = jang.merge_tuples(S, i, M, steps)
     receipt = INDUCTION.actions(S, steps)[1]
-    named = ForAll([m, d], Implies(And(tuples(m), D(m, d)), receipt.after.pasts.required(i, m, d)))
-    first = tuple(formula for _, formula in delivery_lemmas(S, receipt))
-    yield Condition("J-I5: what R7 leaves is required", (*HYPOTHESES, receipt.guard, *first), named)
-    two = And(before(m, n), tuples(m), D(m, d), tuples(n), D(n, d))
+    all_required = ForAll([m, d], Implies(And(tuples(m), D(m, d)), receipt.after.pasts.required(i, m, d)))
+    lemmas = tuple(formula for _, formula in delivery_lemmas(S, receipt))
+    yield Condition("J-I5: what R7 leaves is required", (*HYPOTHESES, receipt.guard, *lemmas), all_required)
+    both_list_d = And(before(m, n), tuples(m), D(m, d), tuples(n), D(n, d))
     covered = Implies(
         And(receipt.after.pasts.past(i, n), before(m, n), dest(n, d)), receipt.after.pasts.covered(i, m, d)
     )
     yield Condition("J-I5: a later message to d covers", (*HYPOTHESES, receipt.guard), covered)
-    yield Condition("J-I5: R8 finds nothing", (*HYPOTHESES, receipt.guard, named, covered), Not(two))
+    yield Condition("J-I5: R8 finds nothing", (*HYPOTHESES, receipt.guard, all_required, covered), Not(both_list_d))
 
 
 def redundancy_removed(steps: Steps) -> Iterable[Condition]:
-    """Yield the conditions that the steps remove each of the paper's types of redundant information."""
+    """Yield the conditions that the steps remove each of the paper's types of redundant information.
+
+    A fact is redundant if its message was just delivered here (type 2), is known to be delivered elsewhere (3), or is
+    covered, that is, followed by a send to the same destination, by this process (4) or another (5).
+    """
     send, receipt = INDUCTION.actions(S, steps)
     replaced = And(S.tuple(i, m), S.D(i, m, d), dest(M, d))
     stored = And(send.after.tuple(i, m), send.after.D(i, m, d))
     yield Condition("J-R2: type 4, in CI", (*HYPOTHESES, send.guard, replaced), Not(stored))
     yield Condition("J-R2: type 4, in CI_m", (*HYPOTHESES, send.guard, replaced), Not(send.after.D_m(M, m, d)))
     tuples, D = jang.merge_tuples(S, i, M, steps)
-    first = tuple(formula for _, formula in delivery_lemmas(S, receipt))
-    known = (*HYPOTHESES, receipt.guard, *first)
+    lemmas = tuple(formula for _, formula in delivery_lemmas(S, receipt))
+    given = (*HYPOTHESES, receipt.guard, *lemmas)
     after, listed = receipt.after.pasts, And(tuples(m), D(m, d))
-    yield Condition("J-R2: type 2", (*known, after.delivered(i, m, i)), Not(And(tuples(m), D(m, i))))
-    yield Condition("J-R2: type 3", (*known, after.delivered(i, m, d), d != i), Not(listed))
-    yield Condition("J-R2: types 4 and 5", (*known, after.covered(i, m, d)), Not(listed))
+    yield Condition("J-R2: type 2", (*given, after.delivered(i, m, i)), Not(And(tuples(m), D(m, i))))
+    yield Condition("J-R2: type 3", (*given, after.delivered(i, m, d), d != i), Not(listed))
+    yield Condition("J-R2: types 4 and 5", (*given, after.covered(i, m, d)), Not(listed))
 
 
 theorem = Paper("Jang, Park, Cho, Yoon 1997", (INDUCTION,), (RELIABLE, NO_SELF)).claim

@@ -43,9 +43,9 @@ class Buffers:
 
 def some_state() -> Buffers:
     """Return an arbitrary state, made of uninterpreted functions."""
-    one = lambda name: Function(name, Message, Bool)  # noqa: E731
+    flag = lambda name: Function(name, Message, Bool)  # noqa: E731
     ahead = Function("ahead", Message, Message, Bool)
-    return Buffers(some_pasts(), one("transmitted"), one("arrived"), one("acknowledged"), ahead)
+    return Buffers(some_pasts(), flag("transmitted"), flag("arrived"), flag("acknowledged"), ahead)
 
 
 def initial(s: Buffers) -> z3.BoolRef:
@@ -61,8 +61,8 @@ def send(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> 
 
 def transmit(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action s2: the transport of i transmits M once all earlier messages are acknowledged."""
-    waits = steps("s2", ForAll([m], Implies(before(m, M), s.acknowledged(m))), BoolVal(True))
-    guard = And(s.pasts.sent(M), sender(M) == i, Not(s.transmitted(M)), waits)
+    earlier_acked = steps("s2", ForAll([m], Implies(before(m, M), s.acknowledged(m))), BoolVal(True))
+    guard = And(s.pasts.sent(M), sender(M) == i, Not(s.transmitted(M)), earlier_acked)
     return Action("transmission", guard, replace(s, transmitted=lambda m: Or(m == M, s.transmitted(m))))
 
 
@@ -78,9 +78,9 @@ def arrive(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -
 
 def acknowledge(s: Buffers, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action a2, a3: i receives the acknowledgement of M."""
-    there = steps("a2", s.arrived(M), s.transmitted(M))
+    ack_sent = steps("a2", s.arrived(M), s.transmitted(M))
     after = replace(s, acknowledged=lambda m: Or(m == M, s.acknowledged(m)))
-    return Action("acknowledgement", And(there, sender(M) == i, Not(s.acknowledged(M))), after)
+    return Action("acknowledgement", And(ack_sent, sender(M) == i, Not(s.acknowledged(M))), after)
 
 
 def take(s: Buffers, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -153,13 +153,13 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the heads of OUT and IN can always advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("acknowledged: M is delivered before M'", INDUCTION)
-    first = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
-    moves = Or(transmit(S, i, M).guard, arrive(S, j, M).guard, acknowledge(S, i, M).guard)
-    waits = (*HYPOTHESES, S.pasts.sent(M), sender(M) == i, dest(M, j), first, Not(S.acknowledged(M)))
-    yield Condition("acknowledged: the first message of OUT moves", waits, moves)
-    head = ForAll([m], Implies(S.ahead(m, M), delivered(j, m, j)))
-    waits = (*HYPOTHESES, S.arrived(M), dest(M, j), head, Not(delivered(j, M, j)))
-    yield Condition("acknowledged: the first message of IN can be taken", waits, take(S, j, M).guard)
+    head_of_OUT = ForAll([m], Implies(before(m, M), S.acknowledged(m)))
+    can_progress = Or(transmit(S, i, M).guard, arrive(S, j, M).guard, acknowledge(S, i, M).guard)
+    given = (*HYPOTHESES, S.pasts.sent(M), sender(M) == i, dest(M, j), head_of_OUT, Not(S.acknowledged(M)))
+    yield Condition("acknowledged: the first message of OUT moves", given, can_progress)
+    head_of_IN = ForAll([m], Implies(S.ahead(m, M), delivered(j, m, j)))
+    given = (*HYPOTHESES, S.arrived(M), dest(M, j), head_of_IN, Not(delivered(j, M, j)))
+    yield Condition("acknowledged: the first message of IN can be taken", given, take(S, j, M).guard)
 
 
 def one_unacknowledged(steps: Steps) -> Iterable[Condition]:

@@ -74,16 +74,16 @@ def serve(s: Centralised, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action c1, c3: the coordinator multicasts a process's next request and delivers its own copy."""
     fifo = steps("c1", ForAll([m], Implies(before(m, M), s.served(m))), BoolVal(True))
     guard = And(s.pasts.sent(M), Not(s.served(M)), fifo)
-    taken = ite_pasts(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
-    return Action("multicast", guard, multicast(replace(s, pasts=taken), M))
+    pasts_after = ite_pasts(dest(M, coordinator), s.pasts.after_delivery(coordinator, M), s.pasts)
+    return Action("multicast", guard, multicast(replace(s, pasts=pasts_after), M))
 
 
 def receive(s: Centralised, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action d1, d2: j delivers the next copy from the coordinator."""
-    due = ForAll([m], Implies(And(s.ahead(m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
-    copy = And(s.served(M), dest(M, j), j != coordinator, Not(s.pasts.delivered(j, M, j)))
+    is_next = ForAll([m], Implies(And(s.ahead(m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
+    in_transit = And(s.served(M), dest(M, j), j != coordinator, Not(s.pasts.delivered(j, M, j)))
     after = replace(s, pasts=s.pasts.after_delivery(j, M))
-    return Action("delivery", And(copy, steps("d1", due, BoolVal(True))), after)
+    return Action("delivery", And(in_transit, steps("d1", is_next, BoolVal(True))), after)
 
 
 def facts(s: Centralised) -> list[tuple[str, z3.BoolRef]]:
@@ -146,12 +146,12 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the next request and the next copy can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("centralised: M is delivered before M'", INDUCTION)
-    first = ForAll([m], Implies(before(m, M), S.served(m)))
+    oldest_request = ForAll([m], Implies(before(m, M), S.served(m)))
     yield Condition("centralised: the next request can be served",
-                    (*HYPOTHESES, S.pasts.sent(M), Not(S.served(M)), first), serve(S, M).guard)  # fmt: skip
-    due = ForAll([m], Implies(And(S.ahead(m, M), dest(m, j)), delivered(j, m, j)))
-    copy = (*HYPOTHESES, S.served(M), dest(M, j), Not(delivered(j, M, j)), due)
-    yield Condition("centralised: the next copy can be delivered", copy, receive(S, j, M).guard)
+                    (*HYPOTHESES, S.pasts.sent(M), Not(S.served(M)), oldest_request), serve(S, M).guard)  # fmt: skip
+    is_next = ForAll([m], Implies(And(S.ahead(m, M), dest(m, j)), delivered(j, m, j)))
+    in_transit = (*HYPOTHESES, S.served(M), dest(M, j), Not(delivered(j, M, j)), is_next)
+    yield Condition("centralised: the next copy can be delivered", in_transit, receive(S, j, M).guard)
 
 
 def refute_unordered() -> list[Condition]:

@@ -121,22 +121,22 @@ def pass_up(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_ST
 
 def pass_across(s: Hierarchical, r: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action r1: r delivers M from another representative, in causal order among them."""
-    due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), s.taken(r, m)))
-    copy = And(s.passed(M), reaches(M, r), rep(r) == r, rep(sender(M)) != r, Not(s.taken(r, M)))
+    causally_ready = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), s.taken(r, m)))
+    in_transit = And(s.passed(M), reaches(M, r), rep(r) == r, rep(sender(M)) != r, Not(s.taken(r, M)))
     after = replace(
         after_send_down(s, r, M),
         taken=lambda p, m: Or(s.taken(p, m), And(p == r, m == M)),
         zone_past=lambda p, m: Or(s.zone_past(p, m), And(p == r, Or(m == M, zone_hb(m, M)))),
     )
-    return Action("passing across", And(copy, steps("r1", due, BoolVal(True))), after)
+    return Action("passing across", And(in_transit, steps("r1", causally_ready, BoolVal(True))), after)
 
 
 def receive(s: Hierarchical, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which j delivers the next copy from its representative."""
-    due = ForAll([m], Implies(And(s.ahead(rep(j), m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
-    copy = And(s.down(rep(j), M), dest(M, j), rep(j) != j, Not(s.pasts.delivered(j, M, j)))
+    is_next = ForAll([m], Implies(And(s.ahead(rep(j), m, M), dest(m, j)), s.pasts.delivered(j, m, j)))
+    in_transit = And(s.down(rep(j), M), dest(M, j), rep(j) != j, Not(s.pasts.delivered(j, M, j)))
     after = replace(s, pasts=s.pasts.after_delivery(j, M))
-    return Action("delivery", And(copy, steps("FIFO down", due, BoolVal(True))), after)
+    return Action("delivery", And(in_transit, steps("FIFO down", is_next, BoolVal(True))), after)
 
 
 def facts(s: Hierarchical) -> list[tuple[str, z3.BoolRef]]:
@@ -216,8 +216,8 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, and that the next message on each channel can advance."""
     delivered = S.pasts.delivered
     yield delivered_in_order("hierarchical: M is delivered before M'", INDUCTION)
-    first = ForAll([m], Implies(before(m, M), S.passed(m)))
-    waiting = (S.pasts.sent(M), Not(S.passed(M)), rep(sender(M)) == r, first)
+    is_oldest = ForAll([m], Implies(before(m, M), S.passed(m)))
+    waiting = (S.pasts.sent(M), Not(S.passed(M)), rep(sender(M)) == r, is_oldest)
     noted = records_past(S, r, M)
     yield Condition("hierarchical: the next message goes up", (*HYPOTHESES, *waiting, noted), pass_up(S, r, M).guard)
     due = ForAll([m], Implies(And(zone_hb(m, M), reaches(m, r), rep(sender(m)) != r), S.taken(r, m)))
@@ -226,8 +226,8 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
         "hierarchical: what is due among representatives is taken", (*HYPOTHESES, *waits), pass_across(S, r, M).guard
     )
     due = ForAll([m], Implies(And(S.ahead(rep(j), m, M), dest(m, j)), delivered(j, m, j)))
-    copy = (S.down(rep(j), M), dest(M, j), Not(delivered(j, M, j)), due)
-    yield Condition("hierarchical: the next copy is delivered", (*HYPOTHESES, *copy), receive(S, j, M).guard)
+    in_transit = (S.down(rep(j), M), dest(M, j), Not(delivered(j, M, j)), due)
+    yield Condition("hierarchical: the next copy is delivered", (*HYPOTHESES, *in_transit), receive(S, j, M).guard)
 
 
 THEOREMS = (

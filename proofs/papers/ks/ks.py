@@ -29,6 +29,7 @@ LABELS = (
 )  # fmt: skip
 
 
+# Bound variables of `purged` and `rcv`, named apart from the variables of the formulas around them.
 pd_ = z3.Const("pd_", Process)
 pn_, tn_ = z3.Consts("pn_ tn_", Message)
 
@@ -67,11 +68,12 @@ def purged(entry: Relation, D: Relation) -> Relation:
 
 
 def snd(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Return the action SND: j sends M to its destinations."""
+    """Return the action SND: j sends M. `carried` and `carried_D` are O_M of the copy to e; `entry` and `D` are the
+    new LOG. Both drop M's destinations from older entries, except that the copy to e keeps e."""
 
     def carried_D(e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        left = steps("SND(2) delete", And(s.D(j, m, d), Not(dest(M, d))), s.D(j, m, d))
-        return Or(left, steps("SND(2) keep", And(d == e, s.D(j, m, e)), BoolVal(False)))
+        reduced = steps("SND(2) delete", And(s.D(j, m, d), Not(dest(M, d))), s.D(j, m, d))
+        return Or(reduced, steps("SND(2) keep", And(d == e, s.D(j, m, e)), BoolVal(False)))
 
     def carried(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         entries = lambda m: s.entry(j, m)  # noqa: E731
@@ -106,7 +108,11 @@ def in_transit(s: KS, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
 
 
 def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
-    """Return the action RCV: j receives and delivers M."""
+    """Return the action RCV: j delivers M and merges the copy's O_M into its LOG.
+
+    RCV(3) adds M's own entry to O_M and removes j from its sets. RCV(4) drops the entries that the other side has
+    purged (`O_left` and `LOG_left` remain), and intersects the sets D of common entries. RCV(5) purges the result.
+    """
 
     def O(m: z3.ExprRef) -> z3.BoolRef:
         return steps("RCV(3) insert", Or(m == M, s.O(M, j, m)), s.O(M, j, m))
@@ -118,17 +124,18 @@ def rcv(s: KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action
     def LOG(m: z3.ExprRef) -> z3.BoolRef:
         return s.entry(j, m)
 
-    def first_test(o: z3.ExprRef) -> z3.BoolRef:
+    def obsolete_in_O(o: z3.ExprRef) -> z3.BoolRef:
+        """Return the formula: LOG lacks o but has a newer entry of its sender, so j has already purged o."""
         return And(Exists([tn_], And(LOG(tn_), before(o, tn_))), Not(LOG(o)))
 
-    def second_test(l: z3.ExprRef) -> z3.BoolRef:
+    def obsolete_in_LOG(l: z3.ExprRef) -> z3.BoolRef:
         return And(Exists([tn_], And(O(tn_), before(l, tn_))), Not(O(l)))
 
     def O_left(m: z3.ExprRef) -> z3.BoolRef:
-        return steps("RCV(4) first test", And(O(m), Not(first_test(m))), O(m))
+        return steps("RCV(4) first test", And(O(m), Not(obsolete_in_O(m))), O(m))
 
     def LOG_left(m: z3.ExprRef) -> z3.BoolRef:
-        return steps("RCV(4) second test", And(LOG(m), Not(second_test(m))), LOG(m))
+        return steps("RCV(4) second test", And(LOG(m), Not(obsolete_in_LOG(m))), LOG(m))
 
     def union(m: z3.ExprRef) -> z3.BoolRef:
         return steps("RCV(4) union", Or(O_left(m), LOG_left(m)), LOG_left(m))

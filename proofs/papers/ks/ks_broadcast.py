@@ -131,10 +131,10 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     delivered = S.pasts.delivered
     yield delivered_in_order("KS, broadcast: M is delivered before M'", INDUCTION)
     due = ForAll([m], Implies(And(hb(m, M), dest(m, j)), delivered(j, m, j)))
-    here = (*HYPOTHESES, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
-    named = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == S.O(M, a), hb(M1, M))
-    yield Condition("KS, broadcast: the clock in O_M is that of a message", here, named)
-    yield Condition("KS, broadcast: what is due is ready", (*here, named), S.O(M, a) <= S.SR(j, a))
+    given = (*HYPOTHESES, undelivered(S.pasts, j, M), due, a != j, S.O(M, a) >= 1, S.senders.nth(a, S.O(M, a)) == M1)
+    is_predecessor = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == S.O(M, a), hb(M1, M))
+    yield Condition("KS, broadcast: the clock in O_M is that of a message", given, is_predecessor)
+    yield Condition("KS, broadcast: what is due is ready", (*given, is_predecessor), S.O(M, a) <= S.SR(j, a))
 
 
 KS_CLOCK_FACTS = select_facts(
@@ -152,13 +152,13 @@ def same_as_bss(steps: Steps) -> Iterable[Condition]:
     count the same causal past, so each counts the last message that the other counts, and neither exceeds the other."""
     vector = If(a == sender(M), bss.S.T(M, a) - 1, bss.S.T(M, a))
     pairs = [("O_M", S.O(M, a), "T", vector), ("LOG", S.LOG(p, a), "V", bss.S.V(p, a))]
-    for left, ours, right, theirs in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
-        known = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), ours >= 1)
-        last = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == ours)
+    for left, clock, right, other_clock in [*pairs, *((r, t, l, o) for l, o, r, t in pairs)]:
+        given = (*KS_CLOCK_FACTS, *BSS_CLOCK_FACTS, S.pasts.sent(M), clock >= 1)
+        last_is_M1 = And(S.pasts.sent(M1), sender(M1) == a, number(M1) == clock)
         numbered = select_facts(facts(S), "no number is left out")
-        nth = (*known, *numbered, S.senders.nth(a, ours) == M1)
-        yield Condition(f"KS-24: the last that {left} counts is a message", nth, last)
-        yield Condition(f"KS-24: {left} is not more than {right}", (*known, last), ours <= theirs)
+        nth = (*given, *numbered, S.senders.nth(a, clock) == M1)
+        yield Condition(f"KS-24: the last that {left} counts is a message", nth, last_is_M1)
+        yield Condition(f"KS-24: {left} is not more than {right}", (*given, last_is_M1), clock <= other_clock)
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, broadcast"

@@ -12,7 +12,9 @@ alone, so `link` needs a bit per pair. With n = 4 and the other processes p and 
 goes to q, and whether first(q) goes to p.
 
 The last part (id KS-22) bounds how many facts can be required at once. A copy is a message to one destination, and LOG
-is the stored control information of KS. As in the paper, m often names a process in the comments.
+is the stored control information of KS. A *chain of k* is k messages, each sent after the delivery of the previous one;
+steps 1 to 3 are a chain of three. A later send to d *covers* m: it waits for m, so the fact is no longer *required*.
+In formulas, m and n are messages, p, q, d and e are processes, and `S` is an arbitrary state (see `pasts`).
 """
 
 from __future__ import annotations
@@ -93,21 +95,21 @@ def none_to_y() -> z3.BoolRef:
 
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     """Return the actions of these runs, for an arbitrary process i."""
-    one = first(i)
-    sends = And(takes_part(i), s.pasts.may_send(i, one))
-    collects = And(takes_part(i), all_sent(s), Not(s.pasts.sent(link)), undelivered(s.pasts, X, one))
-    links = And(all_sent(s), collected(s), s.pasts.may_send(X, link))
-    learns = And(none_to_y(), undelivered(s.pasts, Y, link))
+    message = first(i)
+    may_send_first = And(takes_part(i), s.pasts.may_send(i, message))
+    may_collect = And(takes_part(i), all_sent(s), Not(s.pasts.sent(link)), undelivered(s.pasts, X, message))
+    may_send_link = And(all_sent(s), collected(s), s.pasts.may_send(X, link))
+    may_deliver_link = And(none_to_y(), undelivered(s.pasts, Y, link))
     return (
-        Action("a first send", sends, Protocol(s.pasts.after_send(i, one))),
-        Action("a delivery at x", collects, Protocol(s.pasts.after_delivery(X, one))),
-        Action("the send of link", links, Protocol(s.pasts.after_send(X, link))),
-        Action("the delivery of link", learns, Protocol(s.pasts.after_delivery(Y, link))),
+        Action("a first send", may_send_first, Protocol(s.pasts.after_send(i, message))),
+        Action("a delivery at x", may_collect, Protocol(s.pasts.after_delivery(X, message))),
+        Action("the send of link", may_send_link, Protocol(s.pasts.after_send(X, link))),
+        Action("the delivery of link", may_deliver_link, Protocol(s.pasts.after_delivery(Y, link))),
     )
 
 
 def script_facts(s: Protocol) -> list[tuple[str, z3.BoolRef]]:
-    """Return the invariant conjuncts that describe each process's knowledge in these runs."""
+    """Return the invariant conjuncts that describe each process's knowledge during steps 1 and 2 (the script)."""
     sent, past, delivered, covered = s.pasts.sent, s.pasts.past, s.pasts.delivered, s.pasts.covered
     return [
         ("the script's messages are sent", ForAll([m], Implies(sent(m), Or(is_first(m), m == link)))),
@@ -157,12 +159,12 @@ AFTER_LINK = (*HYPOTHESES, S.pasts.delivered(Y, link, Y))
 
 
 def is_truthful(x: z3.ExprRef) -> z3.BoolRef:
-    """Return the formula: a copy of x lists only messages of its past that go to its destination."""
+    """Return the formula: each copy of the message `x` lists only earlier messages to its own destination."""
     return ForAll([e, m], Implies(carries(x, e, m), And(hb(m, x), dest(m, e))))
 
 
 def are_distinct(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-    """Return the formula: m, x, y and d are four different processes, as a chain of three needs."""
+    """Return the formula: the sender `m` (here a process), the destination d, x and y are all different."""
     return And(m != X, m != Y, d != X, d != Y, m != d)
 
 
@@ -174,7 +176,7 @@ ANY_FACTS = (
     ForAll([m, d], dest(m, d) == Or(goes, And(m == link, d == Y))),
     *(formula for _, formula in SENDER_AXIOMS),
 )
-"""Hypotheses: all except x and y participate, and first(m) goes to d if the arbitrary fact(m, d) holds."""
+"""Hypotheses: all except x and y participate, and first(p) goes to d if the arbitrary fact(p, d) holds."""
 
 
 def runs_exist(steps: Steps) -> Iterable[Condition]:
@@ -182,39 +184,43 @@ def runs_exist(steps: Steps) -> Iterable[Condition]:
     take."""
     for name, formula in (*DESTINATION_AXIOMS, ("nothing goes to y", none_to_y())):
         yield Condition(f"T8: whatever facts are chosen, {name}", ANY_FACTS, formula)
-    holds = ForAll([p, d], Implies(are_distinct(p, d), dest(first(p), d) == fact(p, d)))
-    yield Condition("T8: whatever facts are chosen, they hold", ANY_FACTS, holds)
-    _, collects, _, learns = INDUCTION.actions(S, steps)
-    for action, at, this in ((collects, X, first(i)), (learns, Y, link)):
+    as_chosen = ForAll([p, d], Implies(are_distinct(p, d), dest(first(p), d) == fact(p, d)))
+    yield Condition("T8: whatever facts are chosen, they hold", ANY_FACTS, as_chosen)
+    _, delivery_at_x, _, delivery_at_y = INDUCTION.actions(S, steps)
+    for action, receiver, message in ((delivery_at_x, X, first(i)), (delivery_at_y, Y, link)):
         yield Condition(
-            f"T8: {action.name} is possible", (*HYPOTHESES, action.guard, is_truthful(this)), ready(S, at, this)
+            f"T8: {action.name} is possible",
+            (*HYPOTHESES, action.guard, is_truthful(message)),
+            ready(S, receiver, message),
         )
 
 
 def copy_names_facts(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that y's copy to d must list exactly the first messages to d (by Theorem 2)."""
-    must = And(is_first(m), dest(m, d), d != X)
-    yield Condition("T8: what y must know", AFTER_LINK, ForAll([m, d], S.pasts.required(Y, m, d) == must))
-    ends = (*AFTER_LINK, S.pasts.may_send(Y, M), dest(M, d), d != X, d != Y, carries_required(M), is_truthful(M))
-    yield Condition("T8: what the copy to d names", ends, ForAll([m], carries(M, d, m) == And(is_first(m), dest(m, d))))
-    asked = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), S.pasts.causal_order())
-    yield Condition("T8: Theorem 2 applies", (*AFTER_LINK, is_first(m), dest(m, d), d != X, d != Y), asked)
-    other = (*AFTER_LINK, is_first(m), sender(m) != X, sender(m) != Y)
-    yield Condition("T8: no chain of one", (*other, sender(M) == Y), Not(before(m, M)))
-    yield Condition("T8: no chain of two", (*other, S.pasts.delivered(Y, g, Y)), Not(up_to(m, g)))
+    pending = And(is_first(m), dest(m, d), d != X)
+    yield Condition("T8: what y must know", AFTER_LINK, ForAll([m, d], S.pasts.required(Y, m, d) == pending))
+    given = (*AFTER_LINK, S.pasts.may_send(Y, M), dest(M, d), d != X, d != Y, carries_required(M), is_truthful(M))
+    yield Condition(
+        "T8: what the copy to d names", given, ForAll([m], carries(M, d, m) == And(is_first(m), dest(m, d)))
+    )
+    premise = And(S.pasts.required(Y, m, d), Not(S.pasts.delivered(d, m, d)), S.pasts.causal_order())
+    yield Condition("T8: Theorem 2 applies", (*AFTER_LINK, is_first(m), dest(m, d), d != X, d != Y), premise)
+    third_party = (*AFTER_LINK, is_first(m), sender(m) != X, sender(m) != Y)
+    yield Condition("T8: no chain of one", (*third_party, sender(M) == Y), Not(before(m, M)))
+    yield Condition("T8: no chain of two", (*third_party, S.pasts.delivered(Y, g, Y)), Not(up_to(m, g)))
 
 
 Run, Memory = z3.DeclareSort("Run"), z3.DeclareSort("Memory")
 r, r1, r2 = Consts("r r1 r2", Run)
 """Arbitrary runs of the family. The sort Memory stands for any control information, stored or sent."""
 facts_of = Function("facts_of", Run, Process, Process, Bool)
-"""facts_of(r, m, d): in run r, first(m) goes to d."""
+"""facts_of(r, p, d): in run r, first(p) goes to d."""
 names = Function("names", Memory, Process, Process, Bool)
-"""names(k, d, m): y's copy to d lists first(m) when y's memory is k."""
+"""names(k, d, p): with the memory k, y tells d to wait for first(p)."""
 link_of, log_of, log_of_x = (Function(name, Run, Memory) for name in ("link_of", "log_of", "log_of_x"))
 """In a run: the control information on the link, the memory of y after it, and the memory of x before it."""
 told_by, learnt = Function("told_by", Memory, Memory), Function("learnt", Memory, Memory)
-"""told_by maps x's memory to the link's contents; learnt maps these to y's memory after its only receipt."""
+"""told_by(k): what x puts on the link if its memory is k. learnt(c): y's memory after getting c."""
 DETERMINED = (
     ForAll([r, p, d], Implies(are_distinct(p, d), names(log_of(r), d, p) == facts_of(r, p, d))),
     ForAll([r], And(log_of(r) == learnt(link_of(r)), link_of(r) == told_by(log_of_x(r)))),
@@ -234,14 +240,14 @@ def facts_not_recovered(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that, in KS, a fact missing from the link is on neither y's LOG nor its next copies."""
     s, j, x = ks.some_state(), Const("j", Process), Const("x", Message)
 
-    def has(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
+    def in_log(s: ks.KS, p: z3.ExprRef) -> z3.BoolRef:
         return And(s.entry(p, m), s.D(p, m, d))
 
-    nowhere = (m != x, Not(has(s, j)), Not(And(s.O(x, j, m), s.OD(x, j, m, d))))
-    yield Condition("T8: KS, a fact not on a copy is not learnt", nowhere, Not(has(ks.rcv(s, j, x, steps).after, j)))
+    absent = (m != x, Not(in_log(s, j)), Not(And(s.O(x, j, m), s.OD(x, j, m, d))))
+    yield Condition("T8: KS, a fact not on a copy is not learnt", absent, Not(in_log(ks.rcv(s, j, x, steps).after, j)))
     after = ks.snd(s, j, x, steps).after
     carried = And(after.O(x, e, m), after.OD(x, e, m, d))
-    yield Condition("T8: KS, a fact not in LOG is not sent", (m != x, Not(has(s, j))), Not(carried))
+    yield Condition("T8: KS, a fact not in LOG is not sent", (m != x, Not(in_log(s, j))), Not(carried))
 
 
 def theorem_8(steps: Steps) -> Iterable[Condition]:
@@ -296,29 +302,34 @@ OWN_DELIVERIES = SmallInduction(
 
 def max_required_facts(steps: Steps) -> Iterable[Condition]:
     """Yield the bound on facts required at once: one per (sender, destination) pair of different processes, and about
-    the holder only for its own messages. The link attains it if all processes participate and broadcast."""
+    the storing process only for its own messages. The link attains it if all processes participate and broadcast."""
     required = ks_constraints.S.pasts.required
-    known = (*OWN_DELIVERIES.hypotheses, required(p, m, d))
-    yield Condition("KS-22: about the process, only facts of its own messages", known, Or(d != p, sender(m) == p))
-    yield Condition("KS-22: one fact of each pair", (*known, required(p, n, d), sender(m) == sender(n)), m == n)
+    hypotheses = (*OWN_DELIVERIES.hypotheses, required(p, m, d))
+    yield Condition("KS-22: about the process, only facts of its own messages", hypotheses, Or(d != p, sender(m) == p))
+    yield Condition("KS-22: one fact of each pair", (*hypotheses, required(p, n, d), sender(m) == sender(n)), m == n)
     no_self = ForAll([m], Not(dest(m, sender(m))))
-    yield Condition("KS-22: about a sender, none", (*known, no_self), d != sender(m))
+    yield Condition("KS-22: about a sender, none", (*hypotheses, no_self), d != sender(m))
     all_to_all = ForAll([p, d], And(takes_part(p), dest(first(p), d) == (p != d)))
-    reached = ForAll([p, d], Implies(And(p != d, d != X), required_before(link, first(p), d)))
-    yield Condition("KS-22: all others at once", (*HYPOTHESES, S.pasts.sent(link), all_to_all), reached)
+    all_required = ForAll([p, d], Implies(And(p != d, d != X), required_before(link, first(p), d)))
+    yield Condition("KS-22: all others at once", (*HYPOTHESES, S.pasts.sent(link), all_to_all), all_required)
 
 
 def max_facts_witness() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:
     """Yield a run of KS that attains the bound: three processes broadcast, and process 1 collects and sends on."""
     everyone = (1, 2, 3)
-    w = interpretation_of(f1=(1, {2, 3}), f2=(2, {1, 3}), f3=(3, {1, 2}), link=(1, {2}))
-    steps = [*(snd(w, a, f"f{a}") for a in everyone), rcv(w, 1, "f2"), rcv(w, 1, "f3"), snd(w, 1, "link")]
-    run = run_of(w, steps)
-    link, to = w.message("link"), w.process(2)
+    domain = interpretation_of(f1=(1, {2, 3}), f2=(2, {1, 3}), f3=(3, {1, 2}), link=(1, {2}))
+    steps = [
+        *(snd(domain, a, f"f{a}") for a in everyone),
+        rcv(domain, 1, "f2"),
+        rcv(domain, 1, "f3"),
+        snd(domain, 1, "link"),
+    ]
+    run = run_of(domain, steps)
+    link, receiver = domain.message("link"), domain.process(2)
 
     def carried(a: int, d: int) -> z3.BoolRef:
-        f, at = w.message(f"f{a}"), w.process(d)
-        return And(run.state.O(link, to, f), run.state.OD(link, to, f, at))
+        message, destination = domain.message(f"f{a}"), domain.process(d)
+        return And(run.state.O(link, receiver, message), run.state.OD(link, receiver, message, destination))
 
     pairs = [carried(a, d) for a in everyone for d in (2, 3) if a != d]
     yield "KS-22: KS carries four facts of nine pairs", (*run.formulas, *pairs)
@@ -328,6 +339,7 @@ NAMING = "a copy names the messages that its destination waits for, and what it 
 DETERMINISTIC = "what a process sends is determined by what it has sent and received"
 SOURCE = "Kshemkalyani, Singhal 1998, "
 NO_SELF = "no process sends to itself"
+# `on_paper` lists the arguments that are made by hand and not checked by Z3; `formula` says what exactly is proved.
 THEOREMS: tuple[Theorem, ...] = (
     Theorem(
         "C-KS-T8",

@@ -53,9 +53,9 @@ def carries_required(x: z3.ExprRef) -> z3.BoolRef:
 
 def actions(s: Protocol, steps: Steps = ALL_STEPS) -> Sequence[Action]:
     """Return the actions: any send that carries the required facts, and any delivery that is ready."""
-    told = steps("Propagation Constraints", carries_required(M), BoolVal(True))
+    propagates = steps("Propagation Constraints", carries_required(M), BoolVal(True))
     waits = steps("Delivery Condition", ready(s, j, M), BoolVal(True))
-    send = Action("a send", And(s.pasts.may_send(i, M), told), Protocol(s.pasts.after_send(i, M)))
+    send = Action("a send", And(s.pasts.may_send(i, M), propagates), Protocol(s.pasts.after_send(i, M)))
     delivery = Action("a delivery", And(undelivered(s.pasts, j, M), waits), Protocol(s.pasts.after_delivery(j, M)))
     return send, delivery
 
@@ -110,25 +110,27 @@ def theorem_2(steps: Steps) -> Iterable[Condition]:
     No other message to d that j knows of follows M1, so d can deliver them all while M1 is delayed. Then j sends M to
     d. If the copy lacks the fact, or d does not wait for it, d delivers M before its predecessor M1.
     """
-    before = (*PAST[:-1], MISSING)
+    before_send = (*PAST[:-1], MISSING)
     other = And(S.pasts.past(j, m), dest(m, d), m != M1)
-    yield Condition("T2: none of the others needs M1 first", (*before, other), Not(hb(M1, m)))
+    yield Condition("T2: none of the others needs M1 first", (*before_send, other), Not(hb(M1, m)))
     due = ForAll([x], Implies(And(hb(x, m), dest(x, d)), S.pasts.delivered(d, x, d)))
-    copy = And(other, Not(S.pasts.delivered(d, m, d)), due)
-    yield Condition("T2: of what must precede another, M1 is nothing", (*before, copy, hb(x, m), dest(x, d)), x != M1)
+    deliverable = And(other, Not(S.pasts.delivered(d, m, d)), due)
+    yield Condition(
+        "T2: of what must precede another, M1 is nothing", (*before_send, deliverable, hb(x, m), dest(x, d)), x != M1
+    )
     delivered = Protocol(S.pasts.after_delivery(d, m))
-    kept = And(delivered.pasts.required(j, M1, d), Not(delivered.pasts.delivered(d, M1, d)))
-    yield Condition("T2: its delivery leaves the fact required", (*before, copy, d != j), kept)
+    still_missing = And(delivered.pasts.required(j, M1, d), Not(delivered.pasts.delivered(d, M1, d)))
+    yield Condition("T2: its delivery leaves the fact required", (*before_send, deliverable, d != j), still_missing)
     due = ForAll([x], Implies(And(hb(x, M), dest(x, d)), S.pasts.delivered(d, x, d)))
-    known = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
-    yield Condition("T2: KS delivers what is due", known, ks.ready(KS, d, M))
-    sent = (*PAST, MISSING, OTHERS, OMITS_FACT)
-    yield Condition("T2: without the fact, M passes the Delivery Condition", sent, ready(AFTER, d, M))
-    wrong = AFTER.pasts.after_delivery(d, M)
-    order = And(wrong.delivered(d, M, d), hb(M1, M), dest(M1, d), Not(wrong.delivered(d, M1, d)))
-    yield Condition("T2: with M, causal order is lost", (*sent, d != j), order)
-    unheeded = (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j)
-    yield Condition("T2: so it is with the fact, if nobody waits", unheeded, order)
+    ks_hypotheses = (*KS_KNOWN, ks.in_transit(KS, d, M), due)
+    yield Condition("T2: KS delivers what is due", ks_hypotheses, ks.ready(KS, d, M))
+    fact_omitted = (*PAST, MISSING, OTHERS, OMITS_FACT)
+    yield Condition("T2: without the fact, M passes the Delivery Condition", fact_omitted, ready(AFTER, d, M))
+    overtaken = AFTER.pasts.after_delivery(d, M)
+    violation = And(overtaken.delivered(d, M, d), hb(M1, M), dest(M1, d), Not(overtaken.delivered(d, M1, d)))
+    yield Condition("T2: with M, causal order is lost", (*fact_omitted, d != j), violation)
+    fact_ignored = (*PAST, MISSING, dest(M, d), carries(M, d, M1), d != j)
+    yield Condition("T2: so it is with the fact, if nobody waits", fact_ignored, violation)
 
 
 def necessity_witnesses() -> Iterable[tuple[str, tuple[z3.BoolRef, ...]]]:

@@ -91,15 +91,15 @@ def send(s: Differences, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
 
     def new(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         unchanged = same_dests(lambda d: s.told_D(i, e, m, d), lambda d: OD(M, e, m, d))
-        known = And(s.told(i, e, m), steps("changed", unchanged, BoolVal(True)))
-        return And(O(M, e, m), Not(known), steps("new", BoolVal(True), BoolVal(False)))
+        redundant = And(s.told(i, e, m), steps("changed", unchanged, BoolVal(True)))
+        return And(O(M, e, m), Not(redundant), steps("new", BoolVal(True), BoolVal(False)))
 
     def removed(e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         return steps("removed", And(s.told(i, e, m), Not(O(M, e, m))), BoolVal(False))
 
-    here = lambda p, e: And(p == i, dest(M, e))  # noqa: E731
-    told = lambda p, e, m: If(here(p, e), O(M, e, m), s.told(p, e, m))  # noqa: E731
-    told_D = lambda p, e, m, d: If(here(p, e), OD(M, e, m, d), s.told_D(p, e, m, d))  # noqa: E731
+    on_channel = lambda p, e: And(p == i, dest(M, e))  # noqa: E731
+    told = lambda p, e, m: If(on_channel(p, e), O(M, e, m), s.told(p, e, m))  # noqa: E731
+    told_D = lambda p, e, m, d: If(on_channel(p, e), OD(M, e, m, d), s.told_D(p, e, m, d))  # noqa: E731
     after = replace(
         s,
         sent=lambda m: Or(m == M, s.sent(m)),
@@ -125,25 +125,25 @@ def rebuilt_D(s: Differences, j: z3.ExprRef, M: z3.ExprRef, m: z3.ExprRef, d: z3
 
 def arrive(s: Differences, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which the copy of M arrives at j, in FIFO order."""
-    here = lambda e, p: And(e == j, p == sender(M))  # noqa: E731
-    heard = lambda e, p, m: If(here(e, p), rebuilt(s, j, M, m), s.heard(e, p, m))  # noqa: E731
-    heard_D = lambda e, p, m, d: If(here(e, p), rebuilt_D(s, j, M, m, d), s.heard_D(e, p, m, d))  # noqa: E731
+    on_channel = lambda e, p: And(e == j, p == sender(M))  # noqa: E731
+    heard = lambda e, p, m: If(on_channel(e, p), rebuilt(s, j, M, m), s.heard(e, p, m))  # noqa: E731
+    heard_D = lambda e, p, m, d: If(on_channel(e, p), rebuilt_D(s, j, M, m, d), s.heard_D(e, p, m, d))  # noqa: E731
     after = replace(
         s,
-        last=lambda e, p: If(here(e, p), index(M, j), s.last(e, p)),
+        last=lambda e, p: If(on_channel(e, p), index(M, j), s.last(e, p)),
         heard=steps("heard", heard, s.heard),
         heard_D=steps("heard", heard_D, s.heard_D),
     )
-    next = index(M, j) == s.last(j, sender(M)) + 1
-    fifo = steps("FIFO", next, index(M, j) > s.last(j, sender(M)))
+    in_sequence = index(M, j) == s.last(j, sender(M)) + 1
+    fifo = steps("FIFO", in_sequence, index(M, j) > s.last(j, sender(M)))
     return Action("arrival", And(s.sent(M), dest(M, j), fifo), after)
 
 
 def equals_O_M(number: z3.ArithRef, entry: Fields, D: Fields, x: z3.ExprRef, e: z3.ExprRef) -> z3.BoolRef:
     """Return the formula: `entry` and `D` equal O_M of the copy of x to e, which has index `number` in its channel. If
     `number` is 0, there are no entries."""
-    there = And(entry(m) == O(x, e, m), Implies(O(x, e, m), D(m, d) == OD(x, e, m, d)))
-    return ForAll([m, d], If(number == 0, Not(entry(m)), there))
+    same_entry = And(entry(m) == O(x, e, m), Implies(O(x, e, m), D(m, d) == OD(x, e, m, d)))
+    return ForAll([m, d], If(number == 0, Not(entry(m)), same_entry))
 
 
 def facts(s: Differences) -> list[tuple[str, z3.BoolRef]]:
@@ -178,25 +178,25 @@ HYPOTHESES = INDUCTION.hypotheses
 
 def reconstruction_exact(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that the receiver reconstructs exactly the copy's O_M."""
-    here = (*HYPOTHESES, arrive(S, j, M, steps).guard)
-    yield Condition("KS-8b: the entries are those of O_M", here, rebuilt(S, j, M, m) == O(M, j, m))
-    there = (*here, O(M, j, m))
-    yield Condition("KS-8b: so are their D-fields", there, rebuilt_D(S, j, M, m, d) == OD(M, j, m, d))
+    arrives = (*HYPOTHESES, arrive(S, j, M, steps).guard)
+    yield Condition("KS-8b: the entries are those of O_M", arrives, rebuilt(S, j, M, m) == O(M, j, m))
+    has_entry = (*arrives, O(M, j, m))
+    yield Condition("KS-8b: so are their D-fields", has_entry, rebuilt_D(S, j, M, m, d) == OD(M, j, m, d))
 
 
 def send_differences(domain: Interpretation, j: int, M: str, e: int, last: str) -> Step[ks.KS]:
     """Return the step in which j sends M, omitting for e the entries that its message `last` carried."""
-    this, before, to = domain.message(M), domain.message(last), domain.process(e)
+    message, previous, to = domain.message(M), domain.message(last), domain.process(e)
 
     def step(s: ks.KS) -> Action:
-        action = ks.snd(s, domain.process(j), this)
+        action = ks.snd(s, domain.process(j), message)
         after = action.after
 
-        def told(m: z3.ExprRef) -> z3.BoolRef:
-            return And(s.O(before, to, m), ForAll([d], s.OD(before, to, m, d) == after.OD(this, to, m, d)))
+        def repeated(m: z3.ExprRef) -> z3.BoolRef:
+            return And(s.O(previous, to, m), ForAll([d], s.OD(previous, to, m, d) == after.OD(message, to, m, d)))
 
         def O(x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
-            return And(after.O(x, e, m), Not(And(x == this, e == to, told(m))))
+            return And(after.O(x, e, m), Not(And(x == message, e == to, repeated(m))))
 
         return replace(action, after=replace(after, O=O))
 

@@ -58,13 +58,13 @@ def is_fp2(x: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
 def fixed_points_concurrent(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that no fixed point of a fact happens before another: no FP2 precedes another FP2, the
     delivery of m at d (FP1) precedes no FP2, and no later send to d precedes that delivery."""
-    two = (*HYPOTHESES, is_fp2(x, m, d), is_fp2(y, m, d))
-    yield Condition("FP: two FP2 are concurrent", two, Not(hb(x, y)))
+    both_fp2 = (*HYPOTHESES, is_fp2(x, m, d), is_fp2(y, m, d))
+    yield Condition("FP: two FP2 are concurrent", both_fp2, Not(hb(x, y)))
     yield Condition("FP: no FP1 is before an FP2", (*HYPOTHESES, is_fp2(x, m, d)), Not(delivered_before(x, m, d)))
     _, rcv = INDUCTION.actions(S, steps)
-    own = tuple(formula for _, formula in OWN_DELIVERIES.invariant(S))
-    known = (*HYPOTHESES, *own, rcv.guard, dest(x, j), hb(M, x))
-    yield Condition("FP: no later send to d is before FP1", (*known, rcv.after.pasts.past(j, x)), z3.BoolVal(False))
+    own_delivered = tuple(formula for _, formula in OWN_DELIVERIES.invariant(S))
+    given = (*HYPOTHESES, *own_delivered, rcv.guard, dest(x, j), hb(M, x))
+    yield Condition("FP: no later send to d is before FP1", (*given, rcv.after.pasts.past(j, x)), z3.BoolVal(False))
 
 
 THEOREMS: tuple[Theorem, ...] = (

@@ -52,16 +52,16 @@ def reduce_packet(s: ks.KS, j: z3.ExprRef, M: z3.ExprRef, steps: Steps) -> ks.KS
     """Return the state in which the copy of M to j is reduced as SND(2) would have done."""
 
     def OD(m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        left = steps("SND(2) delete", And(s.OD(M, j, m, d), Not(dest(M, d))), s.OD(M, j, m, d))
-        return Or(left, steps("SND(2) keep", And(d == j, s.OD(M, j, m, j)), BoolVal(False)))
+        kept = steps("SND(2) delete", And(s.OD(M, j, m, d), Not(dest(M, d))), s.OD(M, j, m, d))
+        return Or(kept, steps("SND(2) keep", And(d == j, s.OD(M, j, m, j)), BoolVal(False)))
 
     entries = lambda m: s.O(M, j, m)  # noqa: E731
     O = steps("SND(2) purge", ks.purged(entries, OD), entries)
-    here = lambda x, e: And(x == M, e == j)  # noqa: E731
+    is_this_copy = lambda x, e: And(x == M, e == j)  # noqa: E731
     return replace(
         s,
-        O=lambda x, e, m: z3.If(here(x, e), O(m), s.O(x, e, m)),
-        OD=lambda x, e, m, d: z3.If(here(x, e), OD(m, d), s.OD(x, e, m, d)),
+        O=lambda x, e, m: z3.If(is_this_copy(x, e), O(m), s.O(x, e, m)),
+        OD=lambda x, e, m, d: z3.If(is_this_copy(x, e), OD(m, d), s.OD(x, e, m, d)),
     )
 
 
@@ -85,11 +85,11 @@ def delivery_lemmas(s: ks.KS, action: Action) -> Sequence[tuple[str, z3.BoolRef]
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "RCV":
         return ()
-    must, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
+    predecessor, latest = And(hb(m, M), dest(m, j)), latest_before(M, m, j)
     return (
         (
             "the latest of what must come first was delivered or required",
-            ForAll([m], Implies(must, Or(delivered_before(M, latest, j), required_before(M, latest, j)))),
+            ForAll([m], Implies(predecessor, Or(delivered_before(M, latest, j), required_before(M, latest, j)))),
         ),
         *predecessors_delivered(s.pasts, j),
     )
@@ -114,16 +114,16 @@ def same_behaviour(steps: Steps) -> Iterable[Condition]:
     yield Condition("V1: LOG", HYPOTHESES, ForAll([p, m, d], stored == S.pasts.required(p, m, d)))
     sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, j))
     carried = And(S.O(x, j, m), S.OD(x, j, m, d))
-    without = And(required_before(x, m, d), Or(d == j, Not(dest(x, d))))
-    yield Condition("V1: what is more is about Dests", (*sent, carried, Not(without)), And(dest(x, d), d != j))
-    yield Condition("V1: nothing is less", (*sent, without), carried)
+    plain_ks = And(required_before(x, m, d), Or(d == j, Not(dest(x, d))))
+    yield Condition("V1: what is more is about Dests", (*sent, carried, Not(plain_ks)), And(dest(x, d), d != j))
+    yield Condition("V1: nothing is less", (*sent, plain_ks), carried)
     send, delivery = INDUCTION.actions(S, steps)
     yield Condition("V1: no send waits", (S.pasts.may_send(j, M), Not(dest(M, j))), send.guard)
     yield Condition("V1: a copy is delivered once", (delivery.guard,), undelivered(S.pasts, j, M))
     yield Condition("V1: what is due is ready", (*HYPOTHESES, is_due(S.pasts, j, M)), delivery.guard)
-    before_it = (*HYPOTHESES, delivery.guard, hb(m, M), dest(m, j))
-    first = tuple(formula for _, formula in delivery_lemmas(S, delivery))
-    yield Condition("V1: what is ready is due", (*before_it, first[-1]), S.pasts.delivered(j, m, j))
+    predecessor = (*HYPOTHESES, delivery.guard, hb(m, M), dest(m, j))
+    lemmas = tuple(formula for _, formula in delivery_lemmas(S, delivery))
+    yield Condition("V1: what is ready is due", (*predecessor, lemmas[-1]), S.pasts.delivered(j, m, j))
 
 
 THEOREMS: tuple[Theorem, ...] = (

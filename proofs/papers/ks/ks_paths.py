@@ -57,9 +57,9 @@ COVERS = CoverState(S, Function("first", Process, Message, Process, Message))
 
 def cover_facts(s: CoverState) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant about `first`, which exists because pasts are finite; each event updates it."""
-    c, b = s.first(p, m, d), first_before(x, m, d)
-    is_first = And(hb(m, c), dest(c, d), Not(covered_before(c, m, d)))
-    was_first = And(hb(b, x), hb(m, b), dest(b, d), Not(covered_before(b, m, d)))
+    cover, prior = s.first(p, m, d), first_before(x, m, d)
+    is_first = And(hb(m, cover), dest(cover, d), Not(covered_before(cover, m, d)))
+    was_first = And(hb(prior, x), hb(m, prior), dest(prior, d), Not(covered_before(prior, m, d)))
     return [
         ("deliveries in a past stay in it",
          ForAll([p, x, m, d], Implies(And(s.state.pasts.past(p, x), delivered_before(x, m, d)),
@@ -68,7 +68,7 @@ def cover_facts(s: CoverState) -> list[tuple[str, z3.BoolRef]]:
          ForAll([x, y, m, d], Implies(And(s.state.pasts.sent(x), hb(y, x), delivered_before(y, m, d)),
                                       delivered_before(x, m, d)))),
         ("the first cover",
-         ForAll([p, m, d], Implies(s.state.pasts.covered(p, m, d), And(s.state.pasts.past(p, c), is_first)))),
+         ForAll([p, m, d], Implies(s.state.pasts.covered(p, m, d), And(s.state.pasts.past(p, cover), is_first)))),
         ("the first cover before a send",
          ForAll([x, m, d], Implies(And(s.state.pasts.sent(x), covered_before(x, m, d)), was_first))),
     ]  # fmt: skip
@@ -78,13 +78,13 @@ def cover_actions(s: CoverState, steps: Steps = ALL_STEPS) -> tuple[Action, ...]
     """Return the actions of KS, extended to update `first`."""
     snd, rcv = INDUCTION.actions(s.state, steps)
     covered = s.state.pasts.covered
-    same = ForAll([m, d], first_before(M, m, d) == s.first(j, m, d))
+    records_first = ForAll([m, d], first_before(M, m, d) == s.first(j, m, d))
     sent = CoverState(snd.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), M, s.first(p, m, d)))
-    brought = lambda m, d: If(covered_before(M, m, d), first_before(M, m, d), M)  # noqa: E731
+    incoming = lambda m, d: If(covered_before(M, m, d), first_before(M, m, d), M)  # noqa: E731
     received = CoverState(
-        rcv.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), brought(m, d), s.first(p, m, d))
+        rcv.after, lambda p, m, d: If(And(p == j, Not(covered(p, m, d))), incoming(m, d), s.first(p, m, d))
     )
-    return Action("SND", And(snd.guard, same), sent), Action("RCV", rcv.guard, received)
+    return Action("SND", And(snd.guard, records_first), sent), Action("RCV", rcv.guard, received)
 
 
 FIRST_COVERS = Induction(
@@ -99,36 +99,36 @@ def lemma_3(steps: Steps) -> Iterable[Condition]:
         return Exists([n], And(entry(n), Or(n == m, before(m, n))))
 
     snd, rcv = INDUCTION.actions(S, steps)
-    known = (*HYPOTHESES, snd.guard, S.entry(j, m))
-    yield Condition("L3: LOG to LOG, SND", known, newer(lambda n: snd.after.entry(j, n)))
-    yield Condition("L3: LOG to O_M", (*known, dest(M, e)), newer(lambda n: snd.after.O(M, e, n)))
-    known = (*HYPOTHESES, rcv.guard)
-    yield Condition("L3: LOG to LOG, RCV", (*known, S.entry(j, m)), newer(lambda n: rcv.after.entry(j, n)))
+    given = (*HYPOTHESES, snd.guard, S.entry(j, m))
+    yield Condition("L3: LOG to LOG, SND", given, newer(lambda n: snd.after.entry(j, n)))
+    yield Condition("L3: LOG to O_M", (*given, dest(M, e)), newer(lambda n: snd.after.O(M, e, n)))
+    given = (*HYPOTHESES, rcv.guard)
+    yield Condition("L3: LOG to LOG, RCV", (*given, S.entry(j, m)), newer(lambda n: rcv.after.entry(j, n)))
     brought = Or(m == M, S.O(M, j, m))
-    yield Condition("L3: O_M to LOG", (*known, brought), newer(lambda n: rcv.after.entry(j, n)))
+    yield Condition("L3: O_M to LOG", (*given, brought), newer(lambda n: rcv.after.entry(j, n)))
 
 
 def lemma_5(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 5: a fact about m on an outgoing edge was on every incoming edge whose past has m."""
     snd, rcv = INDUCTION.actions(S, steps)
-    known = (*HYPOTHESES, snd.guard, S.pasts.past(j, m))
-    yield Condition("L5: LOG to LOG, SND", (*known, stored(snd.after, j, m, d)), stored(S, j, m, d))
-    yield Condition("L5: LOG to O_M", (*known, dest(M, e), carried(snd.after, M, e, m, d)), stored(S, j, m, d))
-    known = (*HYPOTHESES, rcv.guard, stored(rcv.after, j, m, d))
-    yield Condition("L5: LOG to LOG, RCV", (*known, S.pasts.past(j, m)), stored(S, j, m, d))
-    yield Condition("L5: O_M to LOG", (*known, hb(m, M)), carried(S, M, j, m, d))
-    yield Condition("L5: the own entry to LOG", (*known, m == M), dest(M, d))
+    given = (*HYPOTHESES, snd.guard, S.pasts.past(j, m))
+    yield Condition("L5: LOG to LOG, SND", (*given, stored(snd.after, j, m, d)), stored(S, j, m, d))
+    yield Condition("L5: LOG to O_M", (*given, dest(M, e), carried(snd.after, M, e, m, d)), stored(S, j, m, d))
+    given = (*HYPOTHESES, rcv.guard, stored(rcv.after, j, m, d))
+    yield Condition("L5: LOG to LOG, RCV", (*given, S.pasts.past(j, m)), stored(S, j, m, d))
+    yield Condition("L5: O_M to LOG", (*given, hb(m, M)), carried(S, M, j, m, d))
+    yield Condition("L5: the own entry to LOG", (*given, m == M), dest(M, d))
 
 
 def lemma_6(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 6: if the incoming edges have the fact and an outgoing one drops it, LOG had it."""
     snd, rcv = INDUCTION.actions(S, steps)
-    local = Implies(S.pasts.past(j, m), stored(S, j, m, d))
+    in_log = Implies(S.pasts.past(j, m), stored(S, j, m, d))
     dropped = Or(Not(stored(snd.after, j, m, d)), And(dest(M, e), Not(carried(snd.after, M, e, m, d))))
-    yield Condition("L6: SND", (*HYPOTHESES, snd.guard, S.pasts.past(j, m), local, dropped), stored(S, j, m, d))
-    message = Implies(hb(m, M), carried(S, M, j, m, d))
+    yield Condition("L6: SND", (*HYPOTHESES, snd.guard, S.pasts.past(j, m), in_log, dropped), stored(S, j, m, d))
+    on_copy = Implies(hb(m, M), carried(S, M, j, m, d))
     known = And(Or(S.pasts.past(j, m), m == M, hb(m, M)), dest(m, d), Not(And(m == M, d == j)))
-    hypotheses = (*HYPOTHESES, rcv.guard, known, local, message)
+    hypotheses = (*HYPOTHESES, rcv.guard, known, in_log, on_copy)
     yield Condition("L6: RCV passes it on, and is no such event", hypotheses, stored(rcv.after, j, m, d))
 
 
@@ -148,48 +148,50 @@ def theorem_3(steps: Steps) -> Iterable[Condition]:
     given = (*HYPOTHESES, *(formula for _, formula in cover_facts(COVERS)))
     for action in (snd, rcv):
         after = action.after.state
-        c = action.after.first(j, m, d)
-        held = (*given, action.guard, after.pasts.past(j, m), dest(m, d))
+        cover = action.after.first(j, m, d)
+        premises = (*given, action.guard, after.pasts.past(j, m), dest(m, d))
         is_covered = after.pasts.covered(j, m, d)
-        lemma = Implies(is_covered, And(after.pasts.past(j, c), hb(m, c), dest(c, d), Not(covered_before(c, m, d))))
-        yield Condition(f"T3: the first cover, {action.name}", held, lemma)
-        told = Implies(delivered_before(c, m, d), after.pasts.delivered(j, m, d))
+        is_first = Implies(
+            is_covered, And(after.pasts.past(j, cover), hb(m, cover), dest(cover, d), Not(covered_before(cover, m, d)))
+        )
+        yield Condition(f"T3: the first cover, {action.name}", premises, is_first)
+        delivery_known = Implies(delivered_before(cover, m, d), after.pasts.delivered(j, m, d))
         kept = tuple(f for name, f in cover_facts(action.after) if name == "deliveries in a past stay in it")
-        held = (*held, *kept)
-        yield Condition(f"T3: what it knew is known, {action.name}", (*held, lemma, is_covered), told)
+        premises = (*premises, *kept)
+        yield Condition(f"T3: what it knew is known, {action.name}", (*premises, is_first, is_covered), delivery_known)
         exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
-        sent = after.pasts.sent(c)
-        yield Condition(f"T3: it is sent, {action.name}", (*held, lemma, is_covered), sent)
-        cut = (*exact, after.pasts.past(j, m), dest(m, d), lemma, Implies(is_covered, And(told, sent)))
-        yield Condition(f"T3: LOG, {action.name}", (*cut, Not(stored(after, j, m, d))), is_guaranteed(after, j))
+        sent = after.pasts.sent(cover)
+        yield Condition(f"T3: it is sent, {action.name}", (*premises, is_first, is_covered), sent)
+        proved = (*exact, after.pasts.past(j, m), dest(m, d), is_first, Implies(is_covered, And(delivery_known, sent)))
+        yield Condition(f"T3: LOG, {action.name}", (*proved, Not(stored(after, j, m, d))), is_guaranteed(after, j))
     after = snd.after.state
     exact = tuple(f for name, f in ks.facts(after) if name in ("LOG is exact", "O_M is exact"))
     dropped = Not(carried(after, M, e, m, d))
-    held = (*HYPOTHESES, snd.guard, S.pasts.past(j, m), dest(m, d), dest(M, e), dropped, stored(S, j, m, d))
-    yield Condition("T3: O_M", held, And(dest(M, d), carried(after, M, d, m, d)))
+    premises = (*HYPOTHESES, snd.guard, S.pasts.past(j, m), dest(m, d), dest(M, e), dropped, stored(S, j, m, d))
+    yield Condition("T3: O_M", premises, And(dest(M, d), carried(after, M, d, m, d)))
 
 
 def theorem_6(steps: Steps) -> Iterable[Condition]:
     """Yield Theorem 6: no outgoing edge has a fact whose fixed point is at or before the event."""
     snd, rcv = INDUCTION.actions(S, steps)
-    ended = Or(S.pasts.delivered(j, m, d), S.pasts.covered(j, m, d))
-    known = (*HYPOTHESES, snd.guard)
-    yield Condition("T6: LOG, SND", (*known, ended), Not(stored(snd.after, j, m, d)))
-    yield Condition("T6: O_M", (*known, ended, dest(M, e)), Not(carried(snd.after, M, e, m, d)))
-    ended = Or(rcv.after.pasts.delivered(j, m, d), rcv.after.pasts.covered(j, m, d))
-    yield Condition("T6: LOG, RCV", (*HYPOTHESES, rcv.guard, ended), Not(stored(rcv.after, j, m, d)))
+    past_fixed_point = Or(S.pasts.delivered(j, m, d), S.pasts.covered(j, m, d))
+    given = (*HYPOTHESES, snd.guard)
+    yield Condition("T6: LOG, SND", (*given, past_fixed_point), Not(stored(snd.after, j, m, d)))
+    yield Condition("T6: O_M", (*given, past_fixed_point, dest(M, e)), Not(carried(snd.after, M, e, m, d)))
+    past_fixed_point = Or(rcv.after.pasts.delivered(j, m, d), rcv.after.pasts.covered(j, m, d))
+    yield Condition("T6: LOG, RCV", (*HYPOTHESES, rcv.guard, past_fixed_point), Not(stored(rcv.after, j, m, d)))
     to_d = And(S.pasts.past(j, m), dest(M, d))
-    yield Condition("T6: LOG, at an FP2", (*known, to_d), Not(stored(snd.after, j, m, d)))
-    yield Condition("T6: O_M, at an FP2", (*known, to_d, dest(M, e), carried(snd.after, M, e, m, d)), e == d)
+    yield Condition("T6: LOG, at an FP2", (*given, to_d), Not(stored(snd.after, j, m, d)))
+    yield Condition("T6: O_M, at an FP2", (*given, to_d, dest(M, e), carried(snd.after, M, e, m, d)), e == d)
 
 
 def implicit_entries(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that no fact about m is required if m has no entry and a newer message has one."""
-    known = (*HYPOTHESES, before(m, n), S.entry(p, n), Not(S.entry(p, m)))
-    yield Condition("IMPL: LOG", known, And(S.pasts.past(p, m), Not(S.pasts.required(p, m, d))))
-    known = (*HYPOTHESES, S.pasts.sent(x), dest(x, e), before(m, n), S.O(x, e, n), Not(S.O(x, e, m)))
-    lost = And(required_before(x, m, d), Or(d == e, Not(dest(x, d))))
-    yield Condition("IMPL: O_M", known, And(hb(m, x), Not(lost)))
+    given = (*HYPOTHESES, before(m, n), S.entry(p, n), Not(S.entry(p, m)))
+    yield Condition("IMPL: LOG", given, And(S.pasts.past(p, m), Not(S.pasts.required(p, m, d))))
+    given = (*HYPOTHESES, S.pasts.sent(x), dest(x, e), before(m, n), S.O(x, e, n), Not(S.O(x, e, m)))
+    required_on_copy = And(required_before(x, m, d), Or(d == e, Not(dest(x, d))))
+    yield Condition("IMPL: O_M", given, And(hb(m, x), Not(required_on_copy)))
 
 
 PATHS = ("paths",)

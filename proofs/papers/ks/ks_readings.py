@@ -77,11 +77,11 @@ def send_shared(s: ks.KS, w: Interpretation, j: int, M: str, lowest: int) -> Act
     """Return the send action under reading KS-6c, which reduces one shared O_M for each destination in turn. Every copy
     except the one to process `lowest` loses the facts about the destinations of M."""
     action = ks.snd(s, w.process(j), w.message(M))
-    after, this = action.after, w.message(M)
-    first = w.process(lowest)
+    after, message = action.after, w.message(M)
+    first_served = w.process(lowest)
 
     def OD(x: z3.ExprRef, e: z3.ExprRef, m: z3.ExprRef, d: z3.ExprRef) -> z3.BoolRef:
-        return And(after.OD(x, e, m, d), Or(x != this, e == first, Not(dest(this, d))))
+        return And(after.OD(x, e, m, d), Or(x != message, e == first_served, Not(dest(message, d))))
 
     return replace(action, after=replace(after, OD=OD))
 

@@ -71,18 +71,18 @@ def optimality(steps: Steps) -> Iterable[Condition]:
 
 def lemma_1(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 1: at most one entry of each sender lists d."""
-    two = And(sender(m) == sender(n), S.entry(p, m), S.D(p, m, d), S.entry(p, n), S.D(p, n, d))
-    yield Condition("L1: LOG", (*HYPOTHESES, two), m == n)
-    two = And(sender(m) == sender(n), S.O(x, k, m), S.OD(x, k, m, d), S.O(x, k, n), S.OD(x, k, n, d))
-    yield Condition("L1: O_M", (*HYPOTHESES, S.pasts.sent(x), dest(x, k), two), m == n)
+    both_list_d = And(sender(m) == sender(n), S.entry(p, m), S.D(p, m, d), S.entry(p, n), S.D(p, n, d))
+    yield Condition("L1: LOG", (*HYPOTHESES, both_list_d), m == n)
+    both_list_d = And(sender(m) == sender(n), S.O(x, k, m), S.OD(x, k, m, d), S.O(x, k, n), S.OD(x, k, n, d))
+    yield Condition("L1: O_M", (*HYPOTHESES, S.pasts.sent(x), dest(x, k), both_list_d), m == n)
 
 
 def lemma_2(steps: Steps) -> Iterable[Condition]:
     """Yield Lemma 2: the timestamp TS of a sender's newest entry in LOG never decreases."""
     for action in INDUCTION.actions(S, steps):
-        had = And(S.entry(p, m), action.guard)
-        has = Exists([n], And(action.after.entry(p, n), Or(n == m, before(m, n))))
-        yield Condition(f"L2: {action.name}", (*HYPOTHESES, had), has)
+        entry_before = And(S.entry(p, m), action.guard)
+        entry_after = Exists([n], And(action.after.entry(p, n), Or(n == m, before(m, n))))
+        yield Condition(f"L2: {action.name}", (*HYPOTHESES, entry_before), entry_after)
 
 
 def lemma_4(steps: Steps) -> Iterable[Condition]:
@@ -103,8 +103,8 @@ def lemma_7(steps: Steps) -> Iterable[Condition]:
 
 def sent_is_not_stored(steps: Steps) -> Iterable[Condition]:
     """Yield Section 3.5: after sending the entry of m to d, the sender's LOG never lists d for m again."""
-    told = And(S.pasts.sent(x), dest(x, d), S.O(x, d, m))
-    yield Condition("3.5: LOG", (*HYPOTHESES, told), Not(And(S.entry(sender(x), m), S.D(sender(x), m, d))))
+    entry_sent = And(S.pasts.sent(x), dest(x, d), S.O(x, d, m))
+    yield Condition("3.5: LOG", (*HYPOTHESES, entry_sent), Not(And(S.entry(sender(x), m), S.D(sender(x), m, d))))
 
 
 theorem = Paper("Kshemkalyani, Singhal 1998", (INDUCTION,), (RELIABLE, NO_SELF)).claim

@@ -66,13 +66,13 @@ def send(s: Numbered, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) ->
 def arrive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action in which M arrives at j, as the next in sequence."""
     i = sender(M)
-    next = steps("KS-31b", index(M, j) == s.last(j, i) + 1, BoolVal(True))
+    in_sequence = steps("KS-31b", index(M, j) == s.last(j, i) + 1, BoolVal(True))
     after = replace(
         s,
         last=lambda d, a: If(And(d == j, a == i), index(M, j), s.last(d, a)),
         arrived=lambda d, m: Or(s.arrived(d, m), And(d == j, m == M)),
     )
-    return Action("arrival", And(s.pasts.sent(M), dest(M, j), Not(s.arrived(j, M)), next), after)
+    return Action("arrival", And(s.pasts.sent(M), dest(M, j), Not(s.arrived(j, M)), in_sequence), after)
 
 
 def receive(s: Numbered, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -112,22 +112,22 @@ def channels_are_fifo(steps: Steps) -> Iterable[Condition]:
     fifo = (*HYPOTHESES, S.arrived(j, n), before(m, n), dest(m, j))
     yield Condition("KS-31b: copies arrive in the order of their channel", fifo, S.arrived(j, m))
     earlier = ForAll([m], Implies(And(before(m, M), dest(m, j)), S.arrived(j, m)))
-    last = S.channels.nth(sender(M), j, index(M, j) - 1) == M1
-    next = (*HYPOTHESES, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, last)
-    one = Implies(index(M, j) > 1, And(S.pasts.sent(M1), dest(M1, j), sender(M1) == sender(M),
+    previous_is_M1 = S.channels.nth(sender(M), j, index(M, j) - 1) == M1
+    is_next = (*HYPOTHESES, S.pasts.sent(M), dest(M, j), Not(S.arrived(j, M)), earlier, previous_is_M1)
+    previous_sent = Implies(index(M, j) > 1, And(S.pasts.sent(M1), dest(M1, j), sender(M1) == sender(M),
                                        index(M1, j) == index(M, j) - 1))  # fmt: skip
-    yield Condition("KS-31b: the number before is that of a message", next, one)
-    yield Condition("KS-31b: the next copy of a channel can arrive", (*next, one), arrive(S, j, M).guard)
+    yield Condition("KS-31b: the number before is that of a message", is_next, previous_sent)
+    yield Condition("KS-31b: the next copy of a channel can arrive", (*is_next, previous_sent), arrive(S, j, M).guard)
 
 
 def numbers_not_needed(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions that a copy which passes RCV(1) is already the next of its channel."""
-    passes = ks.rcv(KS, j, M, steps)
-    known = (*KS_KNOWN, passes.guard)
-    for name, formula in ks_safety.delivery_lemmas(KS, passes):
-        yield Condition(f"KS-31c: {name}", known, formula)
-        known = (*known, formula)
-    earlier = (*known, before(m, M), dest(m, j))
+    delivery = ks.rcv(KS, j, M, steps)
+    given = (*KS_KNOWN, delivery.guard)
+    for name, formula in ks_safety.delivery_lemmas(KS, delivery):
+        yield Condition(f"KS-31c: {name}", given, formula)
+        given = (*given, formula)
+    earlier = (*given, before(m, M), dest(m, j))
     yield Condition("KS-31c: an earlier message of the channel happened before", earlier, hb(m, M))
     yield Condition("KS-31c: it is delivered", (*earlier, hb(m, M)), KS.pasts.delivered(j, m, j))
 

@@ -43,8 +43,8 @@ class Serialised:
 
     def counts(self, p: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: m is delivered at p, or p is its sender and counts it as delivered."""
-        here = And(self.pasts.sent(m), Not(self.own(p, m)))
-        return If(sender(m) == p, here, self.pasts.delivered(p, m, p))
+        own_done = And(self.pasts.sent(m), Not(self.own(p, m)))
+        return If(sender(m) == p, own_done, self.pasts.delivered(p, m, p))
 
 
 def some_state() -> Serialised:
@@ -75,8 +75,8 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
         own=lambda p, m: Or(s.own(p, m), And(p == i, m == M)),
         names=lambda x, m: If(x == M, steps("s2", s.last(i, m), BoolVal(False)), s.names(x, m)),
     )
-    alone = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
-    return Action("send", And(s.pasts.may_send(i, M), is_broadcast(M), alone), after)
+    has_token = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
+    return Action("send", And(s.pasts.may_send(i, M), is_broadcast(M), has_token), after)
 
 
 def ready(s: Serialised, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -142,14 +142,14 @@ def delivery_lemmas(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef
     """Return the lemmas that a copy passes d1 only after all earlier broadcasts count as delivered."""
     if action.name not in ("delivery", "own copy"):
         return []
-    here, named = (j if action.name == "delivery" else i), s.token.nth(time(M) - 1)
-    there = And(s.pasts.sent(named), time(named) == time(M) - 1, s.counts(here, named))
+    receiver, prior = (j if action.name == "delivery" else i), s.token.nth(time(M) - 1)
+    prior_counts = And(s.pasts.sent(prior), time(prior) == time(M) - 1, s.counts(receiver, prior))
     earlier = And(s.pasts.sent(m), time(m) < time(M))
     return [
-        ("the broadcast before it counts", Implies(time(M) > 1, there)),
-        ("others were before that", ForAll([m], Implies(earlier, And(time(M) > 1, Or(m == named,
-                                                                                   time(m) < time(named)))))),
-        ("all broadcasts before it count", ForAll([m], Implies(earlier, s.counts(here, m)))),
+        ("the broadcast before it counts", Implies(time(M) > 1, prior_counts)),
+        ("others were before that", ForAll([m], Implies(earlier, And(time(M) > 1, Or(m == prior,
+                                                                                   time(m) < time(prior)))))),
+        ("all broadcasts before it count", ForAll([m], Implies(earlier, s.counts(receiver, m)))),
     ]  # fmt: skip
 
 
@@ -175,12 +175,12 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order, that the next broadcast is ready, and that a copy names only one."""
     yield delivered_in_order("serialised broadcast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), time(m) < time(M)), S.counts(j, m)))
-    next = (*HYPOTHESES, S.pasts.sent(M), earlier)
-    yield Condition("serialised broadcast: the next broadcast is ready", next, ready(S, j, M))
-    yield Condition("serialised broadcast: the next one is in transit, waits as an own copy or counts", next,
+    is_next = (*HYPOTHESES, S.pasts.sent(M), earlier)
+    yield Condition("serialised broadcast: the next broadcast is ready", is_next, ready(S, j, M))
+    yield Condition("serialised broadcast: the next one is in transit, waits as an own copy or counts", is_next,
                     Or(undelivered(S.pasts, j, M), S.own(j, M), S.counts(j, M)))  # fmt: skip
-    two = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m), S.names(x, n))
-    yield Condition("serialised broadcast: a copy names one broadcast", two, m == n)
+    names_both = (*HYPOTHESES, S.pasts.sent(x), S.names(x, m), S.names(x, n))
+    yield Condition("serialised broadcast: a copy names one broadcast", names_both, m == n)
 
 
 THEOREMS = (

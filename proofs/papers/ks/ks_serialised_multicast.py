@@ -34,7 +34,7 @@ latest_to_before = Function("latest_to_before", Message, Process, Message)
 
 @dataclass(frozen=True)
 class Serialised:
-    """The state."""
+    """The state. `pasts` and `senders` record the run for the proof; the other fields model the algorithm."""
 
     pasts: Pasts
     senders: SenderCounts
@@ -79,9 +79,9 @@ def send(s: Serialised, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) 
         names=lambda x, d, m: If(x == M, steps("s2", s.last(i, d, m), BoolVal(False)), s.names(x, d, m)),
         latest_to=lambda d: If(dest(M, d), M, s.latest_to(d)),
     )
-    alone = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
-    remembered = ForAll([d], latest_to_before(M, d) == s.latest_to(d))
-    guard = And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i)), alone, remembered)
+    has_token = steps("s1", s.token.allows_send(i, M), time(M) == s.token.turn(i) + 1)
+    records_latest = ForAll([d], latest_to_before(M, d) == s.latest_to(d))
+    guard = And(s.pasts.may_send(i, M), s.senders.takes(i, M), Not(dest(M, i)), has_token, records_latest)
     return Action("send", guard, after)
 
 
@@ -141,10 +141,10 @@ def delivery_lemmas(s: Serialised, action: Action) -> list[tuple[str, z3.BoolRef
     """Return the lemmas that a copy passes d1 only after all earlier messages to j are delivered."""
     if action.name != "delivery":
         return []
-    earlier, named = And(s.pasts.sent(m), dest(m, j), time(m) < time(M)), latest_to_before(M, j)
+    earlier, prior = And(s.pasts.sent(m), dest(m, j), time(m) < time(M)), latest_to_before(M, j)
     return [
-        ("the message before it is delivered", ForAll([m], Implies(earlier, s.pasts.delivered(j, named, j)))),
-        ("others were before that", ForAll([m], Implies(earlier, Or(m == named, time(m) < time(named))))),
+        ("the message before it is delivered", ForAll([m], Implies(earlier, s.pasts.delivered(j, prior, j)))),
+        ("others were before that", ForAll([m], Implies(earlier, Or(m == prior, time(m) < time(prior))))),
         ("all messages before it are delivered", ForAll([m], Implies(earlier, s.pasts.delivered(j, m, j)))),
     ]
 
@@ -171,10 +171,10 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
     delivered = S.pasts.delivered
     yield delivered_in_order("serialised multicast: M is delivered before M'", INDUCTION)
     earlier = ForAll([m], Implies(And(S.pasts.sent(m), dest(m, j), time(m) < time(M)), delivered(j, m, j)))
-    next = (*HYPOTHESES, undelivered(S.pasts, j, M), earlier)
-    yield Condition("serialised multicast: the next message to a process is ready", next, ready(S, j, M))
-    two = (*HYPOTHESES, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
-    yield Condition("serialised multicast: a copy names one message for each process", two, m == n)
+    is_next = (*HYPOTHESES, undelivered(S.pasts, j, M), earlier)
+    yield Condition("serialised multicast: the next message to a process is ready", is_next, ready(S, j, M))
+    names_both = (*HYPOTHESES, S.pasts.sent(x), S.names(x, d, m), S.names(x, d, n))
+    yield Condition("serialised multicast: a copy names one message for each process", names_both, m == n)
 
 
 def refute_own_vectors() -> list[Condition]:
@@ -183,15 +183,15 @@ def refute_own_vectors() -> list[Condition]:
     w = interpretation_of(a=(1, {3}), b=(1, {2}), c=(2, {3}))
     one, two, three = (w.process(number) for number in (1, 2, 3))
     a, b, c = (w.message(name) for name in w.sends)
-    alone = Steps(frozenset({"m1"}))
+    without_vector = Steps(frozenset({"m1"}))
 
     def deliver(s: Serialised) -> Action:
         action = receive(s, two, b)
-        known = lambda p, d, m: If(And(p == two, dest(b, d)), m == b, s.last(p, d, m))  # noqa: E731
-        return replace(action, after=replace(action.after, last=known))
+        own_vector = lambda p, d, m: If(And(p == two, dest(b, d)), m == b, s.last(p, d, m))  # noqa: E731
+        return replace(action, after=replace(action.after, last=own_vector))
 
     run = start_run(w, S, initial, INDUCTION.given).extend([
-        lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_token(s, one, two, alone),
+        lambda s: send(s, one, a), lambda s: send(s, one, b), lambda s: pass_token(s, one, two, without_vector),
         lambda s: take_token(s, two), deliver, lambda s: send(s, two, c), lambda s: receive(s, three, c),
     ])  # fmt: skip
     return [run.condition("KS-26a: causal order", run.state.pasts.causal_order())]

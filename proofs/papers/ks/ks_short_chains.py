@@ -53,7 +53,10 @@ DEFAULT = Reading()
 
 @dataclass(frozen=True)
 class Chains:
-    """The state. An entry is modelled as the message that it numbers, and its `has_` relation says that it is not 0."""
+    """The state. Each process stores the matrix `latest`; list (1) is a row of it, and list (2) a column.
+
+    An entry is modelled as the message that it numbers, and its `has_` relation says that it is not 0.
+    """
 
     sent: Relation
     got: Relation  # (p, m): m is delivered at p
@@ -131,20 +134,20 @@ def send(s: Chains, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, read
         column=lambda x, e, a: If(x == M, s.latest(i, a, e), s.column(x, e, a)),
         has_column=lambda x, e, a: If(x == M, has_column(e, a), s.has_column(x, e, a)),
     )
-    may = And(
+    guard = And(
         Not(s.sent(M)),
         sender(M) == i,
         ForAll([m], Implies(sender(m) == i, s.sent(m) == before(m, M))),
         ForAll([m], known_before(M, m) == s.known(i, m)),
         ForAll([m], had(M, m) == s.got(i, m)),
     )
-    return Action("send", may, after)
+    return Action("send", guard, after)
 
 
 def ready(s: Chains, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
     """Return d1: from each sender, j has delivered a message at least as new as the one in list (2)."""
-    named = s.column(M, j, a)
-    return ForAll([a], Implies(s.has_column(M, j, a), And(s.has_SR(j, a), up_to(named, s.SR(j, a)))))
+    awaited = s.column(M, j, a)
+    return ForAll([a], Implies(s.has_column(M, j, a), And(s.has_SR(j, a), up_to(awaited, s.SR(j, a)))))
 
 
 def in_transit(s: Chains, j: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
@@ -157,18 +160,19 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
     i = sender(M)
 
     def latest(a: z3.ExprRef, d: z3.ExprRef) -> tuple[z3.ExprRef, z3.BoolRef]:
-        value, has = s.latest(j, a, d), s.has_latest(j, a, d)
-        other = And(a == i, i != j)
-        newer = Not(And(has, s.has_row(M, d), up_to(s.row(M, d), value)))
-        takes = And(other, newer, s.has_row(M, d)) if reading.records_column else other
-        value = steps("d4", If(takes, s.row(M, d), value), value)
-        has = steps("d4", If(takes, s.has_row(M, d), has), has)
+        """Return j's updated entry for messages from a to d, and whether it is not 0."""
+        value, nonzero = s.latest(j, a, d), s.has_latest(j, a, d)
+        is_sender_row = And(a == i, i != j)
+        newer = Not(And(nonzero, s.has_row(M, d), up_to(s.row(M, d), value)))
+        overwrite = And(is_sender_row, newer, s.has_row(M, d)) if reading.records_column else is_sender_row
+        value = steps("d4", If(overwrite, s.row(M, d), value), value)
+        nonzero = steps("d4", If(overwrite, s.has_row(M, d), nonzero), nonzero)
         if reading.records_column:
-            listed = And(d == j, s.has_column(M, j, a), Not(And(has, up_to(s.column(M, j, a), value))))
-            value, has = If(listed, s.column(M, j, a), value), Or(listed, has)
-        return value, has
+            listed = And(d == j, s.has_column(M, j, a), Not(And(nonzero, up_to(s.column(M, j, a), value))))
+            value, nonzero = If(listed, s.column(M, j, a), value), Or(listed, nonzero)
+        return value, nonzero
 
-    def is_new(a: z3.ExprRef) -> z3.BoolRef:
+    def advances_SR(a: z3.ExprRef) -> z3.BoolRef:
         return steps("d3", And(a == i, Not(And(s.has_SR(j, i), before(M, s.SR(j, i))))), BoolVal(False))
 
     after = replace(
@@ -177,8 +181,8 @@ def receive(s: Chains, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS, r
         known=lambda p, m: Or(s.known(p, m), And(p == j, up_to(m, M))),
         latest=lambda p, a, d: If(p == j, latest(a, d)[0], s.latest(p, a, d)),
         has_latest=lambda p, a, d: If(p == j, latest(a, d)[1], s.has_latest(p, a, d)),
-        SR=lambda p, a: If(And(p == j, is_new(a)), M, s.SR(p, a)),
-        has_SR=lambda p, a: Or(s.has_SR(p, a), And(p == j, is_new(a))),
+        SR=lambda p, a: If(And(p == j, advances_SR(a)), M, s.SR(p, a)),
+        has_SR=lambda p, a: Or(s.has_SR(p, a), And(p == j, advances_SR(a))),
     )
     return Action("receive", And(in_transit(s, j, M), steps("d1", ready(s, j, M), BoolVal(True))), after)
 
@@ -191,8 +195,8 @@ def respects_chains(s: Chains) -> z3.BoolRef:
 def knowledge_facts(s: Chains) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts that define `known`: the messages that a process has sent or delivered, and
     earlier ones of the same senders."""
-    by_hop = Exists([g], And(s.got(p, g), up_to(m, g)))
-    hop_before = Exists([g], And(had(x, g), up_to(m, g)))
+    via_delivery = Exists([g], And(s.got(p, g), up_to(m, g)))
+    via_earlier = Exists([g], And(had(x, g), up_to(m, g)))
     return [
         ("what is known is sent", ForAll([p, m], Implies(s.known(p, m), s.sent(m)))),
         ("what is delivered was sent to the process",
@@ -203,24 +207,24 @@ def knowledge_facts(s: Chains) -> list[tuple[str, z3.BoolRef]]:
          ForAll([m, x], Implies(And(s.sent(x), known_before(x, m)), s.sent(m)))),
         ("a message is not known before its own send", ForAll([x], Implies(s.sent(x), Not(known_before(x, x))))),
         ("known are own messages, and those up to a delivered one",
-         ForAll([p, m], s.known(p, m) == Or(And(sender(m) == p, s.sent(m)), by_hop))),
+         ForAll([p, m], s.known(p, m) == Or(And(sender(m) == p, s.sent(m)), via_delivery))),
         ("known before a send are own messages, and those up to a delivered one",
-         ForAll([x, m], Implies(s.sent(x), known_before(x, m) == Or(before(m, x), hop_before)))),
+         ForAll([x, m], Implies(s.sent(x), known_before(x, m) == Or(before(m, x), via_earlier)))),
     ]  # fmt: skip
 
 
 def list_facts(s: Chains, exact: bool = True) -> list[tuple[str, z3.BoolRef]]:
     """Return the conjuncts that matrices and lists hold the latest known messages; if `exact`, only those."""
     latest, SR, row, column = s.latest(p, sender(m), d), s.SR(p, sender(m)), s.row(x, d), s.column(x, e, sender(m))
-    named, carried = s.latest(p, a, d), s.column(x, e, a)
-    of_latest = s.known(p, named) if exact else s.sent(named)
+    stored, carried = s.latest(p, a, d), s.column(x, e, a)
+    of_latest = s.known(p, stored) if exact else s.sent(stored)
     of_column = known_before(x, carried) if exact else s.sent(carried)
     return [
         ("latest has at least what is known",
          ForAll([p, m, d], Implies(And(s.known(p, m), dest(m, d)),
                                    And(s.has_latest(p, sender(m), d), up_to(m, latest))))),
         ("latest has messages of the sender to the destination",
-         ForAll([p, a, d], Implies(s.has_latest(p, a, d), And(of_latest, sender(named) == a, dest(named, d))))),
+         ForAll([p, a, d], Implies(s.has_latest(p, a, d), And(of_latest, sender(stored) == a, dest(stored, d))))),
         ("SR has the last that is delivered",
          ForAll([p, m], Implies(s.got(p, m), And(s.has_SR(p, sender(m)), up_to(m, SR))))),
         ("SR has what is delivered",
@@ -252,8 +256,8 @@ def delivery_lemmas(s: Chains, action: Action) -> list[tuple[str, z3.BoolRef]]:
     """Return the lemmas that a copy passes the delivery condition only after its predecessors."""
     if action.name != "receive":
         return []
-    due = And(known_before(M, m), dest(m, j))
-    return [("what must come first is delivered", ForAll([m], Implies(due, s.got(j, m))))]
+    predecessor = And(known_before(M, m), dest(m, j))
+    return [("what must come first is delivered", ForAll([m], Implies(predecessor, s.got(j, m))))]
 
 
 def make_induction(name: str, reading: Reading) -> SmallInduction[Chains]:
@@ -278,9 +282,9 @@ def order_conditions(known: SmallInduction[Chains], name: str) -> Callable[[Step
     later message of M1's sender."""
 
     def conditions(steps: Steps) -> Iterable[Condition]:
-        here = (*known.hypotheses, S.got(j, M), dest(M1, j))
-        yield Condition(f"{name}: chains of one", (*here, before(M1, M)), S.got(j, M1))
-        yield Condition(f"{name}: chains of two", (*here, had(M, link), up_to(M1, link)), S.got(j, M1))
+        hypotheses = (*known.hypotheses, S.got(j, M), dest(M1, j))
+        yield Condition(f"{name}: chains of one", (*hypotheses, before(M1, M)), S.got(j, M1))
+        yield Condition(f"{name}: chains of two", (*hypotheses, had(M, link), up_to(M1, link)), S.got(j, M1))
 
     return conditions
 
@@ -296,10 +300,10 @@ def lemma_8(steps: Steps) -> Iterable[Condition]:
 def run_of(domain: Interpretation, reading: Reading, steps: Sequence[tuple[str, int, str]]) -> Run[Chains]:
     """Return the run of these steps, each given as ("send" or "receive", process, message)."""
     run = start_run(domain, S, initial)
-    for done, process, message in steps:
-        move = send if done == "send" else receive
-        at, this = domain.process(process), domain.message(message)
-        run = run.step(lambda s, move=move, at=at, this=this: move(s, at, this, ALL_STEPS, reading))  # type: ignore[misc]
+    for kind, process, message in steps:
+        action = send if kind == "send" else receive
+        who, what = domain.process(process), domain.message(message)
+        run = run.step(lambda s, action=action, who=who, what=what: action(s, who, what, ALL_STEPS, reading))  # type: ignore[misc]
     return run
 
 

@@ -24,10 +24,10 @@ from ...framework.theorem import Refutation, Theorem
 from .ks_readings import check, run_of, snd
 from .ks_safety import HYPOTHESES, NO_SELF, S, theorem
 
-left = Const("left", Process)
-named = Const("named", Message)
+left = Const("left", Process)  # bound variable: a destination that an entry still lists
+named = Const("named", Message)  # bound variable: the message of an entry
 place = Function("place", Process, Message, Process)
-place_m = Function("place_m", Message, Process, Message, Process)
+place_m = Function("place_m", Message, Process, Message, Process)  # `place` for O_M of the copy of x to e
 
 
 def is_place(D: Callable[[z3.ExprRef], z3.BoolRef], place: z3.ExprRef, m: z3.ExprRef) -> z3.BoolRef:
@@ -39,8 +39,8 @@ def entry_bound(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for at most n - 1 entries per sender: `place` maps them to distinct processes, none of which
     is the sender."""
     places = ForAll([named], Implies(S.entry(p, named), is_place(lambda d: S.D(p, named, d), place(p, named), named)))
-    two = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
-    yield Condition("S1: places in LOG", (*HYPOTHESES, places, two), place(p, m) != place(p, n))
+    two_entries = And(S.entry(p, m), S.entry(p, n), sender(m) == sender(n), m != n)
+    yield Condition("S1: places in LOG", (*HYPOTHESES, places, two_entries), place(p, m) != place(p, n))
     yield Condition("S1: the sender is no place in LOG", (*HYPOTHESES, places, S.entry(p, m)), place(p, m) != sender(m))
     sent = (*HYPOTHESES, S.pasts.sent(x), dest(x, e))
     O, OD, at = (lambda m: S.O(x, e, m)), (lambda m, d: S.OD(x, e, m, d)), (lambda m: place_m(x, e, m))
@@ -69,11 +69,11 @@ def refute_bound_per_sender() -> Sequence[Condition]:
     s = run.state
     two, three = w.process(2), w.process(3)
     c = w.message("c")
-    union = [
+    listed = [
         And(s.O(c, two, w.message(name)), s.OD(c, two, w.message(name), d)) for name, d in (("a", two), ("b", three))
     ]
-    alone = And(Not(s.OD(c, two, w.message("a"), three)), Not(s.OD(c, two, w.message("b"), two)))
-    return [run.condition("S4 as printed: the union over a sender's entries is at most n/2", Not(And(*union, alone)))]
+    single = And(Not(s.OD(c, two, w.message("a"), three)), Not(s.OD(c, two, w.message("b"), two)))
+    return [run.condition("S4 as printed: the union over a sender's entries is at most n/2", Not(And(*listed, single)))]
 
 
 def bound_per_entry(steps: Steps) -> Iterable[Condition]:

@@ -39,8 +39,8 @@ class Token:
 
     def initially(self) -> z3.BoolRef:
         """Return the initial condition: at most one process holds the token, and no message is sent."""
-        one = ForAll([p, q], Implies(And(self.holds(p), self.holds(q)), p == q))
-        return And(one, ForAll([p], And(Not(self.coming(p)), self.turn(p) == 0)))
+        unique = ForAll([p, q], Implies(And(self.holds(p), self.holds(q)), p == q))
+        return And(unique, ForAll([p], And(Not(self.coming(p)), self.turn(p) == 0)))
 
     def allows_send(self, i: z3.ExprRef, M: z3.ExprRef) -> z3.BoolRef:
         """Return the formula: i holds the token, and M is the next message of the system."""

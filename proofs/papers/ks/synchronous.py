@@ -68,8 +68,8 @@ def send(s: Synchronous, i: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS)
         pasts=s.pasts.after_send(i, M),
         awaited=lambda p, d: Or(s.awaited(p, d), steps("s3", And(p == i, dest(M, d)), BoolVal(False))),
     )
-    free = steps("s1", ForAll([d], Not(s.awaited(i, d))), BoolVal(True))
-    return Action("send", And(s.pasts.may_send(i, M), is_unicast(M), free), after)
+    awaits_none = steps("s1", ForAll([d], Not(s.awaited(i, d))), BoolVal(True))
+    return Action("send", And(s.pasts.may_send(i, M), is_unicast(M), awaits_none), after)
 
 
 def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
@@ -84,9 +84,9 @@ def receive(s: Synchronous, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STE
 
 def receive_ack(s: Synchronous, i: z3.ExprRef, j: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
     """Return the action of KS-27b in which i receives the acknowledgement from j."""
-    here = lambda p, d: And(p == i, d == j)  # noqa: E731
-    awaited = lambda p, d: And(s.awaited(p, d), Not(here(p, d)))  # noqa: E731
-    told = lambda p, d: And(s.told(p, d), Not(here(p, d)))  # noqa: E731
+    this_pair = lambda p, d: And(p == i, d == j)  # noqa: E731
+    awaited = lambda p, d: And(s.awaited(p, d), Not(this_pair(p, d)))  # noqa: E731
+    told = lambda p, d: And(s.told(p, d), Not(this_pair(p, d)))  # noqa: E731
     return Action("acknowledgement", s.told(i, j), replace(s, awaited=steps("a1", awaited, s.awaited), told=told))
 
 
@@ -99,14 +99,14 @@ def facts(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
 def facts_b(s: Synchronous) -> list[tuple[str, z3.BoolRef]]:
     """Return the invariant conjuncts for KS-27b: all messages in the past of a send are delivered."""
     sent, past, delivered = s.pasts.sent, s.pasts.past, s.pasts.delivered
-    own = And(sent(m), dest(m, d))
+    to_d = And(sent(m), dest(m, d))
     return [
         ("a message has one destination",
          ForAll([x, d, e], Implies(And(sent(x), dest(x, d), dest(x, e)), d == e))),
-        ("what is in transit is awaited", ForAll([m, d], Implies(And(own, Not(delivered(d, m, d))),
+        ("what is in transit is awaited", ForAll([m, d], Implies(And(to_d, Not(delivered(d, m, d))),
                                                                  s.awaited(sender(m), d)))),
         ("what is acknowledged is delivered",
-         ForAll([m, d], Implies(And(own, s.told(sender(m), d)), delivered(d, m, d)))),
+         ForAll([m, d], Implies(And(to_d, s.told(sender(m), d)), delivered(d, m, d)))),
         ("what is acknowledged is awaited", ForAll([p, d], Implies(s.told(p, d), s.awaited(p, d)))),
         ("what is awaited is in transit or acknowledged",
          ForAll([p, d], Implies(s.awaited(p, d), Or(s.told(p, d), Exists([m], And(sent(m), sender(m) == p, dest(m, d),
@@ -142,11 +142,11 @@ def safety_and_liveness(steps: Steps) -> Iterable[Condition]:
 
 def safety_and_liveness_b(steps: Steps) -> Iterable[Condition]:
     """Yield the conditions for causal order under KS-27b, and that a waiting sender can always progress."""
-    known = INDUCTION_B.hypotheses
+    hypotheses = INDUCTION_B.hypotheses
     yield delivered_in_order("KS-27b: M is delivered before M'", INDUCTION_B)
-    waits = (*known, S.awaited(i, j))
-    moves = Or(receive_ack(S, i, j).guard, Exists([m], And(sender(m) == i, receive(S, j, m).guard)))
-    yield Condition("KS-27b: what a sender waits for can take place", waits, moves)
+    waits = (*hypotheses, S.awaited(i, j))
+    can_progress = Or(receive_ack(S, i, j).guard, Exists([m], And(sender(m) == i, receive(S, j, m).guard)))
+    yield Condition("KS-27b: what a sender waits for can take place", waits, can_progress)
 
 
 SOURCE = "Kshemkalyani, Singhal 1998, Section 7.1, synchronous unicast"
