@@ -59,13 +59,13 @@ MAPPING = StepMapping(
     },
     carried={"SP": matrix_reader("SP"), "SC": matrix_reader("SC")},
     given=lambda history: Events(history).relations(),
-    chosen={"source": lambda after, e, p, q: after["MCV"](p, q) == 0 or after["is_source"](p, q, e),
+    ghost_validators={"source": lambda after, e, p, q: after["MCV"](p, q) == 0 or after["is_source"](p, q, e),
             "nth_event": equals_if_defined("nth_event")},
     sorts=lambda history: {"Event": list(Events(history).all)},
     sort=Event,
-    named=send_events,
-    unknown=("source_of",),
-    untaken=("delivery",),
+    rename_message=send_events,
+    ignored_in_guards=("source_of",),
+    ignored_unless_received=("delivery",),
 )  # fmt: skip
 BOUNDS = Bounds(processes=3, sends=5, channel="fifo"), Bounds(processes=4, sends=4, channel="fifo")
 LONG = Bounds(processes=3, sends=9, channel="fifo")

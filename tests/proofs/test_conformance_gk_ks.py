@@ -46,7 +46,7 @@ MAPPING = StepMapping(
     stored=log_relations("PREV", "PREV") | log_relations("LOG", "LOG"),
     carried=log_relations("SP", "PREV") | log_relations("SL", "LOG"),
     given=lambda history: {"moves": lambda x: advances_mcv(history.sends[x])},
-    unknown=("last_missing",),
+    ignored_in_guards=("last_missing",),
 )  # fmt: skip
 BOUNDS = Bounds(processes=3, sends=6, channel="fifo")
 

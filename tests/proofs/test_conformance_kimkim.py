@@ -46,7 +46,7 @@ MAPPING = StepMapping(
     stored={"V": lambda s, a: s.V[a - 1], "DP": lambda s, m: m in s.DP},
     carried={"DPM": lambda DP, m: m in DP},
     given=ghost_relations,
-    chosen={"top": is_maximal_above},
+    ghost_validators={"top": is_maximal_above},
 )  # fmt: skip
 REDUNDANT_STEPS = ("d1 sender",)
 """The test for the sender's previous message is redundant, because DP names that message or one that follows it."""

@@ -7,9 +7,9 @@ KS is Kshemkalyani and Singhal's algorithm, whose packets carry a log, O_M. With
 the differences from the previous log on its channel; the sender keeps that log in `told`, and the receiver in `heard`.
 
 A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
-state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
-or None, and the number of compared actions. A label names a step of the pseudo-code.
+up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
+system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
+mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
 A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with `-m sweep`.
 """
@@ -70,7 +70,7 @@ SEQUENCE = RunMapping(
         "arrive": (PROCESS_AND_MESSAGE, ks_sequence.arrive),
         "receive": (PROCESS_AND_MESSAGE, ks_sequence.receive),
     },
-    meaning=sequence_actions,
+    actions_of_step=sequence_actions,
     enabled=enabled_arrivals,
     given={"index": index_in_channel},
 )
@@ -112,7 +112,7 @@ DIFFERENCES = RunMapping(
         "send": (PROCESS_AND_MESSAGE, ks_differences.send),
         "arrive": (PROCESS_AND_MESSAGE, ks_differences.arrive),
     },
-    meaning=difference_actions,
+    actions_of_step=difference_actions,
     enabled=enabled_arrivals,
     given={
         "index": index_in_channel,

@@ -8,9 +8,9 @@ allows it to transmit its own. The vectors ls, ld and lp hold, for each peer, th
 permitted.
 
 A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
-state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
-or None, and the number of compared actions. A label names a step of the pseudo-code.
+up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
+system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
+mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
 Cases marked `sweep` are slow and run only with `-m sweep`.
 """
@@ -37,7 +37,7 @@ def step_actions(f, taken):
         kind, t = signal.control
         if kind.startswith("ack"):
             yield "acknowledgement", (p, (p, t))
-        elif f.tie.model != "hybrid-buffering" or t <= f.before[p].ld[signal.sender - 1]:  # else it is forgotten
+        elif f.mapping.model != "hybrid-buffering" or t <= f.before[p].ld[signal.sender - 1]:  # else it is forgotten
             yield "permit", (p, (signal.sender, t))
     for message in taken.delivered:
         yield "delivery", (p, message[:2])
@@ -64,7 +64,7 @@ def build_mapping(model, state, actions, vectors, *readings):
             action.name: ((Process, Message), lambda s, _, M, steps, place=place: actions(s, steps, M)[place])
             for place, action in enumerate(actions(state, ALL_STEPS))
         },
-        meaning=step_actions,
+        actions_of_step=step_actions,
         enabled=lambda run: {"transmission": set()},
     )
 

@@ -7,9 +7,9 @@ In the centralised model, the coordinator P1 serves (forwards) every message. In
 up to the representative of its sender's cluster, across to other representatives, and down to its destinations.
 
 A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
-state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
-or None, and the number of compared actions. A label names a step of the pseudo-code.
+up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
+system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
+mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
 P1 is process 1. A copy is the packet of a message for one destination. Cases marked `sweep` are slow and run only with
 `-m sweep`.
@@ -90,7 +90,7 @@ MAPPINGS = {
                 "receive": (PROCESS_AND_MESSAGE, centralised.receive),
             },
             sends=("send", "send_itself"),
-            meaning=centralised_actions,
+            actions_of_step=centralised_actions,
             enabled=centralised_enabled,
             constants={"coordinator": 1},
         ),
@@ -109,7 +109,7 @@ MAPPINGS = {
                 "receive": (PROCESS_AND_MESSAGE, hierarchical.receive),
             },
             sends=("send", "send_itself"),
-            meaning=hierarchical_actions,
+            actions_of_step=hierarchical_actions,
             enabled=hierarchical_enabled,
             given={
                 "rep": lambda f, p: REPRESENTATIVE[p],

@@ -82,7 +82,7 @@ class ExtendedHistory:
         def count(a, d):
             return sum(m in self.sent for m in self.channel(a, d))
 
-        def held(past, column, m, d):
+        def holders_in(past, column, m, d):
             return [h for h in past if d in self.dests[h] and (h == m or m in self.earlier[h])
                     and index(h, d) <= column[h[0], d]]  # fmt: skip
 
@@ -97,9 +97,9 @@ class ExtendedHistory:
             "delivered": lambda d, m: (d, m) in self.delivered,
             "count": count,
             "nth": lambda a, d, v: nth(self.channel(a, d)[: count(a, d)], v),
-            "holders": lambda p, m, d: held(self.past[p], M[p], m, d),
-            "holder": lambda p, m, d: min(held(self.past[p], M[p], m, d), default=NONE),
-            "holder_before": lambda x, m, d: min(held(self.earlier[x], self.carried[x], m, d), default=NONE),
+            "holders": lambda p, m, d: holders_in(self.past[p], M[p], m, d),
+            "holder": lambda p, m, d: min(holders_in(self.past[p], M[p], m, d), default=NONE),
+            "holder_before": lambda x, m, d: min(holders_in(self.earlier[x], self.carried[x], m, d), default=NONE),
             "M": lambda p, a, d: M[p][a, d],
             "DELIV": lambda p, a: DELIV[p][a],
             "Mm": lambda m, a, d: self.carried[m][a, d],
@@ -211,8 +211,8 @@ def is_ghost_valid(field, relations, history, args, found):
     return found == relations[field](*args)
 
 
-def first_difference(moves, symbolic):
-    """Return the first guard or field in which the model's steps `moves` and the Z3 system `symbolic` differ, and how
+def first_difference(moves, system):
+    """Return the first guard or field in which the model's steps `moves` and the Z3 system `system` differ, and how
     often each action was compared."""
     seen = Counter()
     for run, taken, after in moves:
@@ -222,14 +222,14 @@ def first_difference(moves, symbolic):
         relations = history.relations(M, DELIV)
         for p, m in product(run.processes, history.sent):
             name = f"{'user' if m[1] > 0 else 'extra'} receive"
-            if symbolic.is_possible(name, run, relations, history, p, m) != ((p, m) in possible):
+            if system.is_possible(name, run, relations, history, p, m) != ((p, m) in possible):
                 return f"guard of {name}", seen
-        if taken and (difference := difference_in(symbolic, run, taken, after, seen)):
+        if taken and (difference := difference_in(system, run, taken, after, seen)):
             return difference, seen
     return None, seen
 
 
-def difference_in(symbolic, run, taken, after, seen):
+def difference_in(system, run, taken, after, seen):
     """Return the name of the first guard or field that differs in one step, or None."""
     p, history, (M, DELIV) = taken.event.process, run.history, matrices(run)
     for name, m, dests in step_actions(taken):
@@ -237,9 +237,9 @@ def difference_in(symbolic, run, taken, after, seen):
         is_send = name.endswith("send")
         history = history.with_message(m, dests) if is_send else history
         arguments = run, history.relations(M, DELIV), history, p, m
-        if is_send and not symbolic.is_possible(name, *arguments):
+        if is_send and not system.is_possible(name, *arguments):
             return f"guard of {name}"
-        tables = {field: symbolic.table(name, field, *arguments) for field in FIELDS}
+        tables = {field: system.table(name, field, *arguments) for field in FIELDS}
         history = history.after_send(m) if is_send else history.after_delivery(p, m)
         if is_send:
             history = replace(history, carried=history.carried | {m: {args[1:]: n for args, n in tables["Mm"].items()}})
@@ -253,8 +253,8 @@ def difference_in(symbolic, run, taken, after, seen):
                 return field
     if any(history.carried[message_id(t)] != carried_by(t, run.processes) for t in taken.transmitted):
         return "Mm"
-    users = {q: {m for m in history.past[q] if m[1] > 0} for q in run.processes}
-    if any(users[q] != known(past) for q, past in after.pasts.items()):
+    user_messages = {q: {m for m in history.past[q] if m[1] > 0} for q in run.processes}
+    if any(user_messages[q] != known(past) for q, past in after.pasts.items()):
         return "past"
     return None if matrices(after) == (M, DELIV) else "M or DELIV"
 
@@ -302,5 +302,5 @@ def test_omitting_a_pseudo_code_step_is_detected(label):
 
 @pytest.mark.parametrize(("action", "ghost"), SYSTEM.updates)
 def test_omitting_a_ghost_update_is_detected(action, ghost):
-    symbolic = CompiledSystem(forgotten=[(action, ghost)])
-    assert first_difference(random_moves(initial_sa_run(LONG, ("K=2",)), 15), symbolic)[0] == ghost
+    system = CompiledSystem(forgotten=[(action, ghost)])
+    assert first_difference(random_moves(initial_sa_run(LONG, ("K=2",)), 15), system)[0] == ghost

@@ -8,9 +8,9 @@ holds the last number delivered from each sender. A sender's own broadcast waits
 delivered.
 
 A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
-state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
-or None, and the number of compared actions. A label names a step of the pseudo-code.
+up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
+system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
+mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
 A copy is the packet of a message for one destination; an own copy goes to the sender itself. Cases marked `sweep` are
 slow and run only with `-m sweep`.
@@ -33,7 +33,7 @@ PROCESS_AND_MESSAGE, TWO_PROCESSES = (Process, Message), (Process, Process)
 
 def step_actions(f, taken):
     """Yield the Z3 actions of one step of the model, followed by the deliveries of own broadcasts that it unblocks."""
-    p, own = taken.event.process, "take_own" in f.tie.actions
+    p, own = taken.event.process, "take_own" in f.mapping.actions
     if isinstance(taken.event, InternalEvent):
         yield "pass_token", (p, taken.transmitted[0].packet.to)
     elif isinstance(taken.event, SendEvent):
@@ -42,8 +42,8 @@ def step_actions(f, taken):
         yield "take_token", (p,)
     else:
         yield "receive", (p, taken.message[:2])
-    while own and (counting := f.possible("take_own")):
-        yield "take_own", min(counting, key=lambda args: time(f, args[1]))
+    while own and (deliverable := f.possible("take_own")):
+        yield "take_own", min(deliverable, key=lambda args: send_position(f, args[1]))
 
 
 def token_destinations(run):
@@ -51,12 +51,12 @@ def token_destinations(run):
     return {t.packet.to for t in run.in_transit.values() if isinstance(t.packet, Signal)}
 
 
-def holders(run, field, nothing):
-    """Return the processes that hold the token: those whose `field` differs from the value `nothing`."""
-    return {p for p, s in run.states.items() if getattr(s, field) != nothing}
+def holders(run, field, without_token):
+    """Return the processes that hold the token: those whose `field` differs from the value `without_token`."""
+    return {p for p, s in run.states.items() if getattr(s, field) != without_token}
 
 
-def time(f, m):
+def send_position(f, m):
     """Return the position of a message in the order of all sends, counted from 1."""
     return list(f.dests).index(m) + 1
 
@@ -91,12 +91,12 @@ def build_mapping(model, system, holds, **more):
         system.some_state(),
         observed=observed,
         actions=actions | more.pop("actions", {}),
-        meaning=step_actions,
+        actions_of_step=step_actions,
         enabled=lambda run: {"receive": receivable(run), "take_token": {(p,) for p in token_destinations(run)},
                              **({"take_own": set()} if "broadcast" in model else {})},
         senders=holds,
-        given={"time": time, "number": lambda f, m: m[1]},
-        starts={"holds": {(1,): True}},
+        given={"time": send_position, "number": lambda f, m: m[1]},
+        initial_tables={"holds": {(1,): True}},
         **more,
     )  # fmt: skip
 
@@ -116,11 +116,11 @@ BROADCAST = build_mapping(
     actions={"take_own": (PROCESS_AND_MESSAGE, ks_serialised_broadcast.take_own)},
     observed={
         "turn": lambda f, p: f.run.states[p].turn,
-        "last": lambda f, p, m: f.run.states[p].last == (m[0], time(f, m)),
+        "last": lambda f, p, m: f.run.states[p].last == (m[0], send_position(f, m)),
         "own": lambda f, p, m: m in waiting(f, p),
     },
     where={"turn": lambda f, p: p in has_turn(f.run), "last": lambda f, p, m: p in has_turn(f.run)},
-    carried={"names": lambda f, control, m: control.last == (m[0], time(f, m))},
+    carried={"names": lambda f, control, m: control.last == (m[0], send_position(f, m))},
 )
 MULTICAST = build_mapping(
     "serialised-multicast",

@@ -8,9 +8,9 @@ acknowledgement (stop and wait). In Mattern and Fuenfrocken's protocol, messages
 acknowledged, and in IN at the receiver until delivered. A signal is an acknowledgement.
 
 A `RunMapping` says how to read the Z3 system's fields from the model (`observed`, `carried`), and which Z3 actions make
-up one step of the model (`meaning`). In its functions, `f` is the `Follower` that holds the run and the Z3 system's
-state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first mismatch,
-or None, and the number of compared actions. A label names a step of the pseudo-code.
+up one step of the model (`actions_of_step`). In its functions, `f` is the `Follower` that holds the run and the Z3
+system's state, and `taken` is the model's step. A message id is (sender, number). `first_difference` returns the first
+mismatch, or None, and the number of compared actions. A label names a step of the pseudo-code.
 
 A copy is the packet of a message for one destination.
 """
@@ -52,7 +52,7 @@ def stop_and_wait_actions(f, taken):
         yield "receive", (p, taken.message[:2])
 
 
-def signals(run):
+def acks_in_transit(run):
     """Return the pairs (p, d) for which an acknowledgement from d to p is in transit."""
     return {(t.packet.to, t.packet.sender) for t in run.in_transit.values() if isinstance(t.packet, Signal)}
 
@@ -92,7 +92,7 @@ def IN(f, m):
     return [message[:2] for message in f.run.states[to].IN]
 
 
-def both_in(f, m, n):
+def in_same_input_queue(f, m, n):
     """Return whether messages m and n wait in the same input queue."""
     return m in IN(f, m) and n in IN(f, m)
 
@@ -111,7 +111,7 @@ MAPPINGS = {
             synchronous.some_state(),
             actions={"meet": ((Process, Process, Message), synchronous.rendezvous)},
             sends=("meet",),
-            meaning=rendezvous_actions,
+            actions_of_step=rendezvous_actions,
         ),
         RENDEZVOUS,
         synchronous.LABELS,
@@ -123,12 +123,12 @@ MAPPINGS = {
             readings=("KS-27b",),
             observed={
                 "awaited": lambda f, p, d: d in f.run.states[p].awaited,
-                "told": lambda f, p, d: (p, d) in signals(f.run),
+                "told": lambda f, p, d: (p, d) in acks_in_transit(f.run),
             },
             actions=ACTIONS,
-            meaning=stop_and_wait_actions,
+            actions_of_step=stop_and_wait_actions,
             senders=lambda run: {p for p, s in run.states.items() if not s.awaited},
-            enabled=lambda run: {"receive": receivable(run), "hear": signals(run)},
+            enabled=lambda run: {"receive": receivable(run), "hear": acks_in_transit(run)},
         ),
         UNICASTS,
         synchronous.LABELS_B,
@@ -143,7 +143,7 @@ MAPPINGS = {
                 "acknowledged": lambda f, m: m not in OUT(f, m),
                 "ahead": lambda f, m, n: IN(f, m).index(m) < IN(f, m).index(n),
             },
-            where={"ahead": both_in},
+            where={"ahead": in_same_input_queue},
             actions={
                 "send": (PROCESS_AND_MESSAGE, acknowledged.send),
                 "transmit": (PROCESS_AND_MESSAGE, acknowledged.transmit),
@@ -151,7 +151,7 @@ MAPPINGS = {
                 "acknowledge": (PROCESS_AND_MESSAGE, acknowledged.acknowledge),
                 "take": (PROCESS_AND_MESSAGE, acknowledged.take),
             },
-            meaning=buffered_actions,
+            actions_of_step=buffered_actions,
             enabled=buffered_enabled,
         ),
         UNICASTS,

@@ -56,7 +56,7 @@ def test_bugs_beyond_the_small_bound_are_exposed(case, violated):
     assert run_long_on(f"{CASES / case}.py:M").violation.item == violated
 
 
-@pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 23), ("a5_reversed_set", 21)])
+@pytest.mark.parametrize(("case", "line"), [("a3_replace_namedtuple", 30), ("a5_reversed_set", 28)])
 def test_a_late_exception_is_an_error_of_the_model(case, line):
     """The model raises only in a long run. The error names its line, and Python's trace function is restored."""
     tracer = sys.gettrace()

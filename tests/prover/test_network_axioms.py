@@ -22,41 +22,41 @@ from precede.checker.prover.symexec.protocol import translate_protocol
 from precede.models import Signal
 
 
-class Chatty(provable_protocols.Numbers):
-    """Equal signals are in transit together."""
+class DuplicateSignals(provable_protocols.Numbers):
+    """Sends a useless acknowledgement twice at each receive, so that equal signals are in transit together."""
 
     def receive(self, state, packet):
         step, idle = super().receive(state, packet), Signal(packet.to, packet.sender, ("ack", 0))
         return step._replace(packets=(*step.packets, idle, idle))
 
 
-def describes(conditions, step, sample, after):
-    """Return whether the transition `step` is enabled in the interpretation `sample` and yields the tables `after`."""
-    given = [
-        *axioms.call_hypotheses(conditions.protocol, step.handler),
-        *conditions.step_hypotheses(step),
-        *(x for _, x in step.copy_constraints),
+def transition_matches(conditions, transition, interpretation, tables_after):
+    """Return whether `transition` is enabled in `interpretation` and yields the function values `tables_after`."""
+    hypotheses = [
+        *axioms.call_hypotheses(conditions.protocol, transition.handler),
+        *conditions.step_hypotheses(transition),
+        *(x for _, x in transition.copy_constraints),
     ]
-    changes = {symbol: conditions.globalise(term) for symbol, term in conditions.steps[step].items()}
-    changed = [s for s in {*changes, *after} if s not in conditions.redundant_fields and ".entry" not in s.name]
+    changes = {symbol: conditions.globalise(term) for symbol, term in conditions.steps[transition].items()}
+    changed = [s for s in {*changes, *tables_after} if s not in conditions.redundant_fields and ".entry" not in s.name]
     changed = [s for s in changed if s != axioms.OLDER or conditions.is_fifo]
-    for choice in step.handler.choices:
-        next(bind_solutions(sample, choice.names, choice.formula))
+    for choice in transition.handler.choices:
+        next(bind_solutions(interpretation, choice.names, choice.formula))
     return any(
         all(
-            sample.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
-            == after.get(s, {}).get(at, 0)
+            interpretation.evaluate(changes.get(s, s(*s.axes)), dict(zip(s.axes, at, strict=True)))
+            == tables_after.get(s, {}).get(at, 0)
             for s in changed
-            for at in product(*(sample.domains[sort] for sort in s.takes))
+            for at in product(*(interpretation.domains[sort] for sort in s.takes))
         )
         for _ in bind_solutions(
-            sample, (*step.move.bound, axioms.SEVERAL_REMAIN), conditions.globalise(smt.and_(*given))
+            interpretation, (*transition.move.bound, axioms.SEVERAL_REMAIN), conditions.globalise(smt.and_(*hypotheses))
         )
     )
 
 
 @pytest.mark.parametrize(("model", "options"), [
-    (Chatty, {}), (provable_protocols.Permits, {"channel": "fifo"}), ("synchronous", {}),
+    (DuplicateSignals, {}), (provable_protocols.Permits, {"channel": "fifo"}), ("synchronous", {}),
     *(pytest.param(model, {}, marks=pytest.mark.sweep)
       for model in ("cykas", "centralised", "mattern-fuenfrocken", provable_protocols.Inbox)),
     pytest.param(provable_protocols.Outbox, {"channel": "fifo"}, marks=pytest.mark.sweep),
@@ -67,23 +67,31 @@ def test_each_step_of_a_run_is_a_transition(model, options):
     problem = build_problem(model, sends=5, **options)
     translate = translate_with_loops if model is provable_loops.Window else translate_protocol
     conditions = NetworkConditions(translate(problem.calls.model, problem.bounds.dests), problem.bounds)
-    used = set()
+    matched_transitions = set()
     for seed in range(3):
         observer = Observer(problem.calls.loaded, conditions.protocol, problem.bounds)
         for event in random_events(observer, seed):
-            before, taken, after = observer.fork(), observer.take(event), observer.tabulate_state()
-            sample = before.interpret_call(event.process, taken.taken or taken.message)
+            before, taken, tables_after = observer.fork(), observer.take(event), observer.tabulate_state()
+            interpretation = before.interpret_call(event.process, taken.taken or taken.message)
             immutable_tables = {
                 s: x
-                for s, x in after.items()
+                for s, x in tables_after.items()
                 if s in (DEST, CLOCK, COUNT_TO, axioms.TRANSMITTER) or s.name.startswith("all control")
             }
-            sample.tables |= before.tabulate_state() | immutable_tables
+            interpretation.tables |= before.tabulate_state() | immutable_tables
             for message in taken.delivered:
-                sample.variables |= {SENDER: message.sender, NUMBER: message.number}
+                interpretation.variables |= {SENDER: message.sender, NUMBER: message.number}
             handler, delivers = before.find_handler(event, taken.taken), bool(taken.delivered)
-            steps = [step for step in conditions.steps if step.handler is handler and step.delivers == delivers]
-            matching_steps = {step for step in steps if describes(conditions, step, sample, after)}
-            assert matching_steps and all(map(sample.evaluate, conditions.basic_invariants.values())), (seed, event)
-            used |= matching_steps
-    assert used == {step for step in conditions.steps if step.handler.name != "start"}
+            candidates = [
+                transition
+                for transition in conditions.steps
+                if transition.handler is handler and transition.delivers == delivers
+            ]
+            matching = {
+                transition
+                for transition in candidates
+                if transition_matches(conditions, transition, interpretation, tables_after)
+            }
+            assert matching and all(map(interpretation.evaluate, conditions.basic_invariants.values())), (seed, event)
+            matched_transitions |= matching
+    assert matched_transitions == {transition for transition in conditions.steps if transition.handler.name != "start"}

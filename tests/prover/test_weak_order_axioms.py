@@ -45,7 +45,7 @@ STATE_SYMBOLS, COPY_SYMBOLS = (
 """The functions that describe a process's past, and those that describe a copy."""
 
 
-class Anything(Model):
+class ArbitraryDependencies(Model):
     """Every event may depend on any earlier one, and no copy waits."""
 
     semantic = True
@@ -64,13 +64,13 @@ class Anything(Model):
         return [Step(state + 1, (), (), p, f"after {p}") for p in range(state + 1)]
 
 
-def random_run(run, builder, order, chance):
+def random_run(run, builder, order, rng):
     """Yield each step of a random run, and each copy in transit, as (step, process, state before, copy, state after).
 
     The state after is None for a copy that stays in transit.
     """
 
-    def allowed(transit):
+    def may_deliver(transit):
         p, sent = transit.packet.to, transit.sent
         awaited = builder.tables_before(builder.graph.node_of_send(sent)).awaited[0]
         missing = sent.past.to(p) - run.pasts[p].delivered_at(p)
@@ -80,8 +80,8 @@ def random_run(run, builder, order, chance):
 
     while sends := run.enabled_sends():
         transits = {x.copy: x for x in run.in_transit.values()}
-        receives = [e for e in run.enabled_receives() if allowed(transits[e.message, e.process])]
-        event = chance.choice(chance.choices([sends, receives or sends, run.enabled_internals()], [3, 4, 1])[0])
+        receives = [e for e in run.enabled_receives() if may_deliver(transits[e.message, e.process])]
+        event = rng.choice(rng.choices([sends, receives or sends, run.enabled_internals()], [3, 4, 1])[0])
         p, before = event.process, run.locals[event.process]
         taken = run.take(event)
         step = {SendEvent: "send", ReceiveEvent: "receive"}.get(type(event), "internal")
@@ -91,17 +91,17 @@ def random_run(run, builder, order, chance):
                 yield "receive", x.packet.to, run.locals[x.packet.to], x, None
 
 
-def immutable_tables(run, builder, top):
+def immutable_tables(run, builder, last_event):
     """Return the functions of messages and events at the end of the run, as if each process went on sending."""
     tables = {symbol: {} for symbol in (*IMMUTABLE_SYMBOLS, clock_axioms.LATEST, clock_axioms.COUNT_TO)}
     for p, local in run.locals.items():
         last = builder.interpret_state(p, local.state, local.past)
         for symbol in IMMUTABLE_SYMBOLS:
             tables[symbol] |= last.tables[symbol]
-        for n in range(local.sent + 1, top + 1):
+        for n in range(local.sent + 1, last_event + 1):
             tables[DEST] |= {(p, n, d): True for d in run.bounds.destination_sets(p)[0]}
             tables[clock_axioms.CLOCK][p, n, p] = n - 1
-    for q, n, d in product(run.processes, range(top + 1), run.processes):
+    for q, n, d in product(run.processes, range(last_event + 1), run.processes):
         numbers_to_d = [u for u in range(n + 1) if tables[DEST].get((q, u, d))]
         tables[clock_axioms.LATEST][q, n, d], tables[clock_axioms.COUNT_TO][q, n, d] = (
             max(numbers_to_d, default=0),
@@ -110,32 +110,34 @@ def immutable_tables(run, builder, top):
     return tables
 
 
-def definitions_match(sample, definitions, real):
-    """Return whether the definition of each symbol evaluates to its table in `real`, at all arguments."""
+def definitions_match(interpretation, definitions, real_tables):
+    """Return whether the definition of each symbol evaluates to its table in `real_tables`, at all arguments."""
     return all(
-        sample.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
-        for symbol, table in real.items()
-        for at in product(*(sample.domains[sort] for sort in symbol.takes))
+        interpretation.evaluate(definitions[symbol], dict(zip(symbol.axes, at, strict=True))) == table.get(at, 0)
+        for symbol, table in real_tables.items()
+        for at in product(*(interpretation.domains[sort] for sort in symbol.takes))
     )
 
 
 def check_run(seed, order):
     """Check one random run. Return, for its copies, the set of answers to "was an awaited message missing?"."""
-    rng, load, count = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
-    problem = build_problem(Anything, count, 6 + seed % 7, dests=load)
+    rng, load, processes = Random(seed), ("multicast", "unicast", "broadcast")[seed % 3], (3, 4, 3, 2)[seed % 4]
+    problem = build_problem(ArbitraryDependencies, processes, 6 + seed % 7, dests=load)
     barriers = weak.Barriers(rng.choice((ODD, smt.not_(ODD))), ODD, seed % 5 > 1, seed % 5 > 2)
     run, builder = (
         Run(problem.calls, problem.bounds),
-        InterpretationBuilder(EventGraph(problem.calls, translate_direct(Anything()), count), barriers),
+        InterpretationBuilder(
+            EventGraph(problem.calls, translate_direct(ArbitraryDependencies()), processes), barriers
+        ),
     )
     situations = list(random_run(run, builder, order, rng))
-    top = max(run.states.values())
-    fixed_tables, previous_waits, answers = immutable_tables(run, builder, top), {}, set()
+    last_event = max(run.states.values())
+    fixed_tables, previous_waits, answers = immutable_tables(run, builder, last_event), {}, set()
     axioms = {step: weak.weak_axioms(step, load) for step in ("start", "send", "receive", "internal")}
-    sample = Interpretation(count, range(-1, top + 1), fixed_tables, {})
-    assert all(map(sample.evaluate, axioms["start"]))
+    interpretation = Interpretation(processes, range(-1, last_event + 1), fixed_tables, {})
+    assert all(map(interpretation.evaluate, axioms["start"]))
     assert order == "any" or definitions_match(
-        sample, weak.FIFO_DEFINITIONS, {weak.DELIVERED_BEFORE: fixed_tables[weak.DELIVERED_BEFORE]}
+        interpretation, weak.FIFO_DEFINITIONS, {weak.DELIVERED_BEFORE: fixed_tables[weak.DELIVERED_BEFORE]}
     )
 
     def view(p, local):
@@ -151,32 +153,39 @@ def check_run(seed, order):
                 if s in COPY_SYMBOLS
             }
             variables |= zip((SENDER, NUMBER), transit.sent.id, strict=True)
-        sample = Interpretation(count, range(-1, top + 1), fixed_tables | view(p, before) | copy, variables)
-        assert [i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not sample.evaluate(x)] == []
-        assert before.state or definitions_match(sample, weak.views_after("start", barriers), view(p, before))
+        interpretation = Interpretation(
+            processes, range(-1, last_event + 1), fixed_tables | view(p, before) | copy, variables
+        )
+        assert [
+            i for i, x in enumerate(axioms[step]) if x not in axioms["start"] and not interpretation.evaluate(x)
+        ] == []
+        assert before.state or definitions_match(interpretation, weak.views_after("start", barriers), view(p, before))
         if after:
-            assert all(map(sample.evaluate, weak.dependency_axioms(step)))
+            assert all(map(interpretation.evaluate, weak.dependency_axioms(step)))
             assert definitions_match(
-                sample, weak.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
+                interpretation, weak.views_after(step, barriers), view(p, after) | (copy if step == "send" else {})
             )
-        if step == "send":
-            now = [sample.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
-            assert all(a <= b for a, b in zip(previous_waits.get(p, now), now, strict=True))
-            previous_waits[p] = now
+        if step == "send":  # what a process's messages wait for may only grow
+            waits = [interpretation.evaluate(wait(k), {k: q}) for wait in WAIT_RULES.values() for q in run.processes]
+            assert all(a <= b for a, b in zip(previous_waits.get(p, waits), waits, strict=True))
+            previous_waits[p] = waits
         if step == "receive":
-            answers.add(check_copy(sample, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order))
+            answers.add(
+                check_copy(interpretation, transit.sent, transit.sent.past.to(p) - before.past.delivered_at(p), order)
+            )
     return answers
 
 
-def check_copy(sample, sent, missing, order):
+def check_copy(interpretation, sent, missing, order):
     """Check the formulas about one copy against its real past. Return whether an awaited message is undelivered."""
 
     def messages(term):
+        """Return the messages (sender k, number t) that satisfy the formula."""
         return {
             (q, n)
-            for q in sample.domains[smt.PROCESS]
-            for n in sample.domains[smt.INT]
-            if sample.evaluate(term, {k: q, t: n})
+            for q in interpretation.domains[smt.PROCESS]
+            for n in interpretation.domains[smt.INT]
+            if interpretation.evaluate(term, {k: q, t: n})
         }
 
     assert messages(weak.DEPENDS(SENDER, weak.COPY_DEPENDS_ON, k, t)) == sent.must_precede()
@@ -184,12 +193,12 @@ def check_copy(sample, sent, missing, order):
     awaited_missing = missing & messages(weak.COPY_VIEW.awaited.has_message_to(k, t, ME))
     if order != "any":
         assert definitions_match(
-            sample,
+            interpretation,
             weak.FIFO_DEFINITIONS,
-            {view.delivered: sample.tables[view.delivered] for view in weak.VIEWS.values()},
+            {view.delivered: interpretation.tables[view.delivered] for view in weak.VIEWS.values()},
         )
-        assert sample.evaluate(weak.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
-        assert sample.evaluate(weak.has_delivered_up_to(weak.COPY_VIEW.awaited.known)) == all(
+        assert interpretation.evaluate(weak.IN_FIFO_ORDER) == all(q != sent.id[0] for q, _ in missing)
+        assert interpretation.evaluate(weak.has_delivered_up_to(weak.COPY_VIEW.awaited.known)) == all(
             q == sent.id[0] for q, _ in awaited_missing
         )
     assert order != "awaited" or bool(awaited_missing) == bool(messages(weak.last_missing(k, t)))

@@ -1,4 +1,8 @@
-"""A FIFO layer that keeps its delivered messages outside its state, in less obvious places."""
+"""Tests that the checker detects mutable data that a model keeps outside its process state.
+
+Each subclass of `Fifo` hides the set of delivered messages in another place. Expected: a model error for each,
+except for `PureCaches`, for which Delivery holds.
+"""
 import array
 import contextvars
 import functools
@@ -10,6 +14,7 @@ from precede.models import Model, Packet, Step
 
 
 class Fifo(Model):
+    """Delivers in FIFO order. A subclass supplies `seen`, the keys (10 * sender + number) of delivered messages."""
     def start(self, me, processes):
         return me
 
@@ -72,6 +77,7 @@ class Process(namedtuple("Process", "me")):
 
 
 class OnTuple(Fifo):
+    """Hides the set in an attribute of the state, which tuple equality ignores."""
     def start(self, me, processes):
         state = Process(me)
         state.seen = set()

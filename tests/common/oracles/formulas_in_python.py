@@ -28,11 +28,11 @@ class State:
 
 def compile_formula(formula: z3.ExprRef) -> Callable[[State], Any]:
     """Return the formula as a Python function of a `State`."""
-    number = formula.get_id()
-    if number not in COMPILED:
+    formula_id = formula.get_id()
+    if formula_id not in COMPILED:
         source = _to_python(formula, {}, count())
-        COMPILED[number] = formula, eval(f"lambda S: {source}", {})
-    return COMPILED[number][1]
+        COMPILED[formula_id] = formula, eval(f"lambda S: {source}", {})
+    return COMPILED[formula_id][1]
 
 
 COMPILED: dict[int, tuple[z3.ExprRef, Callable[[State], Any]]] = {}
@@ -40,6 +40,8 @@ COMPILED: dict[int, tuple[z3.ExprRef, Callable[[State], Any]]] = {}
 
 
 def _to_python(formula: z3.ExprRef, bound: Mapping[int, str], fresh: Iterator[int]) -> str:
+    """Return the formula as a Python expression over a `State` S. `bound` maps the Z3 ids of quantified variables to
+    their Python names, and `fresh` numbers new ones."""
     if z3.is_quantifier(formula):
         names = [f"v{next(fresh)}" for _ in range(formula.num_vars())]
         constants = [z3.Const(name, formula.var_sort(place)) for place, name in enumerate(names)]
@@ -87,9 +89,9 @@ def argument_constants(function: z3.FuncDeclRef) -> list[z3.ExprRef]:
     return [z3.Const(f"x{k}", function.domain(k)) for k in range(function.arity())]
 
 
-def drop_conjuncts(guard: z3.BoolRef, unknown: Iterable[str]) -> z3.BoolRef:
-    """Return the guard without the conjuncts that mention a name in `unknown`."""
-    return z3.And(*(part for part in conjuncts(guard) if not names_in(part) & set(unknown)))
+def drop_conjuncts(guard: z3.BoolRef, ignored: Iterable[str]) -> z3.BoolRef:
+    """Return the guard without the conjuncts that mention a name in `ignored`."""
+    return z3.And(*(part for part in conjuncts(guard) if not names_in(part) & set(ignored)))
 
 
 def names_in(formula: z3.ExprRef) -> set[str]:

@@ -71,13 +71,13 @@ def newest(past: Past, q: int) -> Id:
 def latest(past: Past, m: Id, d: int) -> Id:
     """Return a last message to d in the past, among m and the messages that causally follow m; `NONE` if there is
     none."""
-    follows = {s.id for s in past.sent if d in s.message.dests and (s.id == m or m in known(s.past))}
-    return min((n for n in follows if (n, d) not in covered(past)), default=NONE)
+    candidates = {s.id for s in past.sent if d in s.message.dests and (s.id == m or m in known(s.past))}
+    return min((n for n in candidates if (n, d) not in covered(past)), default=NONE)
 
 
 def pasts(history: History) -> dict[str, Value]:
     """Return, by name, Python functions for the relations over causal pasts that the proofs declare in pasts.py."""
-    here, sends, sent = history.pasts, history.sends, set(history.sent)
+    current_pasts, sends, sent = history.pasts, history.sends, set(history.sent)
     return {
         "sender": lambda m: m[0],
         "dest": lambda m, d: d in sends[m].message.dests,
@@ -88,11 +88,11 @@ def pasts(history: History) -> dict[str, Value]:
         "newest_before": lambda x, q: newest(sends[x].past, q),
         "latest_before": lambda x, m, d: latest(sends[x].past, m, d),
         "sent": lambda m: m in sent,
-        "past": lambda p, m: m in known(here[p]),
-        "delivered": lambda p, m, d: (m, d) in here[p].delivered,
-        "covered": lambda p, m, d: (m, d) in covered(here[p]),
-        "newest": lambda p, q: newest(here[p], q),
-        "latest": lambda p, m, d: latest(here[p], m, d),
+        "past": lambda p, m: m in known(current_pasts[p]),
+        "delivered": lambda p, m, d: (m, d) in current_pasts[p].delivered,
+        "covered": lambda p, m, d: (m, d) in covered(current_pasts[p]),
+        "newest": lambda p, q: newest(current_pasts[p], q),
+        "latest": lambda p, m, d: latest(current_pasts[p], m, d),
     }
 
 
@@ -134,13 +134,13 @@ def is_latest(after: Relations, found: Id, p: int, m: Id, d: int) -> bool:
     valid unless m is in p's past and is addressed to d."""
     if not (after["past"](p, m) and after["dest"](m, d)):
         return True
-    right = after["past"](p, found) and after["dest"](found, d) and not after["covered"](p, found, d)
-    return right and (m == found or after["hb"](m, found))
+    is_last_to_d = after["past"](p, found) and after["dest"](found, d) and not after["covered"](p, found, d)
+    return is_last_to_d and (m == found or after["hb"](m, found))
 
 
-def equals_if_defined(of: str) -> Callable[..., bool]:
-    """Return a test that a value equals that of the function `of`, wherever the function is defined."""
-    return lambda after, found, *args: after[of](*args) in (found, NONE)
+def equals_if_defined(name: str) -> Callable[..., bool]:
+    """Return a test that a value equals that of the function `name`, wherever the function is defined."""
+    return lambda after, found, *args: after[name](*args) in (found, NONE)
 
 
 CHOICE_VALIDATORS: dict[str, Callable[..., bool]] = {

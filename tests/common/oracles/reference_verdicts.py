@@ -41,7 +41,7 @@ class Verdicts:
 
     def expect(self, name: str) -> Expected:
         """Return the correct result for a built-in property. It is "incomplete" if no run exercises the property."""
-        length, looping = self.found.violated.get(name), set()
+        length, violating_cycle_states = self.found.violated.get(name), set()
         pending = {
             "Delivery": self.explorer.undelivered,
             "Agreement": self.partly_delivered,
@@ -50,16 +50,18 @@ class Verdicts:
         if name in pending:
             length = self.distance(lambda state: not self.enabled[state] and pending[name](state))
             for cycle in self.cycles:
-                counts = cycle.is_closed if name == "SendProgress" else cycle.is_fair
-                if counts and set.intersection(*map(pending[name], cycle.states)):
-                    looping |= cycle.states
+                is_relevant = cycle.is_closed if name == "SendProgress" else cycle.is_fair
+                if is_relevant and set.intersection(*map(pending[name], cycle.states)):
+                    violating_cycle_states |= cycle.states
         elif name == "TotalOrder":
             length = self.distance(orders_conflict)
-        if length is not None or looping:
-            return Expected("violated", length, self.distance(looping.__contains__))
-        needs = dict.fromkeys(("CausalOrder", "Integrity", "Agreement"), all_delivered) | {"TotalOrder": shares_two}
-        happens = any(map(needs.get(name, all_sent), self.found.states))
-        return Expected("holds" if happens and self.can_finish() else "incomplete", None, None)
+        if length is not None or violating_cycle_states:
+            return Expected("violated", length, self.distance(violating_cycle_states.__contains__))
+        exercise_tests = dict.fromkeys(("CausalOrder", "Integrity", "Agreement"), all_delivered) | {
+            "TotalOrder": shares_two
+        }
+        is_exercised = any(map(exercise_tests.get(name, all_sent), self.found.states))
+        return Expected("holds" if is_exercised and self.can_finish() else "incomplete", None, None)
 
     def distance(self, test: Callable[[ReferenceState], Any]) -> int | None:
         """Return the steps of a shortest run to a state that passes the test."""
@@ -99,6 +101,7 @@ class Verdicts:
 
 
 def all_delivered(state: ReferenceState) -> frozenset[Any]:
+    """Return the pairs (message, process) of all deliveries so far."""
     return frozenset().union(*(local.past.delivered for local in state.locals))
 
 

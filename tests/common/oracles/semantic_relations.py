@@ -48,7 +48,7 @@ class Events:
     @cached_property
     def before(self) -> dict[Event, frozenset[Event]]:
         """For each event, the events that happened before it."""
-        return self._closed(lambda f: {g for g in ((f[0], f[1] - 1), self.of(f)) if g in self.all})
+        return self._transitive_closure(lambda f: {g for g in ((f[0], f[1] - 1), self.of(f)) if g in self.all})
 
     def direct(self, f: Event) -> set[Event]:
         """The events on which f depends directly: one of its process, and the send of what it delivers."""
@@ -57,9 +57,9 @@ class Events:
     @cached_property
     def semantic(self) -> dict[Event, frozenset[Event]]:
         """For each event, the events on which it depends, directly or transitively."""
-        return self._closed(self.direct)
+        return self._transitive_closure(self.direct)
 
-    def _closed(self, direct: Callable[[Event], set[Event]]) -> dict[Event, frozenset[Event]]:
+    def _transitive_closure(self, direct: Callable[[Event], set[Event]]) -> dict[Event, frozenset[Event]]:
         """Return the transitive closure of the relation `direct`, as a set for each event."""
         found: dict[Event, frozenset[Event]] = {}
 
@@ -106,26 +106,28 @@ class Events:
 
     def sources(self, f: Event, q: int) -> list[Event]:
         """Return the events within the MCV after f whose ECV agrees with that MCV in the component of process q."""
-        last, of_q = self.mcv[f], self.processes.index(q)
+        last, position = self.mcv[f], self.processes.index(q)
         within = [e for e in self.past(f) if e[1] <= last[self.processes.index(e[0])]]
-        return sorted(e for e in within if self.ecv[e][of_q] == last[of_q])
+        return sorted(e for e in within if self.ecv[e][position] == last[position])
 
     def relations(self) -> dict[str, Value]:
         """Return the relations of the proofs by name. `delivery(p)` is the next event of p."""
         number = {p: len(past.events) for p, past in self.history.pasts.items()}
         delivered = {(f[0], self.of(f)) for f in self.all if f[1] <= number[f[0]]}
-        at = {q: place for place, q in enumerate(self.processes)}
+        position = {q: place for place, q in enumerate(self.processes)}
 
         def last(p: int) -> Event:
             return p, number[p]
 
         def channel(a: int, d: int) -> list[Event]:
+            """Return the send events of the messages from a to d, later ones included."""
             return sorted(x for x in self.all if x[0] == a and d in self.dests(x))
 
-        def so_far(a: int, d: int) -> list[Event]:
+        def sent_so_far(a: int, d: int) -> list[Event]:
             return [x for x in channel(a, d) if x[1] <= number[a]]
 
         def via(e: Event, f: Event) -> Event:
+            """Return a direct dependency of f that is e or depends on e, or `NONE`."""
             return min((g for g in self.direct(f) if e == g or e in self.semantic[g]), default=NONE)
 
         return {
@@ -141,18 +143,18 @@ class Events:
             "via": via,
             "latest": lambda f: (f[0], self.all[f].depends_on),
             "latest_number": lambda f: self.all[f].depends_on,
-            "ecv": lambda f, q: self.ecv[f][at[q]],
-            "mcv": lambda f, q: self.mcv[f][at[q]],
+            "ecv": lambda f, q: self.ecv[f][position[q]],
+            "mcv": lambda f, q: self.mcv[f][position[q]],
             "source_of": lambda f, q: min(self.sources(f, q), default=NONE),
             "index": lambda x, d: 1 + channel(x[0], d).index(x),
             "happened": lambda e: e[1] <= number[e[0]],
             "past_events": lambda p, e: e in self.past(last(p)),
-            "ECV": lambda p, q: self.ecv[last(p)][at[q]],
-            "MCV": lambda p, q: self.mcv[last(p)][at[q]],
+            "ECV": lambda p, q: self.ecv[last(p)][position[q]],
+            "MCV": lambda p, q: self.mcv[last(p)][position[q]],
             "source": lambda p, q: min(self.sources(last(p), q), default=NONE),
             "delivered_event": lambda d, x: (d, x) in delivered,
-            "count_events": lambda a, d: len(so_far(a, d)),
-            "nth_event": lambda a, d, v: nth(so_far(a, d), v),
+            "count_events": lambda a, d: len(sent_so_far(a, d)),
+            "nth_event": lambda a, d, v: nth(sent_so_far(a, d), v),
             "delivery": lambda p: (p, number[p] + 1),
             "is_source": lambda p, q, e: e in self.sources(last(p), q),
         }

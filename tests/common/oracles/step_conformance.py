@@ -4,8 +4,8 @@ The transition system has two Z3 actions, send and receive, each with a guard an
 of a real run, the action is evaluated on the concrete state before it. Its guard, fields, causal pasts and ghost
 variables (proof-only state) must match the run.
 
-`first_difference` is the entry point. Throughout, `tie` is the `StepMapping` between system and model, `of` is the name
-of a field, and process j sends or receives message M. `steps` selects the steps of the paper's pseudo-code that the
+`first_difference` is the entry point. A `StepMapping` says how the fields of system and model correspond.
+Throughout, process j sends or receives message M. `steps` selects the steps of the paper's pseudo-code that the
 system includes, so that a test can omit one. A copy is a message on its way to one destination.
 """
 
@@ -59,11 +59,11 @@ def initial_run(model: str, bounds: Bounds, settings: tuple[str, ...] = (), kind
 
 def random_moves(start: Run, runs: int) -> Iterator[Move]:
     """Yield the steps of `runs` random runs."""
-    chance = random.Random(0)
+    rng = random.Random(0)
     for _ in range(runs):
         run = start
         while events := run.enabled():
-            move = take_step(run, chance.choice(events))
+            move = take_step(run, rng.choice(events))
             yield move
             run = move.after
 
@@ -111,9 +111,12 @@ class StepMapping:
       arguments after the first. Fields in `per_copy` have the destination as their second argument.
     - where[field]: the field that says where `field` is defined.
     - given: the values in a history of the ghosts (all other fields) and of the fixed relations.
-    - chosen: validity tests for ghosts with several valid values.
-    - unknown, untaken: names whose guard conjuncts are dropped, always or for receives that are not taken.
-    - sorts: elements of further sorts. sort, named: the sort and ids of messages in a system of events.
+    - ghost_validators: validity tests for ghosts with several valid values.
+    - ignored_in_guards: functions that a run gives no value. Conjuncts of guards that mention them are dropped.
+    - ignored_unless_received: the same, but only in the guard of a receive that the run does not take.
+    - sorts: the elements of the Z3 sorts other than the standard ones.
+    - sort, rename_message: for a system that identifies a message by its send event, the Z3 sort of events and the
+      map from a message id to that event.
     """
 
     model: str
@@ -125,12 +128,12 @@ class StepMapping:
     per_copy: tuple[str, ...] = ()
     where: Mapping[str, str] = field(default_factory=dict)
     given: Callable[[History], Mapping[str, Value]] = lambda history: {}
-    chosen: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
+    ghost_validators: Mapping[str, Callable[..., bool]] = field(default_factory=dict)
     sorts: Callable[[History], Mapping[str, list[Any]]] = lambda history: {}
-    unknown: tuple[str, ...] = ()
-    untaken: tuple[str, ...] = ()
+    ignored_in_guards: tuple[str, ...] = ()
+    ignored_unless_received: tuple[str, ...] = ()
     sort: z3.SortRef = Message
-    named: Callable[[History], Callable[[Id], Id]] = lambda history: lambda m: m
+    rename_message: Callable[[History], Callable[[Id], Id]] = lambda history: lambda m: m
 
     @property
     def functions(self) -> dict[str, z3.FuncDeclRef]:
@@ -146,40 +149,47 @@ class StepMapping:
         """Return all relations that a history defines."""
         return pasts(history) | self.given(history)
 
-    def fields(self, run: Run, named: Callable[[Id], Id]) -> dict[str, Value]:
+    def fields(self, run: Run, rename_message: Callable[[Id], Id]) -> dict[str, Value]:
         """Return the values in a run of the stored and carried fields, by Z3 function name."""
         states = run.states
-        copies = {(named(t.message), t.packet.to): t.packet.control for t in run.in_transit.values() if t.message}
+        copies = {
+            (rename_message(t.message), t.packet.to): t.packet.control for t in run.in_transit.values() if t.message
+        }
         any_copy = {x: control for (x, _), control in copies.items()}
-        found = {of: lambda p, *args, value=value: value(states[p], *args) for of, value in self.stored.items()}
-        for of, value in self.carried.items():
-            if of in self.per_copy:
-                found[of] = lambda x, e, *args, value=value: value(copies[x, e], *args)
+        found = {
+            field_name: lambda p, *args, value=value: value(states[p], *args)
+            for field_name, value in self.stored.items()
+        }
+        for field_name, value in self.carried.items():
+            if field_name in self.per_copy:
+                found[field_name] = lambda x, e, *args, value=value: value(copies[x, e], *args)
             else:
-                found[of] = lambda x, *args, value=value: value(any_copy[x], *args)
-        return {self.functions[of].name(): value for of, value in found.items()}
+                found[field_name] = lambda x, *args, value=value: value(any_copy[x], *args)
+        return {self.functions[field_name].name(): value for field_name, value in found.items()}
 
 
 class CompiledSystem:
     """A system's guards and updates, compiled to Python functions of a state."""
 
-    def __init__(self, tie: StepMapping, steps: Steps) -> None:
-        self.tie = tie
-        self.functions = {of: function.name() for of, function in tie.functions.items()}
+    def __init__(self, mapping: StepMapping, steps: Steps) -> None:
+        self.mapping = mapping
+        self.functions = {field_name: function.name() for field_name, function in mapping.functions.items()}
         self.domains = {
-            of: [function.domain(k).name() for k in range(function.arity())] for of, function in tie.functions.items()
+            field_name: [function.domain(k).name() for k in range(function.arity())]
+            for field_name, function in mapping.functions.items()
         }
-        actions = actions_of(tie, steps)
+        actions = actions_of(mapping, steps)
         self.guards = {
-            name: compile_formula(drop_conjuncts(action.guard, tie.unknown)) for name, action in actions.items()
+            name: compile_formula(drop_conjuncts(action.guard, mapping.ignored_in_guards))
+            for name, action in actions.items()
         }
         self.guards["receive?"] = compile_formula(
-            drop_conjuncts(actions["receive"].guard, (*tie.unknown, *tie.untaken))
+            drop_conjuncts(actions["receive"].guard, (*mapping.ignored_in_guards, *mapping.ignored_unless_received))
         )
         self.after = {
-            (name, of): compile_formula(get_field(action.after, of)(*argument_constants(function)))
+            (name, field_name): compile_formula(get_field(action.after, field_name)(*argument_constants(function)))
             for name, action in actions.items()
-            for of, function in tie.functions.items()
+            for field_name, function in mapping.functions.items()
         }
 
     def is_possible(self, name: str, state: State, j: int, M: Id) -> bool:
@@ -188,113 +198,126 @@ class CompiledSystem:
         return self.guards[name](state)
 
     def values(
-        self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...] = ()
+        self, field_name: str, name: str, state: State, j: int, M: Id, prefix: tuple[Any, ...] = ()
     ) -> Iterator[tuple[tuple[Any, ...], Callable[[], Any]]]:
-        """Yield each argument list of the field that starts with `first`, with a function for its value after the
+        """Yield each argument list of the field that starts with `prefix`, with a function for its value after the
         step."""
-        after, names = self.after[name, of], [f"x{k}" for k in range(len(self.domains[of]))]
-        domains = [state.elements[sort] for sort in self.domains[of][len(first) :]]
+        after, names = self.after[name, field_name], [f"x{k}" for k in range(len(self.domains[field_name]))]
+        domains = [state.elements[sort] for sort in self.domains[field_name][len(prefix) :]]
         state.constants = {"j": j, "M": M}
-        for args in product(*((arg,) for arg in first), *domains):
+        for args in product(*((arg,) for arg in prefix), *domains):
             state.constants.update(zip(names, args, strict=True))
             yield args, lambda: after(state)
 
-    def differs(self, of: str, name: str, state: State, j: int, M: Id, first: tuple[Any, ...], found: Any) -> bool:
-        """Whether the field after the step differs from the model's value `found`, for arguments starting `first`."""
-        fields, there = self.tie.stored | self.tie.carried, self.tie.where.get(of)
-        for args, value in self.values(of, name, state, j, M, first):
-            rest = args[len(first) :]
-            if there and not fields[there](found, *rest[: len(self.domains[there]) - len(first)]):
+    def differs(
+        self, field_name: str, name: str, state: State, j: int, M: Id, prefix: tuple[Any, ...], found: Any
+    ) -> bool:
+        """Whether the field after the step differs from the model's value `found`, at arguments that start with
+        `prefix`."""
+        fields, domain_field = self.mapping.stored | self.mapping.carried, self.mapping.where.get(field_name)
+        for args, value in self.values(field_name, name, state, j, M, prefix):
+            rest = args[len(prefix) :]
+            if domain_field and not fields[domain_field](found, *rest[: len(self.domains[domain_field]) - len(prefix)]):
                 continue
-            if value() != fields[of](found, *rest):
+            if value() != fields[field_name](found, *rest):
                 return True
         return False
 
-    def is_ghost_valid(self, of: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]) -> bool:
+    def is_ghost_valid(
+        self, field_name: str, name: str, state: State, j: int, M: Id, after: Mapping[str, Value]
+    ) -> bool:
         """Whether the ghost has a valid value after the step."""
-        function = self.functions[of]
-        chosen = (CHOICE_VALIDATORS | self.tie.chosen).get(function)
-        if chosen:
-            return all(chosen(after, value(), *args) for args, value in self.values(of, name, state, j, M))
-        return all(value() == after[function](*args) for args, value in self.values(of, name, state, j, M))
+        function = self.functions[field_name]
+        validator = (CHOICE_VALIDATORS | self.mapping.ghost_validators).get(function)
+        if validator:
+            return all(validator(after, value(), *args) for args, value in self.values(field_name, name, state, j, M))
+        return all(value() == after[function](*args) for args, value in self.values(field_name, name, state, j, M))
 
 
 def first_difference(
-    tie: StepMapping, moves: Iterable[Move], steps: Steps = ALL_STEPS
+    mapping: StepMapping, moves: Iterable[Move], steps: Steps = ALL_STEPS
 ) -> tuple[str | None, Counter[str]]:
     """Return the first guard or field in which a step differs from the proof's system (or None), and the numbers of
     sends, receives and waiting packets that were compared."""
-    symbolic = CompiledSystem(tie, steps)
+    system = CompiledSystem(mapping, steps)
     seen: Counter[str] = Counter()
     for move in moves:
-        if difference := difference_in(symbolic, move, seen):
+        if difference := difference_in(system, move, seen):
             return difference, seen
     return None, seen
 
 
-def difference_in(symbolic: CompiledSystem, move: Move, seen: Counter[str]) -> str | None:
+def difference_in(system: CompiledSystem, move: Move, seen: Counter[str]) -> str | None:
     """Return the name of the first guard or field that differs in one step, or None."""
-    tie, (run, taken, after) = symbolic.tie, move
+    mapping, (run, taken, after) = system.mapping, move
     history = history_of(run, after)
-    named = tie.named(history)
-    known = elements(run, history.sends) | tie.sorts(history)
-    state = State(known, tie.relations(history) | tie.fields(run, named), {})
-    copies = product(run.processes, map(named, history.sent))
-    possible = {(named(t.message), t.packet.to) for t in run.in_transit.values() if run.receivable(t)}
+    rename_message = mapping.rename_message(history)
+    known = elements(run, history.sends) | mapping.sorts(history)
+    state = State(known, mapping.relations(history) | mapping.fields(run, rename_message), {})
+    copies = product(run.processes, map(rename_message, history.sent))
+    possible = {(rename_message(t.message), t.packet.to) for t in run.in_transit.values() if run.receivable(t)}
     seen["waits"] += len(run.waiting())
-    if any(symbolic.is_possible("receive?", state, p, x) != ((x, p) in possible) for p, x in copies):
+    if any(system.is_possible("receive?", state, p, x) != ((x, p) in possible) for p, x in copies):
         return "guard of receive"
     if taken is None:
         return None
     assert isinstance(taken.event, SendEvent | ReceiveEvent) and taken.message
     p, message, is_send = taken.event.process, taken.message[:2], isinstance(taken.event, SendEvent)
-    to, delivered = (taken.message.dests, []) if is_send else (set(), [message])
-    if {t.packet.to for t in taken.transmitted} != to or [m[:2] for m in taken.delivered] != delivered:
+    dests, delivered = (taken.message.dests, []) if is_send else (set(), [message])
+    if {t.packet.to for t in taken.transmitted} != dests or [m[:2] for m in taken.delivered] != delivered:
         return "copies or deliveries"
-    here = name, *_ = "send" if is_send else "receive", state, p, named(message)
+    call = name, *_ = "send" if is_send else "receive", state, p, rename_message(message)
     seen[name] += 1
-    if not symbolic.is_possible(*here):
+    if not system.is_possible(*call):
         return f"guard of {name}"
     for q, local in after.states.items():
-        for of in tie.stored:
-            if symbolic.differs(of, *here, (q,), local):
-                return of
+        for field_name in mapping.stored:
+            if system.differs(field_name, *call, (q,), local):
+                return field_name
     for transit in taken.transmitted:
-        for of in tie.carried:
-            first = (named(message), transit.packet.to) if of in tie.per_copy else (named(message),)
-            if symbolic.differs(of, *here, first, transit.packet.control):
-                return of
-    relations_after = tie.relations(history_of(after, after))
-    return next((of for of in tie.ghosts if not symbolic.is_ghost_valid(of, *here, relations_after)), None)
+        for field_name in mapping.carried:
+            prefix = (
+                (rename_message(message), transit.packet.to)
+                if field_name in mapping.per_copy
+                else (rename_message(message),)
+            )
+            if system.differs(field_name, *call, prefix, transit.packet.control):
+                return field_name
+    relations_after = mapping.relations(history_of(after, after))
+    return next(
+        (field_name for field_name in mapping.ghosts if not system.is_ghost_valid(field_name, *call, relations_after)),
+        None,
+    )
 
 
-def actions_of(tie: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:
+def actions_of(mapping: StepMapping, steps: Steps = ALL_STEPS) -> dict[str, Action]:
     """Return the symbolic actions in which process j sends or receives message M."""
-    j, M = z3.Const("j", Process), z3.Const("M", tie.sort)
-    return {"send": tie.send(tie.state, j, M, steps), "receive": tie.receive(tie.state, j, M, steps)}
+    j, M = z3.Const("j", Process), z3.Const("M", mapping.sort)
+    return {"send": mapping.send(mapping.state, j, M, steps), "receive": mapping.receive(mapping.state, j, M, steps)}
 
 
-def ghost_updates(tie: StepMapping) -> list[tuple[str, str]]:
+def ghost_updates(mapping: StepMapping) -> list[tuple[str, str]]:
     """Return the pairs (action, ghost) in which the action updates the ghost."""
     return [
-        (name, of)
-        for name, action in actions_of(tie).items()
-        for of in tie.ghosts
-        if get_field(action.after, of) is not get_field(tie.state, of)
+        (name, field_name)
+        for name, action in actions_of(mapping).items()
+        for field_name in mapping.ghosts
+        if get_field(action.after, field_name) is not get_field(mapping.state, field_name)
     ]
 
 
-def without_ghost_update(tie: StepMapping, action: str, ghost: str) -> StepMapping:
+def without_ghost_update(mapping: StepMapping, action: str, ghost: str) -> StepMapping:
     """Return the mapping with a mutated system, in which `action` does not update `ghost`."""
-    step = getattr(tie, action)
+    step = getattr(mapping, action)
 
-    def forgets(s: Any, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
+    def mutated_action(s: Any, j: z3.ExprRef, M: z3.ExprRef, steps: Steps = ALL_STEPS) -> Action:
         taken = step(s, j, M, steps)
         return replace(taken, after=_replace_path(taken.after, ghost.split("."), get_field(s, ghost)))
 
-    return replace(tie, **{action: forgets})
+    return replace(mapping, **{action: mutated_action})
 
 
 def _replace_path(state: Any, path: list[str], value: Any) -> Any:
+    """Return the nested dataclass `state` with `value` at the attribute path `path`."""
     name, *rest = path
     return replace(state, **{name: _replace_path(getattr(state, name), rest, value) if rest else value})
