@@ -4,7 +4,7 @@ The executor may refuse a program. Otherwise it gives formulas for the result, a
 exceptions. Wherever these hold, CPython must raise no error and must return the value of the formulas, with the same
 types and in each order that the formulas assert.
 
-A `sample` is a finite interpretation on which formulas are evaluated, and `at` assigns values to bound variables. A
+Formulas are evaluated on a finite `interpretation`, with an `assignment` of values to their bound variables. A
 symbolic collection is a union of branches, each like a comprehension: an item, bound variables and a test.
 """
 
@@ -49,7 +49,7 @@ MAX_READS = 150_000
 
 
 class TooCostly(Exception):
-    pass
+    """Evaluating the formulas on one input needs more than `MAX_READS` table reads."""
 
 
 class MeteredTables(dict):
@@ -82,6 +82,7 @@ class IntegerRecorder(ast.NodeTransformer):
         self.code = load(source, ast.fix_missing_locations(tree), record=self.record).code
 
     def visit(self, node):
+        """Wrap each expression that may give an integer in a call of `record`."""
         if isinstance(node, ast.pattern):
             return node
         is_read = isinstance(node, ast.Name) and isinstance(node.ctx, ast.Load)
@@ -90,6 +91,7 @@ class IntegerRecorder(ast.NodeTransformer):
         return ast.Call(ast.Name("record", ast.Load()), [node], []) if computes else node
 
     def record(self, value, depth=4):
+        """Record the integers in `value`, down to `depth` levels of nesting, and return it unchanged."""
         if isinstance(value, int):
             self.seen.add(int(value))
         elif depth and isinstance(value, tuple | list | set | frozenset | range | dict):
@@ -98,6 +100,7 @@ class IntegerRecorder(ast.NodeTransformer):
         return value
 
     def integers(self, arguments):
+        """Run the program on `arguments`; return the integers that it meets, with 0 and the process ids."""
         self.seen = set(range(arguments[0] + 1))
         with suppress(Exception):
             self.record(list(self.code(*self.record(arguments))))
@@ -114,61 +117,71 @@ def random_arguments(random):
     return n, *random.choices(everyone, k=3), numbers[0], V, W, tuple(M), frozenset(D), frozenset(S), tuple(Q)
 
 
-def obligations_hold(handler, sample):
-    """Return whether all obligations that `handler` has collected are true in the interpretation `sample`."""
-    bind_queue_heads(handler, sample)
+def obligations_hold(handler, interpretation):
+    """Return whether all obligations that `handler` has collected are true in `interpretation`."""
+    bind_queue_heads(handler, interpretation)
     formulas = (one.formula for one in handler.obligations)
-    return all(sample.evaluate(smt.forall([x for x in one.free if x not in sample.variables], one)) for one in formulas)
+    return all(
+        interpretation.evaluate(smt.forall([x for x in one.free if x not in interpretation.variables], one))
+        for one in formulas
+    )
 
 
-def instances(branch, sample, at):
+def instances(branch, interpretation, assignment):
     """Return the item of a branch with each assignment that passes its test, in the order of the branch."""
-    keys = product(*(sample.domains[x.sort] for x in branch.bound))
+    keys = product(*(interpretation.domains[x.sort] for x in branch.bound))
     found = {
         key: full
         for key in keys
-        if sample.evaluate(branch.test, full := at | dict(zip(branch.bound, key, strict=True)))
+        if interpretation.evaluate(branch.test, full := assignment | dict(zip(branch.bound, key, strict=True)))
     }
-    order = branch.ahead and cmp_to_key(lambda a, b: -1 if sample.tables.get(branch.ahead, {}).get(a + b) else 1)
+    order = branch.ahead and cmp_to_key(
+        lambda a, b: -1 if interpretation.tables.get(branch.ahead, {}).get(a + b) else 1
+    )
     return [(branch.item, found[key]) for key in sorted(found, key=order)]
 
 
-def matches(value, real, sample, at, typed=True):
+def matches(value, actual, interpretation, assignment, typed=True):
     """Return whether a symbolic value denotes the Python value."""
     if isinstance(value, smt.Term):
-        return sample.evaluate(value, at) == real and (
-            not typed or type(real) is (bool if value.sort == smt.BOOL else int)
+        return interpretation.evaluate(value, assignment) == actual and (
+            not typed or type(actual) is (bool if value.sort == smt.BOOL else int)
         )
     if isinstance(value, sym.Maybe):
-        return matches(value.value, real, sample, at, typed) if sample.evaluate(value.test, at) else real is None
+        return (
+            matches(value.value, actual, interpretation, assignment, typed)
+            if interpretation.evaluate(value.test, assignment)
+            else actual is None
+        )
     if isinstance(value, sym.TruthOnly):
-        return bool(sample.evaluate(value.test, at)) == bool(real)
+        return bool(interpretation.evaluate(value.test, assignment)) == bool(actual)
     if isinstance(value, SymString):
-        return Words(value.words).select([sample.evaluate(test, at) for test in value.tests]) == real
+        return Words(value.words).select([interpretation.evaluate(test, assignment) for test in value.tests]) == actual
     if isinstance(value, Slice):
-        return matches(value.items(), real, sample, at, typed)
+        return matches(value.items(), actual, interpretation, assignment, typed)
     if not isinstance(value, sym.SymTuple | sym.SymCollection):
-        return value == real
-    if typed and value.kind not in (type(real), object, sym.Keys, sym.Mixed):
+        return value == actual
+    if typed and value.kind not in (type(actual), object, sym.Keys, sym.Mixed):
         return False
     if isinstance(value, sym.SymTuple):
-        parts = real if isinstance(real, list) else field_values(real)
+        parts = actual if isinstance(actual, list) else field_values(actual)
         return len(parts) == len(value.items) and all(
-            matches(item, part, sample, at, typed) for item, part in zip(value.items, parts, strict=True)
+            matches(item, part, interpretation, assignment, typed)
+            for item, part in zip(value.items, parts, strict=True)
         )
-    return hasattr(real, "__iter__") and collection_matches(value, real, sample, at, typed)
+    return hasattr(actual, "__iter__") and collection_matches(value, actual, interpretation, assignment, typed)
 
 
-def collection_matches(value, real, sample, at, typed):
+def collection_matches(value, actual, interpretation, assignment, typed):
     """Return whether a symbolic collection has the items of the Python one, in the same order if it asserts an
     order."""
-    symbolic_items = [one for branch in value.branches for one in instances(branch, sample, at)]
-    real_items = list(real.items() if isinstance(real, dict) else real)
+    symbolic_items = [one for branch in value.branches for one in instances(branch, interpretation, assignment)]
+    real_items = list(actual.items() if isinstance(actual, dict) else actual)
 
     def same(one, item, typed=typed):
-        return matches(one[0], item, sample, one[1], typed)
+        return matches(one[0], item, interpretation, one[1], typed)
 
-    if isinstance(real, set | frozenset) and not value.distinct:  # the formulas may name an item twice
+    if isinstance(actual, set | frozenset) and not value.distinct:  # the formulas may name an item twice
         complete = all(any(same(one, item) for one in symbolic_items) for item in real_items)
         return complete and all(any(same(one, item, False) for item in real_items) for one in symbolic_items)
     if len(symbolic_items) != len(real_items) or (value.ascending and real_items != sorted(real_items)):
@@ -192,24 +205,27 @@ def compare_function(source, random, inputs=12):
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):
         tabulate(ARGUMENTS, arguments := random_arguments(random), "in", tables := {})
-        sample = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
-        sample.tables = MeteredTables(sample.tables)
+        interpretation = Interpretation(arguments[0], recorder.integers(arguments), tables, {ME: 1})
+        interpretation.tables = MeteredTables(interpretation.tables)
         try:
-            real = tuple(code(*arguments)) if is_lazy else code(*arguments)
+            actual = tuple(code(*arguments)) if is_lazy else code(*arguments)
         except Exception as error:
-            real = error
+            actual = error
         try:
-            if holds := obligations_hold(handler, sample):
-                assert not isinstance(real, Exception) and matches(value, real, sample, {}), (arguments, real)
-            outcomes[outcome(holds, real)] += 1
+            if holds := obligations_hold(handler, interpretation):
+                assert not isinstance(actual, Exception) and matches(value, actual, interpretation, {}), (
+                    arguments,
+                    actual,
+                )
+            outcomes[outcome(holds, actual)] += 1
         except TooCostly:
             outcomes["skipped"] += 1
     return outcomes
 
 
-def outcome(obligations_held, real):
-    """Return the label under which one input is counted. `real` is CPython's result or exception."""
-    return "equal" if obligations_held else "error predicted" if isinstance(real, Exception) else "obligation fails"
+def outcome(obligations_held, actual):
+    """Return the label under which one input is counted. `actual` is CPython's result or exception."""
+    return "equal" if obligations_held else "error predicted" if isinstance(actual, Exception) else "obligation fails"
 
 
 def random_backlog(random, n):
@@ -230,16 +246,16 @@ def compare_model(source, random, inputs=3):
         packet, *backlog = random_backlog(random, n := random.choice([2, 3, 7]))
         state = model.start(n, n)._replace(clock=tuple(random.choices([0, 0, 2], k=n)), buffer=frozenset(backlog))
         try:
-            real = model.receive(state, packet)
+            actual = model.receive(state, packet)
         except Exception as error:
-            real = error
-        outcomes[outcome(replay(protocol, state, packet, real), real)] += 1
+            actual = error
+        outcomes[outcome(replay(protocol, state, packet, actual), actual)] += 1
     return outcomes
 
 
-def replay(protocol, start, packet, real):
+def replay(protocol, start, packet, actual):
     """Return True if the formulas allow the real step, False if an obligation fails. Else raise AssertionError."""
-    n, raised = len(start.clock), isinstance(real, Exception)
+    n, raised = len(start.clock), isinstance(actual, Exception)
     dests = {(*p.message[:2], n): True for p in (packet, *start.buffer)}
     numbers = sorted({*range(n + 1), *(number for _, number, _ in dests)})
     todo, seen = [(protocol.handler("receive"), start, ())], set()
@@ -247,19 +263,21 @@ def replay(protocol, start, packet, real):
         handler, state, delivered = todo.pop()
         tabulate(protocol.state, state, STATE, tables := {DEST: dests})
         tabulate(protocol.control, packet.control, CONTROL, tables)
-        sample = Interpretation(n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number})
-        if not obligations_hold(handler, sample):
+        interpretation = Interpretation(
+            n, numbers, tables, {ME: n, SENDER: packet.sender, NUMBER: packet.message.number}
+        )
+        if not obligations_hold(handler, interpretation):
             return False
         for move in handler.moves:
-            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), sample, Samples()):
+            for after, _, more in evaluate_steps(protocol, replace(handler, moves=[move]), interpretation, Samples()):
                 so_far = () if raised else delivered + more
-                if not move.next_loop and not raised and (after, so_far) == (real.state, real.delivered):
+                if not move.next_loop and not raised and (after, so_far) == (actual.state, actual.delivered):
                     return True
                 if (
                     move.next_loop
-                    and (raised or so_far == real.delivered[: len(so_far)])
+                    and (raised or so_far == actual.delivered[: len(so_far)])
                     and (after, so_far) not in seen
                 ):
                     seen.add((after, so_far))
                     todo.append((move.next_loop, after, so_far))
-    raise AssertionError((start, packet, real))
+    raise AssertionError((start, packet, actual))

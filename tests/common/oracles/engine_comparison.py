@@ -98,15 +98,20 @@ class Comparison:
         self.verdicts, self.expect = Verdicts(self.explorer, self.found), cache(self._expect)
         self.loaded = load_model(problem.model)
         random = Random(seed)  # engines keep less detail for fewer properties, so the selection varies
-        chosen = [name for name in BUILT_IN_PROPERTIES if name != "TotalOrder" and random.random() < 0.7] + [
+        selected = [name for name in BUILT_IN_PROPERTIES if name != "TotalOrder" and random.random() < 0.7] + [
             "Integrity"
         ]
-        chosen += [own for own in (state_is_usual, packet_is_usual, states_are_usual) if random.random() < 0.25]
-        self.properties = select_properties(chosen + ["TotalOrder"] * problem.keep_orders, problem.model)
+        selected += [
+            user_property
+            for user_property in (state_is_usual, packet_is_usual, states_are_usual)
+            if random.random() < 0.25
+        ]
+        self.properties = select_properties(selected + ["TotalOrder"] * problem.keep_orders, problem.model)
         self.local = tuple(item for item in self.properties if not is_global(item) and item != "SendProgress")
         self.replayed: set[Any] = set()
 
     def find_disagreements(self) -> Iterator[str]:
+        """Run each engine that applies, and yield one line for each that disagrees with the reference."""
         checks = {name: partial(self.check_search, name) for name in SEARCHES}
         if self.scenario is None:
             checks["directed"] = self.check_directed

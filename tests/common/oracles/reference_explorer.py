@@ -2,7 +2,7 @@
 
 It calls models directly. Of the checker it uses only the value types `Bounds` and `Past`. A signal is a control
 message. A `Sent` is a message with the causal past of its send. A fact says that a message must still reach a
-destination. Variables named `wrong` hold the names of violated properties.
+destination. `violations` are the names of violated properties.
 """
 
 from __future__ import annotations
@@ -97,7 +97,7 @@ class Effect(NamedTuple):
     local: Local
     transits: tuple[Transit, ...]
     delivered: tuple[MessageId, ...]
-    wrong: frozenset[str]
+    violations: frozenset[str]
 
 
 class Script(NamedTuple):
@@ -130,7 +130,7 @@ class ReferenceExplorer:
         self.model, self.bounds, self.script = model.for_losses(bounds.losses), bounds, script
         self.queued = bounds.channel.startswith("fifo") and not (bounds.channel == "fifo-arrival" and model.direct)
         self.send, self.receive, self.internal = cache(self._send), cache(self._receive), cache(self._internal)
-        self.wrong_facts = cache(self._wrong_facts)
+        self.minimality_violations = cache(self._minimality_violations)
         self.values: dict[Any, Any] = {}
         processes = range(1, bounds.processes + 1)
         locals_ = tuple(Local(self.model.start(p, bounds.processes), Past()) for p in processes)
@@ -146,11 +146,11 @@ class ReferenceExplorer:
                 for name in self.violated_in(state):
                     found.violated[name] = min(found.depth, found.violated.get(name, found.depth))
                 edges = found.edges[state] = []
-                for action, successor, wrong in self.steps(state):
+                for action, successor, violations in self.steps(state):
                     found.transitions += 1
                     edges.append((action, successor))
                     following.add(successor)
-                    for name in wrong:
+                    for name in violations:
                         found.violated.setdefault(name, found.depth + 1)
             level = following - found.states
             found.states |= level
@@ -169,11 +169,11 @@ class ReferenceExplorer:
         for transit in receivable:
             if self.may_arrive(state, transit, receivable):
                 rest = state._replace(network=self.without(state.network, transit))
-                for number, effect in enumerate(self.offered(state, transit)):
-                    yield ("receive", transit, number), self.apply(rest, effect), effect.wrong
+                for number, effect in enumerate(self.receive_effects(state, transit)):
+                    yield ("receive", transit, number), self.apply(rest, effect), effect.violations
         for p, local in live_processes(state):
             for number, effect in enumerate(self.internal(p, local)):
-                yield ("internal", p, number), self.apply(state, effect), effect.wrong
+                yield ("internal", p, number), self.apply(state, effect), effect.violations
         for number, joint in enumerate(self.joint(state)):
             locals_ = tuple(o._replace(state=s) for o, s in zip(state.locals, joint.states, strict=True))
             yield ("joint", number), state._replace(locals=locals_), frozenset()
@@ -182,20 +182,20 @@ class ReferenceExplorer:
 
     def fault_steps(self, state: ReferenceState) -> Iterator[tuple[tuple[Any, ...], int, ReferenceState]]:
         """Yield (action, fault type, next state) for each duplication, loss, crash or restart that the bounds allow."""
-        left = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
+        remaining = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
-            if left[DUPLICATES]:
+            if remaining[DUPLICATES]:
                 twice = self.add_packets(state.network, [transit])
                 yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
-            if left[LOSSES]:
+            if remaining[LOSSES]:
                 copies = dict(state.network)[transit.channel].count(transit) if self.queued else 1
                 for rest in {self.without(state.network, transit, copy) for copy in range(copies)}:
                     yield ("lose", transit), LOSSES, state._replace(network=rest)
         for p, local in enumerate(state.locals, 1):
-            if local.state is not DOWN and left[CRASHES]:
+            if local.state is not DOWN and remaining[CRASHES]:
                 down = Local(DOWN, local.past, before=local.before)
                 yield ("crash", p), CRASHES, state._replace(locals=replaced(state.locals, p, down))
-            if local.state is DOWN and left[RESTARTS]:
+            if local.state is DOWN and remaining[RESTARTS]:
                 new = Local(self.initial.locals[p - 1].state, local.past, before=number_sent(local, p))
                 yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
 
@@ -216,19 +216,19 @@ class ReferenceExplorer:
         for number, effect in enumerate(self.send(p, state.locals[p - 1], dests)):
             rendezvous_packets = [t for t in effect.transits if t.sent and self.bounds.channel == "rendezvous"]
             rendezvous_packets.sort(key=lambda transit: transit.packet.to)
-            for after, wrong in self.receive_all(self.apply(state, effect), rendezvous_packets, effect.wrong):
-                yield ("send", p, dests, number), after, wrong
+            for after, violations in self.receive_all(self.apply(state, effect), rendezvous_packets, effect.violations):
+                yield ("send", p, dests, number), after, violations
 
     def receive_all(
-        self, state: ReferenceState, transits: list[Transit], wrong: frozenset[str]
+        self, state: ReferenceState, transits: list[Transit], violations: frozenset[str]
     ) -> Iterator[tuple[ReferenceState, frozenset[str]]]:
         """Yield every outcome of receiving these packets one after the other."""
         if not transits:
-            yield state, wrong
+            yield state, violations
             return
         rest = state._replace(network=self.without(state.network, transits[0]))
-        for effect in self.offered(state, transits[0]):
-            yield from self.receive_all(self.apply(rest, effect), transits[1:], wrong | effect.wrong)
+        for effect in self.receive_effects(state, transits[0]):
+            yield from self.receive_all(self.apply(rest, effect), transits[1:], violations | effect.violations)
 
     def may_arrive(self, state: ReferenceState, transit: Transit, receivable: list[Transit]) -> bool:
         """Return whether the `arrive` lines of the scenario let this packet be received."""
@@ -260,15 +260,18 @@ class ReferenceExplorer:
         states = tuple(local.state for _, local in live_processes(state))
         return distinct(self.model.joint(states)) if len(states) == len(state.locals) else []
 
-    def offered(self, state: ReferenceState, transit: Transit) -> list[Effect]:
+    def receive_effects(self, state: ReferenceState, transit: Transit) -> list[Effect]:
         """Return the possible effects of giving a packet to its receiver; none if the packet must wait."""
         return self.receive(state.locals[transit.packet.to - 1], transit)
 
     # Steps of one process
 
     def _send(self, p: int, local: Local, dests: frozenset[int]) -> list[Effect]:
+        """Return the possible effects of a send by `p` to `dests`."""
         message, found = Message(p, number_sent(local, p) + 1, dests), []
-        steps = alternatives(self.model.send(local.state, self.shown(Sent(message, local.past, None, local.before))))
+        steps = alternatives(
+            self.model.send(local.state, self.message_for_model(Sent(message, local.past, None, local.before)))
+        )
         if p in dests and self.bounds.self_addressed == "at-send":
             steps = distinct(both for first in steps for both in self.with_own_copy(p, first))
         for step in steps:
@@ -289,11 +292,13 @@ class ReferenceExplorer:
         return found or [step]
 
     def _receive(self, local: Local, transit: Transit) -> list[Effect]:
+        """Return the possible effects of receiving a packet or signal; none at a crashed process."""
         call: Callable[..., Any] = self.model.receive if transit.sent else self.model.signal
         steps = [] if local.state is DOWN else alternatives(call(local.state, transit.packet))
         return [self.effect(transit.packet.to, local, step, transit.sent) for step in steps]
 
     def _internal(self, p: int, local: Local) -> list[Effect]:
+        """Return the possible effects of an internal step of `p`."""
         return [
             self.effect(p, local._replace(past=local.past.after_internal(step.depends_on)), step, None)
             for step in alternatives(self.model.internal(local.state))
@@ -301,13 +306,13 @@ class ReferenceExplorer:
 
     def effect(self, p: int, local: Local, step: Step, current: Sent | None, is_send: bool = False) -> Effect:
         """Apply a step in which process `p` sends or receives the message `current`."""
-        past, wrong, delivered, transits = local.past, set(), [], []
+        past, violations, delivered, transits = local.past, set(), [], []
         for message in step.delivered:
             sent = identify(message, local._replace(past=past), current, None if is_send else p)
             if (sent.id, p) in past.delivered or p not in sent.message.dests:
-                wrong.add("Integrity")
-            elif not due(sent, past, p):
-                wrong.add("CausalOrder")
+                violations.add("Integrity")
+            elif not is_causally_ready(sent, past, p):
+                violations.add("CausalOrder")
             past = past.after_delivery(sent, p, step.depends_on)
             delivered.append(sent.id)
         for packet in step.packets:
@@ -318,9 +323,9 @@ class ReferenceExplorer:
         arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held
         held = frozenset(s for s in arrived if (s.id, p) not in past.delivered)
         after = Local(self.intern(step.state), past, held, local.before)
-        return Effect(p, after, tuple(transits), tuple(delivered), frozenset(wrong))
+        return Effect(p, after, tuple(transits), tuple(delivered), frozenset(violations))
 
-    def shown(self, sent: Sent) -> Message:
+    def message_for_model(self, sent: Sent) -> Message:
         """Return the object that stands for a message in the model."""
         if not self.bounds.restarts:
             return sent.message
@@ -337,9 +342,13 @@ class ReferenceExplorer:
     def receivable(self, state: ReferenceState) -> list[Transit]:
         """Return the packets that the model takes now and the channel lets through."""
         if not self.queued:
-            return [t for t, _ in state.network if self.offered(state, t)]
-        reach = None if self.bounds.channel == "fifo" else 1
-        return [t for _, queue in state.network for t in [t for t in queue[:reach] if self.offered(state, t)][:1]]
+            return [t for t, _ in state.network if self.receive_effects(state, t)]
+        visible_length = None if self.bounds.channel == "fifo" else 1
+        return [
+            t
+            for _, queue in state.network
+            for t in [t for t in queue[:visible_length] if self.receive_effects(state, t)][:1]
+        ]
 
     def in_transit(self, network: Network) -> list[Transit]:
         """Return everything in transit, equal packets once."""
@@ -376,20 +385,20 @@ class ReferenceExplorer:
             yield "Delivery"
         for p, local in live_processes(state):
             ready = {m for effect in self.internal(p, local) for m in effect.delivered}
-            if any(due(sent, local.past, p) and sent.id not in ready for sent in local.held):
+            if any(is_causally_ready(sent, local.past, p) and sent.id not in ready for sent in local.held):
                 yield "NoNeedlessDelay"
-            yield from self.wrong_facts(local)
+            yield from self.minimality_violations(local)
         for transit in self.in_transit(state.network):
             sent, p = transit.sent, transit.packet.to
-            here = state.locals[p - 1]
-            if sent and here.state is not DOWN:
-                waits = p in sent.message.dests and (sent.id, p) not in here.past.delivered
-                if waits and not self.receive(here, transit) and due(sent, here.past, p):
+            receiver = state.locals[p - 1]
+            if sent and receiver.state is not DOWN:
+                waits = p in sent.message.dests and (sent.id, p) not in receiver.past.delivered
+                if waits and not self.receive(receiver, transit) and is_causally_ready(sent, receiver.past, p):
                     yield "NoNeedlessDelay"
             if sent:
-                yield from self.wrong_facts(transit)
+                yield from self.minimality_violations(transit)
 
-    def _wrong_facts(self, item: Local | Transit) -> list[str]:
+    def _minimality_violations(self, item: Local | Transit) -> list[str]:
         """Return the minimality properties that a state or packet violates by missing or redundant facts."""
         try:
             if isinstance(item, Local):
@@ -399,8 +408,8 @@ class ReferenceExplorer:
                 required = required_on_copy(item.sent, item.packet.to)
         except NotImplementedError:
             return []
-        wrong = ["Missing" + where] * bool(required - facts) + ["Redundant" + where] * bool(facts - required)
-        return wrong and ["Minimality", *wrong]
+        violations = ["Missing" + where] * bool(required - facts) + ["Redundant" + where] * bool(facts - required)
+        return violations and ["Minimality", *violations]
 
     def undelivered(self, state: ReferenceState) -> set[MessageId]:
         """Return the messages that are not delivered at some destination that is up."""
@@ -457,20 +466,23 @@ def identify(message: Message, local: Local, current: Sent | None, delivered_at:
     return ([s for s in pending if s == current or s in local.held] + now + pending + newest_first)[0]
 
 
-def due(sent: Sent, here: Past, p: int) -> bool:
-    """Whether all messages to `p` that must precede a message are delivered at `p`, whose own past is `here`."""
-    return sent.must_precede() & (sent.past.to(p)) <= here.delivered_at(p)
+def is_causally_ready(sent: Sent, past: Past, p: int) -> bool:
+    """Whether all messages to `p` that must precede a message are delivered at `p`, whose own past is `past`."""
+    return sent.must_precede() & (sent.past.to(p)) <= past.delivered_at(p)
 
 
 def live_processes(state: ReferenceState) -> list[tuple[int, Local]]:
+    """Return the processes that are not crashed, each with its local state."""
     return [(p, local) for p, local in enumerate(state.locals, 1) if local.state is not DOWN]
 
 
 def all_sent(state: ReferenceState) -> frozenset[Sent]:
+    """Return all messages sent so far."""
     return frozenset().union(*(local.past.sent for local in state.locals))
 
 
 def number_sent(local: Local, p: int) -> int:
+    """Return how many messages `p` has sent, including those before a restart."""
     return max((s.message.number for s in local.past.sent if s.message.sender == p), default=0)
 
 
