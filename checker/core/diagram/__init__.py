@@ -1,9 +1,15 @@
-"""Draws a trace as a space-time diagram in SVG.
+"""Space-time diagrams.
 
-`layout` positions everything, `marks` and `style` define the symbols, `svg` builds the elements, and `renderer`
+As text: `draw_text` draws a `Chart`, which knows nothing of models; `chart_of` makes one from a trace. `abridge`
+shortens a chart, and `lanes` positions it.
+
+As SVG: `layout` positions a trace, `marks` and `style` define the symbols, `svg` builds the elements, and `renderer`
 assembles the picture.
 """
 
+from .chart import Arrow, Chart, Row, Wait
 from .renderer import draw_diagram
+from .text import draw_text
+from .trace_chart import chart_of
 
-__all__ = ["draw_diagram"]
+__all__ = ["Arrow", "Chart", "Row", "Wait", "chart_of", "draw_diagram", "draw_text"]

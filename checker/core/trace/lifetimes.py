@@ -86,6 +86,24 @@ def hold_intervals(trace: Trace) -> tuple[HoldInterval, ...]:
     return tuple(sorted(intervals, key=lambda hold: (hold.process, hold.since, hold.message)))
 
 
+def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:
+    """Return the intervals in which a message waits at its sender: it is sent, but no packet has carried it yet.
+
+    A wait also ends when the message is delivered elsewhere without a packet, or its sender crashes.
+    """
+    intervals: list[HoldInterval] = []
+    since: dict[MessageId, int] = {}
+    for i, step in enumerate(trace.steps):
+        if step.is_send and step.message and step.id and any((step.id, d) not in step.held for d in step.message.dests):
+            since[step.id] = i
+        gone = {packet.message for packet in step.packets}
+        gone |= {m for m, at in step.delivered if at != m[0] or (step.message and step.message.dests == {at})}
+        for message in [m for m in since if m in gone or (step.kind == "crash" and step.process == m[0])]:
+            if (start := since.pop(message)) < i:
+                intervals.append(HoldInterval(message, message[0], start, i))
+    return (*intervals, *(HoldInterval(message, message[0], i, None) for message, i in since.items()))
+
+
 def in_transit_at_end(trace: Trace) -> list[TracePacket]:
     """Return the packets that are still in transit at the end, in the order of transmission."""
     return [lifetime.packet for lifetime in packet_lifetimes(trace) if lifetime.ended is None]

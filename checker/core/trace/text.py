@@ -11,6 +11,9 @@ from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
 from .values import Value, diff_values, format_fields, format_record, format_value, printable
 
+KIND_FIELDS = ("kind", "type", "tag")
+MAX_KIND_LENGTH = 24
+
 
 def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
     """Format a trace with complete states or, with `differences`, with only the changes of each step.
@@ -92,6 +95,23 @@ def _format_faults(bounds: Bounds) -> str:
 def pluralize(count: int, noun: str) -> str:
     """Format a count with its noun: "1 step", "2 steps"."""
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
+
+
+def signal_kind(control: Value) -> str | None:
+    """Return the kind of a control message, such as "ack", if its content names one.
+
+    That is a string in a field such as `kind` or `type`, the name of its class, or a string that comes first.
+    """
+    if isinstance(control, dict):
+        named = [value for name, value in control.items() if name.lower() in KIND_FIELDS]
+        control = [*named, *(value for name, value in control.items() if name not in ("int", "text"))]
+    kind = control[0] if isinstance(control, list) and control else control
+    return printable(kind) if isinstance(kind, str) and 0 < len(kind) <= MAX_KIND_LENGTH else None
+
+
+def name_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
+    """Name a packet by its message or, for a control message, by its kind: "1.2", "ack", or else "signal"."""
+    return (packet.message is None and signal_kind(packet.control)) or names.message(packet.message)
 
 
 def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
