@@ -14,10 +14,12 @@ import click
 
 from precede.checker.api.minimality_check import MinimalityOptions
 from precede.checker.api.model_check import CheckOptions
+from precede.checker.api.proof import ProveOptions
 from precede.checker.papers.engine_tasks import (
     BehaviourTask,
     CompareTask,
     MinimalityTask,
+    ModelProofTask,
     ProveTask,
     StudyTask,
     TlcTask,
@@ -32,6 +34,7 @@ from .check import ALIASES, parse_check
 from .compare import build_comparison_problem, compare
 from .minimal import minimal
 from .options import parse_values
+from .prove import prove
 
 PACKAGE = Path(__file__).parents[2]
 """The folder above `checker`. Relative paths in the registry start here."""
@@ -80,6 +83,9 @@ def _build_compare(evidence: Evidence) -> Task:
 
 
 def _build_prove(evidence: Evidence) -> Task:
+    if evidence.arguments:
+        values = parse_values(prove, evidence.arguments)
+        return ModelProofTask(ProveOptions(*values["ids"], readings=values["readings"], dests=values["dests"]))
     require_claims(tuple(evidence.expect))
     return ProveTask(tuple(evidence.expect))
 

@@ -11,6 +11,7 @@ from rich.text import Text
 
 from precede.checker.support.progress import format_bytes
 from .bounds import Bounds
+from .departures import qualify_title
 from .result import LabelCount, PropertyResult, Result
 
 CHANNEL_TEXT = {
@@ -141,11 +142,12 @@ def shortest_violation(result: Result) -> PropertyResult | None:
 
 def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]:
     """Format the verdict, the properties, coverage and notes; `verbose` adds the tables of counts and labels."""
-    title = f"{result.model}: {title}" if title else result.model
+    title = f"{result.model}: {qualify_title(title, result.readings)}" if title else result.model
     title += f", readings {format_readings(result)}" if result.readings else ""
     lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
     lines.append(Text(format_verdict(result), style=STYLES[result.verdict]))
     lines += warning_lines(result.warnings)
+    lines += [Text(f"reading: {notice}") for notice in result.departures]
     if result.verdict == "violated" and not result.complete:
         ending = "the search ended early: " if result.stopped else ""
         lines.append(Text(f"{ending}{explain_incomplete(result)}"))

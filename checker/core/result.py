@@ -19,6 +19,7 @@ from precede.checker.support.hooks import html_renderers
 from precede.checker.support.stop_reason import StopReason, reason_of
 from .bounds import Bounds
 from .causal_past import MessageId
+from .departures import describe_departures
 
 
 class SendEvent(NamedTuple):
@@ -235,6 +236,11 @@ class Result:
         return self.sending.warnings if self.sending else []
 
     @property
+    def departures(self) -> list[str]:
+        """A sentence for each selected reading that repairs or omits what the algorithm's source prints."""
+        return describe_departures(self.model, self.readings)
+
+    @property
     def verdict(self) -> str:
         """The overall verdict. A violation beats "incomplete"; "holds" requires that the whole bound was explored.
 
@@ -315,6 +321,7 @@ class Result:
             notes=list(self.notes),
             sending=self.sending and self.sending._asdict(),
             warnings=self.warnings,
+            departures=self.departures,
         )
 
 

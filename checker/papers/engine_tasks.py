@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 
 from precede.checker.api.model_check import CheckOptions, Mode
+from precede.checker.api.proof import ProveOptions, run_proof
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import Past
 from precede.checker.core.limits import LimitMonitor, Limits
@@ -407,6 +408,29 @@ class ProveTask:
 
 
 @dataclass(frozen=True)
+class ModelProofTask:
+    """`precede prove MODEL`: infers an invariant, and proves a model's properties for any number of processes."""
+
+    options: ProveOptions
+
+    @property
+    def key(self) -> object:
+        """The identity of the task: the model and its options."""
+        return "prove", self.options
+
+    @property
+    def bound(self) -> None:
+        """None, because a proof has no bound."""
+
+    def run(self, names: Sequence[str], context: TaskContext) -> TaskResult:
+        """Attempt the proof."""
+        started = time.perf_counter()
+        theorem = run_proof(self.options).as_json()
+        outcomes = {name: Outcome(found["verdict"]) for name, found in theorem["properties"].items()}
+        return TaskResult("Z3", outcomes, self.bound, time.perf_counter() - started)
+
+
+@dataclass(frozen=True)
 class BmcTask:
     """`precede bounded`: bounded model checking with Z3, which finds a shortest violation within `steps` steps."""
 
@@ -563,7 +587,7 @@ class StudyTask:
             _, rows, _ = load_rows(out)
             missing = len(points) - len(rows)
             found = list(evaluate_claims(rows))
-        verdicts = {"holds": "holds", "fails": "violated"}
+        verdicts = {"holds": "holds", "fails": "violated", "open": "open"}
         outcomes = {r.claim: Outcome(verdicts.get(r.verdict, "incomplete"), explanation=r.figures) for r in found}
         stopped = f"{missing} points are missing" if missing else None
         return TaskResult("simulation", outcomes, self.bound, time.perf_counter() - started, stopped=stopped)

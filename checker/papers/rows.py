@@ -109,7 +109,7 @@ class Evidence:
             return None
         if self.engine in ("check", "bounded", "seek"):
             return " ".join(["precede", self.run, *(f"--property {name}" for name in self.expect)])
-        if self.engine == "prove":
+        if self.run == "prove":
             return " ".join(["precede", self.run, *self.expect])
         return f"precede {self.run}"
 

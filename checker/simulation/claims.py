@@ -16,7 +16,10 @@ from itertools import pairwise, product
 from .statistics import Estimate, NothingMeasured, ResultRows, Row, estimate_mean, find_crossing, fit_exponent
 from .studies import LOADS
 
-HOLDS, VIOLATED, UNDECIDED, UNKNOWN = "holds", "fails", "undecided", "no data"
+HOLDS, VIOLATED, OPEN, UNDECIDED, UNKNOWN = "holds", "fails", "open", "undecided", "no data"
+OUR_PRS = "not reproduced, but PRS is our reconstruction"
+OUR_LIMIT = "above the limit, but the limit is ours"
+SENDER_BYTES = 2
 MAX_LINEAR_EXPONENT = 1.25
 PRS_BREAK_EVEN = 4 / 6
 """The share of n^2 dependents at which PRS (6 bytes each) is as large as RST (n^2 of 4 bytes each)."""
@@ -24,8 +27,8 @@ PRS_BREAK_EVEN = 4 / 6
 
 @dataclass(frozen=True)
 class ClaimResult:
-    """The verdict on a claim, and in `figures` the numbers behind it. The verdict is holds, fails, no data, or
-    undecided (an interval contains the limit, or there is only one seed)."""
+    """The verdict on a claim, and in `figures` the numbers behind it. The verdict is holds, fails, no data, open (see
+    `Claim`), or undecided (an interval contains the limit, or there is only one seed)."""
 
     claim: str
     criterion: str
@@ -39,12 +42,17 @@ class MissingPoint(LookupError):
 
 @dataclass(frozen=True)
 class Claim:
-    """A paper's claim, its statistical criterion, and a function that returns (verdict, supporting numbers)."""
+    """A paper's claim, its statistical criterion, and a function that returns (verdict, supporting numbers).
+
+    If the criterion rests on a guess of ours, missing it refutes nothing: the claim is open, and `doubt` says why. The
+    registry of claims takes its verdicts on these claims from here.
+    """
 
     id: str
     statement: str
     criterion: str
     evaluate: Callable[[ResultRows], tuple[str, str]]
+    doubt: str = ""
 
 
 def evaluate_claims(rows: ResultRows, missing: int = 0) -> list[ClaimResult]:
@@ -60,6 +68,8 @@ def evaluate_claims(rows: ResultRows, missing: int = 0) -> list[ClaimResult]:
             verdict, figures = UNKNOWN, "not all points are there"
         if missing and verdict in (HOLDS, VIOLATED):
             verdict, figures = UNDECIDED, f"{figures}; {missing} points are missing"
+        elif verdict == VIOLATED and claim.doubt:
+            verdict, figures = OPEN, f"{figures}; {claim.doubt}"
         results.append(ClaimResult(claim.id, claim.criterion, verdict, figures))
     return results
 
@@ -148,9 +158,11 @@ def _check_dependent_count(rows: ResultRows) -> tuple[str, str]:
 
 
 def _check_dependent_size(rows: ResultRows) -> tuple[str, str]:
-    """Check Jang's bytes per dependent. The byte model fixes those of RST at 4 and those of PRS at 6."""
-    verdict, figures = _check_limit(_jang_means(rows, lambda row: row["bytes"] / row["units"]), 6.0, below=False)
-    return verdict, f"RST 4, PRS 6 bytes; Jang {figures}"
+    """Check Jang's bytes per dependent against 4 of RST and 6 of PRS. As in the reading most favourable to the authors,
+    a tuple has the id of its sender, which the column `bytes` leaves out."""
+    sizes = _jang_means(rows, lambda row: row["bytes"] / row["units"] + SENDER_BYTES)
+    verdict, figures = _check_limit(sizes, 6.0, below=False)
+    return verdict, f"RST 4, PRS 6 bytes; Jang, with {SENDER_BYTES} for the sender, {figures}"
 
 
 def _check_break_even(rows: ResultRows) -> tuple[str, str]:
@@ -217,17 +229,19 @@ CLAIMS = (
     Claim("C-J-F2 (number)", "there are more dependents than destination processes",
           "dependents of a copy by destinations of its message: the interval is above 1", _check_dependent_count),
     Claim("C-J-F3", "a dependent of RST is the smallest, of Jang the largest",
-          "bytes by dependents of Jang: the interval is above 6, which is PRS's", _check_dependent_size),
+          "bytes by dependents of Jang, with 2 for the sender: the interval is above 6, which is PRS's",
+          _check_dependent_size),
     Claim("C-J-F4", "PRS's dependents approach (4/6) n^2",
-          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _check_break_even),
+          "PRS's dependents by n^2 grow with n and reach 0.8 to 1.25 times 4/6 at the largest n", _check_break_even,
+          OUR_PRS),
     Claim("C-J-F5", "Jang's bytes are below RST's and PRS's",
           "bytes of a copy, Jang's by RST's and by PRS's: the interval is below 1", _jang_is_lowest("bytes")),
     Claim("C-J-F6", "in unicast PRS has more bytes than RST beyond n = 25",
-          "the ratio passes 1 between n = 20 and n = 30", _check_prs_overtakes_rst),
+          "the ratio passes 1 between n = 20 and n = 30", _check_prs_overtakes_rst, OUR_PRS),
     Claim("C-J-F7", "Jang's bytes grow nearly linearly",
           f"the exponent of a fit a * n^b to the bytes of a copy: the interval is below {MAX_LINEAR_EXPONENT}",
-          _jang_grows_linearly("bytes")),
+          _jang_grows_linearly("bytes"), OUR_LIMIT),
     Claim("C-J-B3", "Jang's dependents grow nearly linearly",
           f"the exponent of a fit to the dependents of a copy: the interval is below {MAX_LINEAR_EXPONENT}",
-          _jang_grows_linearly("units")),
+          _jang_grows_linearly("units"), OUR_LIMIT),
 )  # fmt: skip

@@ -32,6 +32,9 @@ CAPTION_WIDTH = 100
 """The number of caption characters that fit under each panel."""
 TABLE_FONT_SIZE = 7.5
 """The font size of the tables, in points."""
+SENDER_BYTES_NOTE = (
+    "KS pays 2 bytes an entry for its sender; Jang pays none, as a tuple's position gives the sender."
+)
 
 
 class Line(NamedTuple):
@@ -51,11 +54,15 @@ class Panel(NamedTuple):
 
 
 class Plot(NamedTuple):
-    """One plot: its file name without suffix, its panels side by side, and the group of points shown (None: all)."""
+    """One plot: its file name without suffix, its panels side by side, and the group of points shown (None: all).
+
+    `note` is a further sentence for the caption.
+    """
 
     name: str
     panels: list[Panel]
     group: str | None = None
+    note: str = ""
 
 
 def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> list[StoragePath]:
@@ -79,7 +86,7 @@ def write_plot(plot: Plot, rows: ResultRows, missing: int, out: StoragePath) -> 
         for column, panel in enumerate(plot.panels):
             draw_lines(panel, names, axes[0][column])
             draw_value_table(panel, names, max_rows, axes[1][column])
-        draw_caption(canvas, rows, missing, CAPTION_WIDTH * len(plot.panels))
+        draw_caption(canvas, rows, missing, CAPTION_WIDTH * len(plot.panels), plot.note)
         try:
             out.mkdir(parents=True, exist_ok=True)
             paths = [out / f"{plot.name}.{ending}" for ending in ("svg", "png", "csv")]
@@ -145,11 +152,11 @@ def format_estimate(estimate: Estimate) -> str:
     return estimate.format(0 if size >= 100 else 1 if size >= 10 else 2 if size >= 1 or not size else 3)
 
 
-def draw_caption(canvas: Figure, rows: ResultRows, missing: int, width: int) -> None:
+def draw_caption(canvas: Figure, rows: ResultRows, missing: int, width: int, note: str = "") -> None:
     """Add a caption, wrapped at `width`, on the marks, bars and workload; add a warning if points are missing."""
     if missing:
         canvas.suptitle(f"unfinished: {missing:,} of {missing + len(rows):,} points are missing", color="#B00000")
-    lines = [line for text in (describe_marks(rows), describe_workload(rows)) for line in wrap(text, width)]
+    lines = [line for text in (describe_marks(rows), describe_workload(rows), note) for line in wrap(text, width)]
     canvas.supxlabel("\n".join(lines), fontsize=8)
 
 

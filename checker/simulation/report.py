@@ -16,6 +16,7 @@ from precede.checker.support.errors import HOLDS, INCOMPLETE
 from precede.checker.support.formats import STUDY_CLAIMS
 from . import study_plots
 from .claims import evaluate_claims
+from .plotting import SENDER_BYTES_NOTE
 from .result_tables import build_tables, claim_groups
 from .study_folder import count_missing_points, load_rows
 
@@ -60,6 +61,8 @@ class StudyReport:
         for table in self.tables:
             yield f"\n{table.title}"
             yield from format_table(table.rows, right=range(1, len(table.rows[0])))
+        if self.tables and settings.study in ("ks", "sa"):
+            yield f"\n{SENDER_BYTES_NOTE}"
         if "base" in claims:
             yield "\nclaims, at the rates and delays of the base (delays exponential, mean 0.1 s)"
             yield from format_table([[j.claim, j.verdict, j.figures] for j in claims["base"]])

@@ -11,7 +11,7 @@ from contextlib import suppress
 
 from precede.checker.spark.storage import StoragePath
 from . import statistics
-from .plotting import Line, Panel, Plot, write_plot
+from .plotting import SENDER_BYTES_NOTE, Line, Panel, Plot, write_plot
 from .statistics import Estimate, Metric, NothingMeasured, ResultRows, bytes_fraction, bytes_with_signals
 from .studies import DELAY_GROUPS, LOADS, PRS_VARIANTS, sa_thresholds
 
@@ -115,7 +115,11 @@ def _sa_group_plots(group: str, rows: ResultRows) -> list[Plot]:
         ("sa-lost-time", "wait for extra messages only, ms per copy", lines(statistics.false_wait_ms)),
     )
     title = f"unicast, {group}"
-    return [Plot(name + _suffix(group), [Panel(title, PROCESSES_LABEL, y, drawn)], group) for name, y, drawn in plots]
+    notes = {"sa-bytes": SENDER_BYTES_NOTE}
+    return [
+        Plot(name + _suffix(group), [Panel(title, PROCESSES_LABEL, y, drawn)], group, notes.get(name, ""))
+        for name, y, drawn in plots
+    ]
 
 
 def _gk_plots(rows: ResultRows) -> list[Plot]:
@@ -155,7 +159,7 @@ def _ks_plots(rows: ResultRows) -> list[Plot]:
             ])
             for load in LOADS
         ]  # fmt: skip
-        plots.append(Plot(f"ks-{name}-of-rst", panels))
+        plots.append(Plot(f"ks-{name}-of-rst", panels, note=SENDER_BYTES_NOTE if name == "bytes" else ""))
     return plots
 
 

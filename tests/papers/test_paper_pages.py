@@ -73,7 +73,7 @@ def test_stored_pictures_are_what_trace_draw_gives():
 
 
 @pytest.mark.parametrize(
-    ("id", "verdict"), [("KS-16b", "no effect"), ("C-KS-L5", "open"), ("C-J-I1", "refuted"), ("C-J-B1", "proved")]
+    ("id", "verdict"), [("KS-16b", "no effect"), ("C-KS-L5", "open"), ("C-J-I1", "refuted"), ("C-J-I4", "proved")]
 )
 def test_prose_that_contradicts_a_verdict_is_refused(id, verdict):
     with pytest.raises(SpecificationError, match=id):
@@ -114,7 +114,7 @@ def test_commands_of_the_first_page_succeed(command, tmp_path, monkeypatch):
 
 def test_the_starvation_table_matches_the_registry():
     lines = re.findall(r"\| (\d) \| ([\d, ]+) \| \[(\S+-SENDING)\]", PAGES["tong-liittschwager-kuper.md"])
-    assert len(lines) == 6
+    assert len(lines) == 7
     for processes, rounds, id in lines:
         (row,) = select_rows(ROWS, [id])
         (evidence,) = [evidence for evidence in row.evidence if f"--processes {processes}" in evidence.run]

@@ -15,7 +15,7 @@ from xml.etree import ElementTree
 import pytest
 
 from precede.checker.simulation import study_plots
-from precede.checker.simulation.claims import CLAIMS, HOLDS, UNDECIDED, UNKNOWN, VIOLATED, evaluate_claims
+from precede.checker.simulation.claims import CLAIMS, HOLDS, OPEN, UNDECIDED, UNKNOWN, VIOLATED, evaluate_claims
 from precede.checker.simulation.result_tables import build_tables, claim_groups
 from precede.checker.simulation.statistics import (
     ResultRows,
@@ -75,7 +75,7 @@ def test_measurements_that_follow_the_paper_satisfy_every_claim() -> None:
         ({"units": lambda r: 1.2 if r["load"] == "multicast" else 1}, {"C-J-F1 (advantage)"}),
         ({"senders": 0.9}, {"C-J-F2"}),
         ({"units": 0.03}, {"C-J-F2 (number)"}),
-        ({"bytes": 0.7}, {"C-J-F3"}),
+        ({"bytes": 0.45}, {"C-J-F3"}),
         ({"bytes": 12.0}, {"C-J-F5"}),
         ({"bytes": lambda r: r["processes"] / 60}, {"C-J-F3", "C-J-F7"}),
         ({"units": lambda r: r["processes"] / 60}, {"C-J-F2 (number)", "C-J-B3"}),
@@ -85,17 +85,22 @@ def test_a_deviating_measurement_refutes_its_claim(changes: dict[str, Any], fail
     """`changes` maps a measurement of Jang's algorithm to a factor, or to a function that computes the factor from the
     row. `fail` has the ids of claims that must then fail."""
     found = verdicts(paper_rows(**changes))
-    assert {name for name, verdict in found.items() if verdict == VIOLATED} >= fail
+    assert {name for name, verdict in found.items() if verdict in (VIOLATED, OPEN)} >= fail
+    assert {name for name in fail if found[name] == OPEN} == fail & {"C-J-F7", "C-J-B3"}, "their limit is ours"
     assert found["C-J-F4"] == found["C-J-F6"] == HOLDS, "these are about PRS alone"
 
 
-def test_prs_that_is_always_cheaper_or_dearer_fails_its_claims() -> None:
+def test_prs_that_is_always_cheaper_or_dearer_leaves_its_claims_open() -> None:
     for factor in (0.5, 3.0):
         found = paper_rows()
         for r in found.rows:
             if r["algorithm"] == "prs":
                 r["units"], r["bytes"] = r["units"] * factor, r["bytes"] * factor
-        assert verdicts(found)["C-J-F4"] == verdicts(found)["C-J-F6"] == VIOLATED
+        assert verdicts(found)["C-J-F4"] == verdicts(found)["C-J-F6"] == OPEN
+
+
+def test_the_size_of_a_dependent_includes_its_sender() -> None:
+    assert verdicts(paper_rows(bytes=5.32 / 8))["C-J-F3"] == HOLDS
 
 
 def test_a_wide_interval_is_undecided_and_missing_points_give_no_data() -> None:

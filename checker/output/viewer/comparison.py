@@ -62,7 +62,7 @@ def build_view(
     if model is None and trace.model.partition("@")[0] in CATALOG and (is_ablated or non_default_readings(trace)):
         with suppress(PrecedeError):  # the usual algorithm may not allow these bounds
             usual = load_trace_model(trace if is_ablated else replace(trace, readings={}))
-            name = "the whole algorithm" if is_ablated else "the usual reading"
+            name = "the whole algorithm" if is_ablated else "the default reading"
             changed = Side("the changed algorithm" if is_ablated else "this reading", trace)
             document = side_by_side(changed, rerun(trace, usual, name), ahead, size)
             document["beside"]["shown"] = False

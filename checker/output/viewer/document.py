@@ -14,6 +14,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
+from precede.checker.core.departures import is_literal
 from precede.checker.core.diagram.style import violation_position
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.trace.data import Trace
@@ -72,7 +73,7 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
         "about": heading_lines(replace(trace, violation=None)),
         "isOfProgram": trace.program is not None,
         "isOfLog": trace.is_of_log,
-        "chosen": [[one.id, one.question, one.answer] for one in non_default_readings(trace)],
+        "chosen": [[r.id, r.question, r.answer, is_literal(r.id)] for r in non_default_readings(trace)],
         "processes": trace.bounds.processes,
         "names": {
             "processes": trace.names.processes,

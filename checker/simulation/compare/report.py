@@ -55,7 +55,7 @@ class LoadComparison:
         self.names, self.header, self.workload = list(models), header, workload
         self.columns = list(summary.COLUMNS) if verbose else summary.MAIN_COLUMNS
         self.tasks = plan.plan_tasks(models, loads, seeds, engine)
-        self.caption = summary.format_caption(loads[0], seeds, header)
+        self.caption = summary.format_caption(loads[0], seeds, header, models.values())
         self.rows: list[Row] = []
 
     def run(self, folder: Path, on_text: Callable[[str], None]) -> None:

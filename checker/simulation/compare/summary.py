@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import csv
 import io
-from collections.abc import Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
+from precede.checker.core.loading import LoadedModel
 from precede.checker.support.files import escape_csv_formula
 from ..outcome import COUNTS
-from ..plotting import format_estimate
+from ..plotting import SENDER_BYTES_NOTE, format_estimate
 from ..statistics import Estimate, Row, estimate_mean
 from ..workload import Workload
 
@@ -68,7 +69,7 @@ def aggregate_points(rows: Sequence[Row], models: Sequence[str], header: int) ->
     return points
 
 
-def format_caption(load: Workload, seeds: int, header: int) -> list[str]:
+def format_caption(load: Workload, seeds: int, header: int, models: Collection[LoadedModel] = ()) -> list[str]:
     """Return lines that describe the simulated workload and explain the metrics."""
     share = "" if load.dependence is None else f"; a share of {load.dependence:g} depends on the event before"
     headers = f"{header} bytes of header for each packet" if header else "no headers (--header)"
@@ -79,7 +80,16 @@ def format_caption(load: Workload, seeds: int, header: int) -> list[str]:
         f"{means}.",
         f"Bytes and packets are per copy of a message, with acknowledgements and the like, and {headers}.",
         "Latency runs from the application's send to the delivery. Memory is per process.",
+        *_describe_models(models),
     ]
+
+
+def _describe_models(models: Collection[LoadedModel]) -> Iterator[str]:
+    """Yield what a reader must know to compare these models fairly."""
+    if {"ks", "jang"} <= {loaded.name for loaded in models}:
+        yield SENDER_BYTES_NOTE
+    if any(loaded.readings.get("CY-1") == "b" for loaded in models):
+        yield "In cykas+CY-1c+CY-2c only senders wait, as the authors describe it; in the default, receivers wait too."
 
 
 def table_rows(points: Sequence[Point], columns: Sequence[str]) -> list[list[str]]:

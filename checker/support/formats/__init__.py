@@ -115,6 +115,7 @@ RESULT = Format(
         "labels[].changed": "executions that changed the variable it rewrites; null where it rewrites none",
         "labels[].waited": "calls in which it made a packet wait; null if it is no wait condition",
         "notes": "remarks",
+        "departures": "a sentence for each selected reading that repairs or omits what the source prints",
         **SENDING_FIELDS,
     },
 )

@@ -34,7 +34,7 @@ STUDY_CLAIMS = Format(
         "claims[].group": '"base", the parameter that is varied, or a variant of PRS',
         "claims[].claim": "its id",
         "claims[].criterion": "how it is checked",
-        "claims[].verdict": "holds, fails, undecided or no data",
+        "claims[].verdict": "holds, fails, open (missed, but the criterion rests on a guess), undecided or no data",
         "claims[].figures": "the figures that decide it, with 95 % confidence intervals over the seeds",
         "tables": "the answers to the questions of the study",
         "tables[].title": "the question",

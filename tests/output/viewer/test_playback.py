@@ -181,7 +181,7 @@ def test_the_fit_button_fits_the_diagram_on_a_phone(opened, browser):
 
 def test_a_run_and_its_repair_stand_side_by_side(opened, rst_1b):
     browser = opened(build_view(rst_1b, ahead=0))
-    click_button(browser, "Compare with the usual reading")
+    click_button(browser, "Compare with the default reading")
     click_button(browser, "Go to the first difference")
     assert text(browser, ".difference") == "first difference: step 2 The two states of process 1 differ in SENT[3][2]."
     assert texts(browser, ".state .differs") == ["0", "1"] and len(find(browser, ".canvas .first-difference")) == 1

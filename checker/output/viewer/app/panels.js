@@ -13,7 +13,7 @@ export function heading(run) {
   return [
     html("h1", {}, run.title || run.called),
     run.exhibit !== undefined && html("p", {}, html("a", { href: "index.html" }, "Gallery"), run.exhibit && ` › ${run.exhibit}`),
-    run.chosen.map(([, question, answer]) => note(`This run reads the paper differently from the usual way: ${question} Here: ${answer}.`)),
+    run.chosen.map(([id, question, answer, literal]) => note(`${literal ? `This run follows the source, from which precede's default departs` : `This run uses another reading than precede's default`} (${id}): ${question} Here: ${answer}.`)),
     fold("about", "About this run", [
       run.about.map((line) => note(line)),
       run.notExecuted && !run.isOfLog && note(`The page shows only what the trace holds, because ${run.notExecuted}.`),

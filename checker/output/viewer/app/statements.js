@@ -22,6 +22,6 @@ export function statementList(run, ran, kind = "") {
 export function statementPanel(run, step) {
   const ran = run.at(step).ran ?? [];
   if (!ran.length) return null;
-  const whose = run.variantOf ? `The pseudo-code is that of ${run.variantOf}, which this model changes. ` : run.chosen.length ? "The pseudo-code shows the usual reading. " : "";
+  const whose = run.variantOf ? `The pseudo-code is that of ${run.variantOf}, which this model changes. ` : run.chosen.length ? "The pseudo-code shows the default reading. " : "";
   return [html("h2", {}, run.isOfProgram ? "What the program read and answered" : "What the algorithm did"), statementList(run, ran), Object.keys(run.pseudoCode).length > 0 && note(whose, "Click a line for the Python that ran.")];
 }
