@@ -6,6 +6,8 @@ apart. Every table, cache and comparison of states or packets therefore uses `fr
 The canonical form of an int, str, bytes or None is the value itself. That of a tuple or frozenset is the tuple or
 frozenset of the forms of its items. Anything else becomes `(shape, *forms of its parts)`. No model holds a `Shape`, so
 forms are unambiguous. Forms refer to classes by object identity, and are valid in one process only.
+
+A mutable object that occurs twice in a value is written out once, and is an *alias* of that occurrence afterwards.
 """
 
 from __future__ import annotations
@@ -14,11 +16,13 @@ import struct
 import sys
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
 from enum import Enum
 from functools import cached_property
 from gc import get_referents
 from itertools import chain
-from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, ModuleType, NoneType
+from pickle import PicklingError
+from types import BuiltinFunctionType, CellType, FunctionType, MemberDescriptorType, ModuleType, NoneType
 from typing import Any, TypeVar
 
 Value = TypeVar("Value")
@@ -35,27 +39,41 @@ _all_plain, _all_sets_or_plain = _PLAIN.issuperset, _sets_or_plain.issuperset
 
 
 class Shape:
-    """Splits the values of one class into parts, and builds them again without running the user's constructor."""
+    """Splits the values of one class into parts, and builds them again without running the user's constructor.
 
-    __slots__ = ("build", "is_mutable", "kind", "split")
+    `is_mutable`: a model may change such a value, so it gets a copy. `may_change`: Python does not prevent a change,
+    which also holds for a frozen dataclass.
+    """
+
+    __slots__ = ("build", "is_mutable", "kind", "may_change", "split")
 
     def __init__(
-        self, kind: type, split: Callable[[Any], Sequence[Any]], build: Callable[[Any], Any], is_mutable: bool = False
+        self,
+        kind: type,
+        split: Callable[[Any], Sequence[Any]],
+        build: Callable[[Any], Any],
+        is_mutable: bool = False,
+        may_change: bool = False,
     ) -> None:
-        self.kind, self.split, self.build, self.is_mutable = kind, split, build, is_mutable
+        self.kind, self.split, self.build = kind, split, build
+        self.is_mutable, self.may_change = is_mutable, is_mutable or may_change
 
     def __repr__(self) -> str:
         return f"<{self.kind.__qualname__}>"
 
 
-def freeze(value: Any) -> Hashable:
+pinned: dict[int, Any] = {}
+"""Mutable objects that stand for themselves, by address: those of a model's globals that a state holds."""
+
+
+def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
     """Return the canonical form of `value`: an immutable snapshot that equals the forms of identical values only.
 
     The order of a dict counts, and that of a set does not. All attributes of an object count, except the results of
-    `cached_property`. Floats count by their bits. Classes, functions and enum members stand for themselves. The form
-    is a tree: it does not record that two parts are one object. Raises RecursionError for a cyclic value.
+    `cached_property` in an immutable one. It counts whether two mutable parts are one object. Floats count by their
+    bits. Classes, global functions and enum members stand for themselves. Raises RecursionError for a cyclic value.
     """
-    global _mutable_count
+    global _changeable_count
     value_type = type(value)
     if value_type in ATOMIC_TYPES:
         return value  # type: ignore[no-any-return]
@@ -65,7 +83,7 @@ def freeze(value: Any) -> Hashable:
     cached = _form_cache.get(address)
     if cached is not None:
         return cached[0]
-    mutable_before = _mutable_count
+    changeable_before = _changeable_count
     if value_type is tuple or value_type is frozenset:
         shape, parts = None, value
     else:
@@ -77,7 +95,12 @@ def freeze(value: Any) -> Hashable:
         if shape is _SET:
             value_type, shape, parts = frozenset, None, frozenset(value)
         else:
-            _mutable_count += shape.is_mutable
+            if shape.may_change:
+                if address in pinned:
+                    return _REFERENCE, _Reference(value)
+                _changeable_count += 1
+                if shape.is_mutable and _mutables is not None:
+                    _mutables.append(value)
             parts = shape.split(value)
     level = parts
     # Most values are their own form; this finds out with one pass in C per level.
@@ -87,17 +110,49 @@ def freeze(value: Any) -> Hashable:
             form = parts
             break
     else:
-        form = tuple([part if type(part) in ATOMIC_TYPES else freeze(part) for part in parts])
+        found = [] if _mutables is None else _mutables
+        form = tuple([part if type(part) in ATOMIC_TYPES else freeze(part, found) for part in parts])
+        if _mutables is None and len(found) > 1 and len(set(map(id, found))) < len(found):
+            return _freeze_with_aliases(value, {})
         if value_type is frozenset:
             items = frozenset(form)
             form = items if len(items) == len(form) else (_MULTISET, frozenset(Counter(form).items()))
     if shape is not None:
         form = (shape, *form)
-    if mutable_before == _mutable_count:
+    if changeable_before == _changeable_count:
         if len(_form_cache) >= MAX_CACHED:
             _form_cache.clear()
         _form_cache[address] = form, value
     return form  # type: ignore[no-any-return]
+
+
+def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Hashable:
+    """Return the form of a value that holds a mutable object twice. `numbers` numbers the objects frozen so far."""
+    if id(value) in numbers:
+        return _ALIAS, numbers[id(value)][0]
+    found: list[Any] = []
+    form = freeze(value, found)
+    if not found:
+        return form
+    shape = None if type(value) in (tuple, frozenset) else shape_of(type(value))
+    if shape is None and type(value) is tuple:
+        return tuple([_freeze_with_aliases(part, numbers) for part in value])
+    if shape is None or shape is _SET:  # the numbers must not depend on the order of the set
+        shape, parts = _SORTED_SET, sorted(value, key=lambda item: hash(freeze(item)))
+    else:
+        parts = [*shape.split(value)]
+    form = (shape, *[_freeze_with_aliases(part, numbers) for part in parts])
+    if shape.is_mutable:
+        numbers[id(value)] = len(numbers), value
+    return form
+
+
+def count_changeable(value: Any) -> tuple[int, int]:
+    """Count the mutable objects in `value`, and those that are immutable by declaration only."""
+    found: list[Any] = []
+    before = _changeable_count
+    freeze(value, found)
+    return len(found), _changeable_count - before - len(found)
 
 
 def _plain_sets(parts: Iterable[Any]) -> list[Any]:
@@ -107,18 +162,29 @@ def _plain_sets(parts: Iterable[Any]) -> list[Any]:
 
 def thaw(form: Any) -> Any:
     """Build a value whose canonical form is `form`. Its lists, dicts, sets and objects are new."""
-    if type(form) in ATOMIC_TYPES:
-        return form
-    if isinstance(form, frozenset):
-        return frozenset(map(thaw, form))
-    if not form or type(form[0]) is not Shape:
-        return tuple(map(thaw, form))
-    shape, *parts = form
-    return shape.build(parts if shape in (_REFERENCE, _OPAQUE, _MULTISET) else [thaw(part) for part in parts])
+    mutables: list[Any] = []
+
+    def build(form: Any) -> Any:
+        if type(form) in ATOMIC_TYPES:
+            return form
+        if isinstance(form, frozenset):
+            return frozenset(map(build, form))
+        if not form or type(form[0]) is not Shape:
+            return tuple(map(build, form))
+        shape, *parts = form
+        if shape is _ALIAS:
+            return mutables[parts[0]]
+        value = shape.build(parts if shape in (_REFERENCE, _OPAQUE, _MULTISET) else [*map(build, parts)])
+        if shape.is_mutable:
+            mutables.append(value)
+        return value
+
+    return build(form)
 
 
 def is_identical(first: Any, second: Any) -> bool:
-    """Return whether two values have the same types and structure."""
+    """Return whether two values have the same types and structure. Unlike `freeze`, this does not ask whether the
+    items of a tuple share a mutable object."""
     if first is second:
         return True
     kind = type(first)
@@ -148,6 +214,17 @@ def identified_as_frozenset(cls: type[Value]) -> type[Value]:
     _shapes[cls] = _SET
     _sets_or_plain.add(cls)
     return cls
+
+
+def identified_as_set(cls: type[Value]) -> type[Value]:
+    """Declare that a subclass of set, with which the checker tests models, stands for a plain set."""
+    _shapes[cls] = shape_of(set)
+    return cls
+
+
+def is_opaque(parts: Sequence[Any]) -> bool:
+    """Return whether `parts` come from an object that hides its contents, such as a lock or a file."""
+    return len(parts) == 1 and type(parts[0]) is _Opaque
 
 
 def shape_of(cls: type) -> Shape:
@@ -200,16 +277,18 @@ class _Opaque:
 
 def _derive_shape(value_type: type) -> Shape:
     """Build the `Shape` of a class: its parts are its attributes, then the contents of its built-in base class."""
-    if value_type is object or issubclass(value_type, Enum | type | FunctionType | ModuleType):
+    if issubclass(value_type, Enum | type | ModuleType):
         return _REFERENCE
     base: Any = next(base for base in value_type.__mro__ if base in _BUILTIN_CONVERTERS or _is_extension_type(base))
     if base not in _BUILTIN_CONVERTERS or (base is object and is_library_value(value_type)):
-        return Shape(value_type, _reduce, _rebuild, is_mutable=True)
+        is_mutable = vars(object)["__hash__"] is value_type.__hash__ or value_type.__hash__ is None
+        return Shape(value_type, _reduce, _rebuild, is_mutable, may_change=True)
     contents, arguments = _BUILTIN_CONVERTERS[base]
-    is_mutable = base.__hash__ is None
+    is_container = base.__hash__ is None
+    is_mutable = is_container or (base is object and not _is_frozen_dataclass(value_type))
 
     def create(parts: Sequence[Any]) -> Any:
-        if not is_mutable:
+        if not is_container:
             return base.__new__(value_type, *arguments(parts))
         value = base.__new__(value_type)
         base.__init__(value, *arguments(parts))
@@ -223,11 +302,13 @@ def _derive_shape(value_type: type) -> Shape:
 
     def split(value: Any) -> Sequence[Any]:
         attributes = value.__dict__ if has_dict else {}
-        if slots or cached_names:
-            attributes = {name: part for name, part in attributes.items() if name not in cached_names}
-            attributes |= {name: getattr(value, name) for name in slots if hasattr(value, name)}
-        names = sorted(attributes)
-        return ("\0".join(names), *map(attributes.get, names), *contents(value))
+        if slots:
+            attributes = attributes | _slot_values(value, slots)
+        if cached_names and not is_mutable:
+            lasting = {name: part for name, part in attributes.items() if name not in cached_names}
+            if not count_changeable((*lasting.values(), *contents(value)))[0]:  # else the result may be out of date
+                attributes = lasting
+        return ("\0".join(attributes), *attributes.values(), *contents(value))
 
     def build(parts: Sequence[Any]) -> Any:
         names = parts[0].split("\0") if parts[0] else []
@@ -239,7 +320,49 @@ def _derive_shape(value_type: type) -> Shape:
                 vars(value)[name] = part
         return value
 
-    return Shape(value_type, split, build, is_mutable=True)
+    return Shape(value_type, split, build, is_mutable, may_change=True)
+
+
+def _is_frozen_dataclass(cls: type) -> bool:
+    """Return whether a class is a frozen dataclass whose instances compare by content."""
+    is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    return is_frozen and cls.__eq__ is not vars(object)["__eq__"]
+
+
+def _slot_values(value: Any, slots: dict[str, Any]) -> dict[str, Any]:
+    """Return the slots of `value` that are set, without running its `__getattr__`."""
+    values = {}
+    for name, descriptor in slots.items():
+        try:
+            values[name] = descriptor.__get__(value)
+        except AttributeError:
+            continue
+    return values
+
+
+def _split_function(function: FunctionType) -> Sequence[Any]:
+    """Split a function that another one defines, such as the factory of a defaultdict: each call makes a new one."""
+    if "<locals>" not in function.__code__.co_qualname:
+        return (_Reference(function),)
+    code, namespace = _Reference(function.__code__), _Reference(function.__globals__)
+    variables = function.__defaults__, function.__kwdefaults__, vars(function) or None, function.__closure__
+    return code, namespace, *variables
+
+
+def _build_function(parts: Sequence[Any]) -> Any:
+    if len(parts) == 1:
+        return parts[0].target
+    code, namespace, defaults, keyword_defaults, attributes, closure = parts
+    function = FunctionType(code.target, namespace.target, None, defaults, closure)
+    function.__kwdefaults__ = keyword_defaults
+    vars(function).update(attributes or {})
+    return function
+
+
+def _split_cell(cell: CellType) -> Sequence[Any]:
+    with suppress(ValueError):  # the variable is not set
+        return (cell.cell_contents,)
+    return ()
 
 
 def _is_extension_type(cls: type) -> bool:
@@ -252,9 +375,11 @@ def _reduce(value: Any) -> Sequence[Any]:
     """Split an object of an extension type, such as a Decimal or a date, as `copy` does."""
     try:
         reduced = value.__reduce_ex__(4)
-    except TypeError:
+    except (TypeError, RuntimeError, PicklingError):
         return (_Opaque(value),)
-    if isinstance(reduced, str) or any(part is not None for part in reduced[3:]):
+    if isinstance(reduced, str):  # the name of a global
+        return (_Reference(value),)
+    if any(part is not None for part in reduced[3:]):
         return (_Opaque(value),)
     return (_Opaque(reduced[0]), *reduced[1:3], None)[:3]
 
@@ -306,10 +431,19 @@ _SET = Shape(frozenset, lambda value: (frozenset(value),), lambda parts: parts[0
 _MULTISET = Shape(Counter, tuple, lambda parts: frozenset(thaw(form) for form, count in parts[0] for _ in range(count)))
 """The shape of a set with several identical items that `==` tells apart, such as two NaNs."""
 
-_shapes: dict[type, Shape] = {_Opaque: _OPAQUE}
+_SORTED_SET = Shape(frozenset, tuple, frozenset)
+"""The shape of a set that holds mutable objects, in a value with aliases."""
+_ALIAS = Shape(object, tuple, tuple)
+
+_shapes: dict[type, Shape] = {
+    _Opaque: _OPAQUE,
+    _Reference: _OPAQUE,
+    FunctionType: Shape(FunctionType, _split_function, _build_function, may_change=True),
+    CellType: Shape(CellType, _split_cell, lambda parts: CellType(*parts), is_mutable=True),
+}
 _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 
 _form_cache: dict[int, tuple[Hashable, Any]] = {}
 """The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
-_mutable_count = 0
-"""Counts the mutable objects frozen so far. A value is deeply immutable if freezing it leaves the count unchanged."""
+_changeable_count = 0
+"""Counts the frozen objects that `may_change`. A value is deeply immutable if freezing it leaves the count as it is."""

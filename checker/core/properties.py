@@ -27,8 +27,9 @@ from .loading.user_code import (
     redirect_stdout_to_stderr,
     run_file,
 )
-from .model_calls.set_order import DEPENDS_ON_ORDER, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
-from .model_calls.values import type_with_article
+from .model_calls.set_order import DEPENDS_ON_ORDER, MAX_CACHED, REBUILT, REVERSED, UNCHANGED, SetOrder, orders_to_try
+from .model_calls.snapshots import copy_each
+from .model_calls.values import copy_value, is_plain, type_with_article
 from .programs import Body, Node, Program
 
 LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
@@ -236,8 +237,27 @@ def _make_user_property(spec: str, where: str, function: Callable[..., Any]) -> 
         raise SpecificationError(f"{where} is not a plain function: write `def {name}(state, past)`, or see the manual")
     kind, needs = _infer_kind(spec, function)
     description = " ".join((inspect.getdoc(inner) or "").split("\n\n")[0].split())
-    predicate = _test_set_orders(spec, _wrap_with_error_checks(spec, function))
+    predicate = _test_set_orders(spec, _pass_copies(_wrap_with_error_checks(spec, function)))
     return UserProperty(spec, kind, needs, predicate, words=description, function=function)
+
+
+def _pass_copies(predicate: Callable[..., bool]) -> Callable[..., bool]:
+    """Wrap a property so that it cannot change a state or packet, as even reading a defaultdict would."""
+    immutable: dict[int, Any] = {}
+
+    def evaluate(**values: Any) -> bool:
+        for name in _MODEL_VALUES.intersection(values):
+            if id(value := values[name]) in immutable:
+                continue
+            if not is_plain(value):
+                values[name] = copy_each(value) if name == "states" else copy_value(value)
+            if values[name] is value:
+                if len(immutable) >= MAX_CACHED:
+                    immutable.clear()
+                immutable[id(value)] = value
+        return predicate(**values)
+
+    return evaluate
 
 
 def _test_set_orders(spec: str, predicate: Callable[..., bool]) -> Callable[..., bool]:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from precede.checker.core.model_calls.contract import packet_size
+from precede.checker.core.model_calls.snapshots import PureModel
 from precede.checker.core.programs.model import Program
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
@@ -163,7 +164,8 @@ class Simulation:
             raise UsageError(f"{model.title}: made for fifo channels; give --channel fifo")
         self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
         n = schedule.processes
-        self.states: list[Any] = [model.start(p, n) for p in range(1, n + 1)]
+        self.pure = PureModel(model)
+        self.states: list[Any] = [self.pure.call("start", p, n) for p in range(1, n + 1)]
         self.waiting: list[list[InTransit]] = [[] for _ in range(n)]  # per process: packets not yet accepted
         self.queued: list[list[int]] = [[] for _ in range(n)]  # per process: sends not yet accepted by the model
         self.network: list[tuple[float, int, InTransit]] = []  # a heap of (arrival time, tie-breaker, packet)
@@ -243,7 +245,7 @@ class Simulation:
         s, m = self.schedule, self.queued[p - 1][0]
         dests = frozenset(int(d) + 1 for d in s.dest[s.first[m] : s.first[m + 1]])
         message = Message(p, int(s.number[m]), dests)
-        step = self.choose_send_step(self.model.send(self.states[p - 1], message), p, m)
+        step = self.choose_send_step(self.pure.call("send", self.states[p - 1], message), p, m)
         if step is None:
             return False
         self.queued[p - 1].pop(0)
@@ -258,7 +260,7 @@ class Simulation:
         every process. A semantic model's internal events are not part of a workload."""
         if self.model.semantic or isinstance(self.model, Program):
             return False
-        steps: Any = self.model.internal(self.states[p - 1])
+        steps: Any = self.pure.call("internal", self.states[p - 1])
         offered = [steps] if isinstance(steps, Step) else list(steps or ())
         if not offered:
             return False
@@ -279,8 +281,9 @@ class Simulation:
     def offer_packet(self, p: int, transit: InTransit) -> Step | None:
         """Return the step in which p accepts a packet, or None if the packet must wait."""
         packet = transit.packet
-        call = self.model.receive if isinstance(packet, Packet) else self.model.signal
-        return first_step(call(self.states[p - 1], packet))  # type: ignore[arg-type]
+        return first_step(
+            self.pure.call("receive" if isinstance(packet, Packet) else "signal", self.states[p - 1], packet)
+        )
 
     def accept_packet(self, now: float, p: int, transit: InTransit, step: Step) -> None:
         """Apply the step in which p accepts a packet, and record the time if it is a signal."""
@@ -364,7 +367,7 @@ class Simulation:
             count = self.extra_packets.get(channel, 0)
             self.extra_packets[channel] = count + 1
             delay = draw_extra_delay(self.schedule.seed, channel, count, self.schedule.shape, self.schedule.mean)
-        reported = (packet_size(self.model, measure, packet) for measure in ("units", "bytes"))
+        reported = (packet_size(self.model, measure, packet, self.pure.is_mutable) for measure in ("units", "bytes"))
         sizes = [-1 if size is None else size for size in reported]
         self.packets_in_transit += isinstance(packet, Packet)
         if c >= 0:

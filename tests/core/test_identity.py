@@ -89,9 +89,9 @@ def test_cached_lists_and_classes_are_no_state() -> None:
     assert check(f"{CASES}/hidden_places.py:PureCaches", sends=2, property="Delivery").holds
 
 
-def test_an_attribute_of_a_tuple_must_not_change() -> None:
-    with pytest.raises(ModelError, match="changes the state"):
-        check(f"{CASES}/hidden_places.py:OnTuple", sends=2, processes=2)
+def test_an_attribute_of_a_tuple_is_part_of_the_state() -> None:
+    result = check(f"{CASES}/hidden_places.py:OnTuple", sends=2, processes=2)
+    assert result.holds, result
 
 
 @pytest.mark.parametrize(

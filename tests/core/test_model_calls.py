@@ -10,6 +10,7 @@ from __future__ import annotations
 import itertools
 import random
 import re
+import threading
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -93,10 +94,6 @@ TO_2, TO_3 = Packet(1, 2, M, None), Packet(1, 3, M, None)
 counter = itertools.count()
 
 
-class ByIdentity:
-    pass
-
-
 class Incomparable:
     __hash__ = object.__hash__
 
@@ -111,12 +108,7 @@ def nested(levels: int) -> Any:
     return value
 
 
-@dataclass
-class Unfrozen:
-    x: int
-
-
-@dataclass(unsafe_hash=True)
+@dataclass(frozen=True)
 class Changing:
     x: int
 
@@ -126,7 +118,7 @@ class Nested(NamedTuple):
 
 
 def changes_the_packet(self: Any, state: Any, packet: Packet) -> Steps:
-    packet.control.x += 1
+    object.__setattr__(packet.control, "x", packet.control.x + 1)
     return Step(state, (), (packet.message,))
 
 
@@ -152,14 +144,13 @@ WRONG_SENDS = {
     "twice to one": (sending(TO_2, TO_2, TO_3), "send transmits 2 packets to destination 2"),
     "in another's name": (sending(TO_2._replace(sender=3), TO_3), "a packet with sender 3: the sender must be 1"),
     "another message": (sending(TO_2._replace(message=M._replace(number=9)), TO_3), "send transmits another message"),
-    "packets in a list": (lambda self, state, message: Step(state, [TO_2, TO_3]), "send transmits a list"),  # type: ignore[arg-type]
+    "a packet alone": (lambda self, state, message: Step(state, TO_2), "send transmits a Packet"),  # type: ignore[arg-type]
     "tuples for packets": (sending((1, 2, M, None), TO_3), "give a tuple of Packet(sender, to, message, control)"),  # type: ignore[arg-type]
     "a delivery": (lambda self, state, message: Step(state, (TO_2, TO_3), (M,)), "send delivers a message"),
     "a bare tuple": (lambda self, state, message: (state, (TO_2, TO_3)), "write Step(state, packets, delivered)"),
-    "a list as control": (sending(TO_2._replace(control=[1]), TO_3), "holds a list: use a tuple"),
-    "an object as control": (
-        sending(TO_2._replace(control=ByIdentity()), TO_3),
-        "control information that holds a By",
+    "a view as control": (
+        sending(TO_2._replace(control={1: 2}.keys()), TO_3),
+        "packet.control is a dict_keys, which cannot be copied: make it a list",
     ),
 }
 """For each breach of the contract: a faulty `send` method, and a part of the expected error message."""
@@ -176,15 +167,7 @@ WRONG_RECEIVES = {
         "receive delivers (Message(sender=1",
     ),
     "packets": (receiving(Step((2, 0), (TO_2,), (M,))), "receive transmits packets"),
-    "a list in the state": (receiving(Step((2, [1]), (), (M,))), "a value that holds a list: use a tuple"),
-    "a dict in the state": (receiving(Step(Nested({}), (), (M,))), "a value that holds a dict: use a tuple of pairs"),
-    "a set in the state": (receiving(Step((2, {1}), (), (M,))), "a value that holds a set: use a frozenset"),
-    "an unfrozen dataclass": (receiving(Step(Unfrozen(1), (), (M,))), "holds an Unfrozen, which cannot be hashed"),
-    "an object": (
-        receiving(Step(ByIdentity(), (), (M,))),
-        "state that holds a ByIdentity, which is equal only",
-    ),
-    "a function": (receiving(Step((1, raises), (), (M,))), "holds a function, which is equal only to itself"),
+    "a lock": (receiving(Step(Nested((1, threading.Lock())), (), (M,))), "state.inner[1] is a lock, which cannot be"),
     "too many": (
         lambda self, state, packet: (Step((2, n), (), (M,)) for n in itertools.count()),
         f"more than {MAX_ALTERNATIVES} alternatives",
@@ -217,7 +200,7 @@ def test_a_receive_that_breaks_the_contract_is_a_model_error(case: str) -> None:
     assert "\n" not in str(caught.value)
 
 
-def test_changing_a_packet_in_place_is_a_model_error() -> None:
+def test_changing_a_frozen_dataclass_is_a_model_error() -> None:
     with pytest.raises(ModelError, match="receive changes the state or packet that it is given"):
         calls_with_method("receive", changes_the_packet).receive((2, 0), PACKET._replace(control=Changing(1)))
 
@@ -227,8 +210,7 @@ def test_changing_a_packet_in_place_is_a_model_error() -> None:
     [
         (lambda self, me, processes: None, "start returns None"),
         (lambda self, me, processes: Step(1), "start returns a Step"),
-        (lambda self, me, processes: [me], "holds a list: use a tuple"),
-        (lambda self, me, processes: ByIdentity(), "equal only to itself"),
+        (lambda self, me, processes: [(p for p in range(me))], "state[0] is a generator, which cannot be copied"),
         (lambda self, me, processes: nested(10_000), "nested deeper than 50 levels"),
         (lambda self, me, processes: me / 0, "start raised ZeroDivisionError: division by zero"),
     ],

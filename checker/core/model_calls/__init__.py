@@ -1,6 +1,6 @@
 """The checker's only way to call a model. Every return value is checked against the contract of precede.models.
 
-Calls are also repeated, to detect nondeterminism, mutated arguments, hidden state and dependence on set order. For
+A model works on copies (`snapshots`). Calls are repeated, to detect nondeterminism, hidden state and set order. For
 coverage, each call records its *marks*: one flag for each executed statement that is labelled with a step of the paper.
 A *direct* model has no buffers, relays or control messages. A sender's *own copy* is its packet to itself.
 """
@@ -18,7 +18,7 @@ from typing import Any, TypeVar, cast
 from precede.checker.support.errors import ImpureModel, ModelError, Stop, UsageError
 from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, Step
 from ..bounds import Bounds
-from ..identity import freeze, is_identical
+from ..identity import count_changeable, freeze, is_identical
 from ..incarnations import tag_message
 from ..loading import LoadedModel
 from ..loading.user_code import (
@@ -31,7 +31,7 @@ from ..loading.user_code import (
 )
 from ..programs import Program
 from ..result import LabelCount
-from .contract import MAX_ALTERNATIVES, ContractChecker
+from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector
 from .set_order import (
     CANONICAL,
@@ -44,7 +44,8 @@ from .set_order import (
     behaviour_key,
     orders_to_try,
 )
-from .values import find_defect, is_plain
+from .snapshots import MAX_ALTERNATIVES, STEP_METHODS, PureModel
+from .values import is_plain
 
 Validated = TypeVar("Validated")
 
@@ -52,11 +53,8 @@ FULLY_CHECKED_CALLS = 250
 FULL_CHECK_INTERVAL = 1024
 """After the first calls, one in this many calls of a built-in model is fully checked. A user's model always is."""
 
-MAY_CHANGE, HAS_SETS = 1, 2
-"""The traits of an argument, as bits: it is not `is_plain`; it holds a set of two or more items."""
-
-STEP_METHODS = ("send", "receive", "signal", "internal", "joint")
-"""The model methods that return a choice of steps."""
+MAY_CHANGE, HAS_SETS, IS_MUTABLE = 1, 2, 4
+"""The traits of an argument, as bits: it is immutable by declaration only; it has sets to reorder; it is mutable."""
 
 NONDETERMINISM_CAUSES = (
     "it may use random numbers, time, a counter, a cache, id(), or a class that it defines in each call"
@@ -86,8 +84,10 @@ class ModelCalls(ContractChecker):
         self._hidden_state: HiddenStateDetector | None = None
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
             raise UsageError(_explain_forbidden_self_addressing(loaded, bounds))
+        self._pure = PureModel(self.model)
         if bounds.losses:
             self.model = self._adapt_model_to_losses()
+            self._pure = PureModel(self.model)
 
     def _adapt_model_to_losses(self) -> Model:
         model = self._evaluate("for_losses", (self.bounds.losses,))
@@ -251,13 +251,16 @@ class ModelCalls(ContractChecker):
         traits = 0
         for value in arguments:
             traits |= (self._traits.get(id(value)) or self._find_traits(value))[0]
+        if traits & IS_MUTABLE:
+            self._pure.is_mutable = True
         before = [*map(freeze, arguments)] if traits & MAY_CHANGE else None
         result = self._call_once(method, validate, arguments)
         marks = bytes(self._marks)
-        if type(result) is not tuple or result:
-            self._check_immutable(method, result)
         if before is not None and [*map(freeze, arguments)] != before:
-            raise self._error(f"{method} changes the state or packet that it is given: return new values instead")
+            raise self._error(
+                f"{method} changes the state or packet that it is given in a part that is declared immutable, such as "
+                "a tuple or a frozen dataclass: use a plain class, or return a new value"
+            )
         call = Call(method, validate, arguments, result)
         if traits & HAS_SETS:
             result = self._test_set_orders(call)
@@ -269,18 +272,19 @@ class ModelCalls(ContractChecker):
         return result
 
     def _find_traits(self, value: Any) -> tuple[int, Any]:
-        """Compute the flags HAS_SETS and MAY_CHANGE of an argument, and cache them by its address. Return (flags,
+        """Compute the traits of an argument, and cache them by its address. Return (flags,
         value); the cache holds the value so that Python does not reuse the address."""
         if len(self._traits) >= MAX_CACHED:
             self._traits.clear()
         has_sets = not self._is_built_in and REVERSED.apply(value) is not value
-        entry = self._traits[id(value)] = HAS_SETS * has_sets | MAY_CHANGE * (not is_plain(value)), value
+        is_mutable, may_change = (False, False) if is_plain(value) else map(bool, count_changeable(value))
+        entry = self._traits[id(value)] = HAS_SETS * has_sets | MAY_CHANGE * may_change | IS_MUTABLE * is_mutable, value
         return entry
 
     def _repeat(self, call: Call, order: SetOrder | None = None) -> Any:
         """Repeat a call with its sets in `order`. Return `call.result` itself if the new result is identical."""
         method, validate, arguments, result = call
-        again = self._evaluate(method, _copy_packets(map(order.apply, arguments) if order else arguments))
+        again = self._evaluate(method, _copy_packets(map(order.apply, arguments) if order else arguments), False)
         if again is None and method in STEP_METHODS and not result:
             return result
         again = validate(again, *arguments)
@@ -350,30 +354,21 @@ class ModelCalls(ContractChecker):
         )
 
     @calls_user_code
-    def _evaluate(self, method: str, arguments: tuple[Any, ...]) -> Any:
-        """Run the model's method. A generator is consumed here, since that runs the model's code too."""
+    def _evaluate(self, method: str, arguments: tuple[Any, ...], inspects: bool = True) -> Any:
+        """Run the model's method as `PureModel.evaluate` does. A generator is consumed here: it runs user code too."""
         try:
             if self._is_built_in:
                 result = getattr(self.model, method)(*arguments)
-                return result if result is None or type(result) is Step else self._collect_steps(method, result)
+                return result if result is None or type(result) is Step else _collect_steps(method, result)
             if self.bounds.restarts and self._hidden_state:
                 self._hidden_state.clear_cached_messages()
             with redirect_stdout_to_stderr():
-                return self._collect_steps(method, getattr(self.model, method)(*arguments))
+                return self._pure.evaluate(method, arguments, inspects)
         except BaseException as error:
             raise_if_stop(error)
             if isinstance(error, ModelError):  # from a wrapped model; the message is already complete
                 raise
             raise self._error_from_exception(method, error) from error
-
-    def _collect_steps(self, method: str, result: Any) -> Any:
-        if result is None or isinstance(result, Step) or method not in STEP_METHODS:
-            return result
-        if isinstance(result, (list, tuple)):
-            return tuple(result[: MAX_ALTERNATIVES + 1])
-        if isinstance(result, Iterable) and not isinstance(result, str | bytes | dict):
-            return tuple(islice(result, MAX_ALTERNATIVES + 1))
-        return result
 
     def _error_from_exception(self, method: str, error: BaseException) -> ModelError:
         frames = traceback.extract_tb(error.__traceback__)
@@ -387,17 +382,10 @@ class ModelCalls(ContractChecker):
         members = [member for cls in classes for member in vars(cls).values()]
         return {member.__code__.co_filename for member in members if inspect.isfunction(member)}
 
-    def _check_immutable(self, method: str, result: Any) -> None:
-        if method in ("state_facts", "packet_facts") or is_plain(result):
-            return
-        if method == "joint":
-            states, controls = [state for joint in result for state in joint.states], []
-        else:
-            states = [result] if method == "start" else [step.state for step in result]
-            controls = [] if method == "start" else [p.control for step in result for p in step.packets]
-        for what, values in (("state", states), ("control information", controls)):
-            if defect := next(filter(None, map(find_defect, values)), None):
-                raise self._error(f"{method} returns {what} that holds {defect}")
+
+def _collect_steps(method: str, result: Any) -> Any:
+    """Return the alternatives of a built-in model as a tuple."""
+    return tuple(islice(result, MAX_ALTERNATIVES + 1)) if method in STEP_METHODS else result
 
 
 def _copy_packets(arguments: Iterable[Any]) -> tuple[Any, ...]:

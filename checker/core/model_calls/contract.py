@@ -13,9 +13,8 @@ from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, S
 from ..bounds import Bounds
 from ..identity import deduplicate
 from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
-from .values import find_defect, type_with_article
-
-MAX_ALTERNATIVES = 200
+from .snapshots import MAX_ALTERNATIVES, is_trusted
+from .values import copy_value, type_with_article
 
 
 class ContractChecker:
@@ -33,7 +32,6 @@ class ContractChecker:
             raise self._error("start returns None: return the initial state")
         if isinstance(result, Step):
             raise self._error("start returns a Step: return the initial state alone")
-        self._require_hashable("start", result)
         return result
 
     def _as_steps(self, method: str, result: Any) -> tuple[Step, ...]:
@@ -83,7 +81,7 @@ class ContractChecker:
     def _check_transmitted(self, method: str, step: Step, me: int) -> None:
         """Check the packets and deliveries of a model that is not `direct`."""
         if not isinstance(step.packets, tuple) or not isinstance(step.delivered, tuple):
-            raise self._error(f"{method} gives a step whose packets or delivered is not a tuple")
+            raise self._error(f"{method} gives a step whose packets or delivered is not a list or tuple")
         for packet in step.packets:
             if not isinstance(packet, (Packet, Signal)):
                 raise self._error(f"{method} transmits {_describe(packet)}: give Packets and Signals")
@@ -171,25 +169,10 @@ class ContractChecker:
         for joint in result:
             if not isinstance(joint.states, tuple) or len(joint.states) != len(states):
                 raise self._error("joint must give exactly one new state for each process")
-            self._require_hashable("joint", joint)
         return deduplicate(result)
 
     def _deduplicate_steps(self, method: str, steps: tuple[Step, ...]) -> tuple[Step, ...]:
-        try:
-            hash(steps)
-        except BaseException as error:
-            raise_if_stop(error)
-            for step in steps:
-                self._require_hashable(method, step)
         return steps if len(steps) <= 1 else deduplicate(steps)
-
-    def _require_hashable(self, method: str, value: Any) -> None:
-        try:
-            hash(value)
-        except BaseException as error:
-            raise_if_stop(error)
-            reason = find_defect(value) or f"something that cannot be hashed ({format_exception(error)})"
-            raise self._error(f"{method} returns a value that holds {reason}") from None
 
     def _validate_facts(self, result: Any, _: Any) -> frozenset[Fact]:
         """Validate a set of facts ((sender, number), d), each of which says "d must still get this message"."""
@@ -211,7 +194,7 @@ def _describe(value: Any) -> str:
     return f"{type_with_article(value)} ({text if len(text) <= 60 else text[:57] + '...'})"
 
 
-def packet_size(model: Model, measure: str, packet: Packet | Signal) -> int | None:
+def packet_size(model: Model, measure: str, packet: Packet | Signal, may_be_mutable: bool = True) -> int | None:
     """Return the size of a packet or signal in `measure`, "units" or "bytes"; None if the model does not define it.
 
     Raises ModelError if the model does not return a non-negative int.
@@ -221,7 +204,7 @@ def packet_size(model: Model, measure: str, packet: Packet | Signal) -> int | No
         return None
     try:
         with redirect_stdout_to_stderr():
-            size = getattr(model, method)(packet)
+            size = getattr(model, method)(copy_value(packet) if may_be_mutable and not is_trusted(model) else packet)
     except NotImplementedError:
         return None
     except BaseException as error:

@@ -205,6 +205,13 @@ def isolate_caches(model: Model) -> Iterator[None]:
                 variable.write(value)
 
 
+def find_variables(model: Model) -> dict[int, tuple[str, Any]]:
+    """Return all objects that the code of a model can reach, each with its name, by address."""
+    finder = _VariableFinder(model)
+    deque(finder.variables(), maxlen=0)
+    return finder.seen
+
+
 class _VariableFinder:
     """Traverses all objects that the code of a model can reach."""
 
@@ -214,16 +221,17 @@ class _VariableFinder:
         self._package = type(model).__module__.partition(".")[0]
         self._queue: deque[tuple[str, Any]] = deque([("self", model)])
         self.cached_functions: list[Any] = []
+        self.seen: dict[int, tuple[str, Any]] = {}
         self._names: set[str] = set()
         self._modules: dict[int, dict[str, Any]] = {}
 
     def variables(self) -> Iterator[Variable]:
-        seen: dict[int, Any] = {}
+        seen = self.seen
         while self._queue:
             while self._queue:
                 path, value = self._queue.popleft()
                 if type(value) not in ATOMIC_TYPES and id(value) not in seen:
-                    seen[id(value)] = value
+                    seen[id(value)] = path, value
                     yield from self._visit(path, value)
             self._queue += [
                 (f"the global {name}", value)
@@ -417,7 +425,7 @@ def _cached_results(path: str, function: Any) -> Variable:
 
     def shared() -> dict[Any, Any]:
         kind = type(next(iter(table.values()), None))
-        return {} if kind in ATOMIC_TYPES or not shape_of(kind).is_mutable else table
+        return {} if kind in ATOMIC_TYPES or not shape_of(kind).may_change else table
 
     return Variable(path, _LiveView(shared), lambda: dict(shared()), _container_variable(path, table).write)
 

@@ -8,7 +8,7 @@ from operator import is_
 from typing import Any
 
 from precede.models import Message, Step
-from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, shape_of
+from ..identity import ATOMIC_TYPES, freeze, identified_as_frozenset, identified_as_set, pinned, shape_of
 
 MAX_CACHED = 1 << 15
 """The cache of copies is emptied when it has this many entries."""
@@ -27,17 +27,22 @@ _OPERATIONS = (
 
 
 class SetOrder:
-    """Replaces each set of two or more items in a value by `rebuild(items)`.
+    """Replaces each frozenset of two or more items in a value by `rebuild(items)`, and each set by a `mutable` one.
 
     The destinations of a message stay as they are: the checker makes them, always in the same way.
     """
 
-    def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]]) -> None:
-        self._rebuild = rebuild
+    def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]], mutable: type[set[Any]] = set) -> None:
+        self._rebuild, self._mutable = rebuild, mutable
         self._copies: dict[Hashable, tuple[Any, Any]] = {}
 
     def apply(self, value: Any) -> Any:
-        """Return a copy of an immutable value with its sets reordered, or the value itself if it has no such set."""
+        """Return a copy of a snapshot with its sets reordered, or the value itself if it has no such set."""
+        if len(self._copies) >= MAX_CACHED:  # not in the middle of a value, whose parts may share an object
+            self._copies.clear()
+        return self._apply(value)
+
+    def _apply(self, value: Any) -> Any:
         key: Hashable = id(value)
         if cached := self._copies.get(key):
             return cached[0]
@@ -47,19 +52,19 @@ class SetOrder:
                 return value
             if cached := self._copies.get(key := tuple(value)):  # such sets are few, and share their copies
                 return cached[0]
-        if value_type in ATOMIC_TYPES or isinstance(value, Message):
+        if value_type in ATOMIC_TYPES or isinstance(value, Message) or id(value) in pinned:
             return value
         shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
-        parts = value if shape is None else shape.split(value)
-        copies = [part if type(part) in ATOMIC_TYPES else self.apply(part) for part in parts]
+        parts = value if shape is None or value_type is set else shape.split(value)
+        copies = [part if type(part) in ATOMIC_TYPES else self._apply(part) for part in parts]
         if value_type is frozenset and len(copies) > 1:
             copy = self._rebuild(copies)
+        elif value_type is set:
+            copy = self._mutable(self._rebuild(copies) if self._mutable is set else copies)
         elif all(map(is_, copies, parts)):
             copy = value
         else:
             copy = value_type(copies) if shape is None else shape.build(copies)
-        if len(self._copies) >= MAX_CACHED:
-            self._copies.clear()
         self._copies[key] = copy, value
         return copy
 
@@ -70,9 +75,17 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
     def iterate(self: Any) -> Iterator[Any]:
         return iter(self.order or permute([*frozenset.__iter__(self)]))
 
+    def pop(self: Any) -> Any:
+        for item in self:
+            self.remove(item)
+            return item
+        return set.pop(self)
+
     def preserve_order(operation: Callable[..., Any]) -> Callable[..., Any]:
         def method(*operands: Any) -> Any:
             result = operation(*operands)
+            if type(result) is set:
+                return mutable_class(result)
             return set_class(result) if type(result) is frozenset and len(result) > 1 else result
 
         return method
@@ -86,7 +99,10 @@ def _make_set_order(permute: Callable[[list[Any]], list[Any]]) -> SetOrder:
     members = {name: preserve_order(getattr(frozenset, name)) for name in _OPERATIONS}
     attributes = members | {"__iter__": iterate, "order": ()}
     set_class: Any = identified_as_frozenset(type("frozenset", (frozenset,), attributes))
-    return SetOrder(rebuild)
+    members = {name: preserve_order(getattr(set, name)) for name in _OPERATIONS}
+    attributes = members | {"__iter__": lambda self: iter(permute([*set.__iter__(self)])), "pop": pop, "__slots__": ()}
+    mutable_class: Any = identified_as_set(type("set", (set,), attributes))
+    return SetOrder(rebuild, mutable_class)
 
 
 UNCHANGED = _make_set_order(list)

@@ -1,32 +1,28 @@
-"""Checks that states and control information are immutable values that compare and hash by content."""
+"""Copies states and control information, and names the part of a value that cannot be copied."""
 
 from __future__ import annotations
 
-from dataclasses import fields, is_dataclass
-from enum import Enum
+from collections import deque
+from collections.abc import Callable, Iterator
 from gc import get_referents
-from types import NoneType
+from operator import is_
+from types import CellType, FunctionType, MethodType, NoneType
 from typing import Any
 
-from ..identity import is_library_value, slots_of
-from ..loading.user_code import raise_if_stop
+from precede.models import Message
+from ..identity import is_opaque, pinned, shape_of, slots_of
 
 MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
 
 SCALAR_TYPES = frozenset({int, str, bool, float, complex, bytes, NoneType, range, type})
-IMMUTABLE_ALTERNATIVES = {
-    list: "a list: use a tuple",
-    bytearray: "a bytearray: use bytes",
-    set: "a set: use a frozenset",
-    dict: "a dict: use a tuple of pairs, or frozenset(d.items())",
-}
+_all_scalars = SCALAR_TYPES.issuperset
 
 
 def is_plain(value: Any) -> bool:
     """Return whether `value` is nested tuples and frozensets of scalars, and so is a valid, immutable state.
 
-    This is many times as fast as `find_defect`, because it takes a whole level of the value at a time, in C.
+    This is many times as fast as `copy_value`, because it takes a whole level of the value at a time, in C.
     """
     level = [value]
     for _ in range(MAX_DEPTH):
@@ -50,48 +46,106 @@ def _holds_only_items(cls: type) -> bool:
     return issubclass(cls, tuple | frozenset) and not cls.__dictoffset__ and not slots_of(cls)
 
 
-def find_defect(value: Any, level: int = 0) -> str | None:
-    """Return why `value` cannot be a state, as a phrase to follow "holds"; None if it is immutable and hashable."""
-    if level > MAX_DEPTH:
-        return f"values nested deeper than {MAX_DEPTH} levels: keep them flat"
-    value_type = type(value)
-    if value_type in SCALAR_TYPES or isinstance(value, Enum):
-        return None
-    if isinstance(value, tuple | frozenset):
-        if SCALAR_TYPES.issuperset(map(type, value)):
-            return None
-        return next((found for part in value if (found := find_defect(part, level + 1))), None)
-    for mutable_type, advice in IMMUTABLE_ALTERNATIVES.items():
-        if isinstance(value, mutable_type):
-            return advice
-    if getattr(value_type, "__eq__", None) is object.__eq__:
-        return f"{type_with_article(value)}, which is equal only to itself: use a NamedTuple or a frozen dataclass"
+class CannotCopy(Exception):
+    """A value holds a cycle or an object such as a lock, or is nested too deeply. `find_defect` says which."""
+
+
+def copy_value(value: Any, is_kept: Callable[[int], bool] = pinned.__contains__) -> Any:
+    """Return a copy of `value` that shares no mutable object with it; `value` itself if it is immutable.
+
+    A list that two fields share is one list in the copy too. Objects whose address `is_kept` are not copied. No
+    constructor or `__deepcopy__` of the user runs. Raises CannotCopy.
+    """
+    return value if type(value) in SCALAR_TYPES else _copy(value, {}, is_kept, MAX_DEPTH)
+
+
+def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int], bool], levels: int) -> Any:
+    """Copy a value that is no scalar. `copies` has (copy, original) by the address of the original."""
+    kind, address = type(value), id(value)
+    if address in copies:
+        return copies[address][0]
+    if levels <= 0:
+        raise CannotCopy
+    if kind is tuple or kind is frozenset:
+        if _all_scalars(map(type, value)):
+            return value
+        shape, parts = None, value
+    elif isinstance(value, Message) and type(value.dests) is frozenset:
+        return value
+    else:
+        shape = shape_of(kind)
+        if shape.is_mutable and is_kept(address):
+            return value
+        is_flat = (kind is list or kind is set or kind is dict) and _all_scalars(map(type, value))
+        if is_flat and (kind is not dict or _all_scalars(map(type, value.values()))):
+            copies[address] = (copy := value.copy()), value
+            return copy
+        if shape.kind is set:  # also the sets of `SetOrder`, which must keep their class
+            shape, parts = None, [*set.__iter__(value)]
+        elif is_opaque(parts := shape.split(value)) and not _hashes_by_content(value):
+            raise CannotCopy
+    new = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
+    if not (shape.is_mutable if shape else isinstance(value, set)) and all(map(is_, new, parts)):
+        return value
+    copies[address] = (copy := shape.build(new) if shape else kind(new)), value
+    return copy
+
+
+def _hashes_by_content(value: Any) -> bool:
     try:
-        hash(value)
-    except BaseException as error:
-        raise_if_stop(error)
-        return f"{type_with_article(value)}, which cannot be hashed: use a NamedTuple or a frozen dataclass"
-    return next((found for part in _attribute_values(value) if (found := find_defect(part, level + 1))), None)
+        return hash(value) != object.__hash__(value)
+    except TypeError:
+        return False
+
+
+def find_defect(value: Any, path: str = "state", _outer: tuple[tuple[str, Any], ...] = ()) -> str | None:
+    """Return why `value`, which is called `path`, cannot be copied; None if it can."""
+    if type(value) in SCALAR_TYPES or id(value) in pinned:
+        return None
+    if first := next((name for name, outer in _outer if outer is value), None):
+        return f"{path} is {first} again, which makes a cycle: keep a number or a key instead of the reference"
+    if len(_outer) >= MAX_DEPTH:
+        return f"{_outer[1][0]} has values nested deeper than {MAX_DEPTH} levels: keep them flat"
+    is_builtin = type(value) in (tuple, frozenset)
+    if not is_builtin and is_opaque(shape_of(type(value)).split(value)) and not _hashes_by_content(value):
+        is_view = isinstance(value, Iterator) or type(value).__name__.startswith("dict_")
+        advice = "make it a list" if is_view and not hasattr(value, "fileno") else "keep only data there"
+        return f"{path} is {type_with_article(value)}, which cannot be copied: {advice}"
+    outer = (*_outer, (path, value))
+    return next(filter(None, (find_defect(part, path + name, outer) for name, part in _named_parts(value))), None)
+
+
+def _named_parts(value: Any) -> Iterator[tuple[str, Any]]:
+    """Yield the parts of a value, each with the Python text that selects it, such as `.peers` or `[2]`."""
+    if isinstance(value, FunctionType):
+        if len(shape_of(FunctionType).split(value)) == 1:
+            return
+        cells = zip(value.__code__.co_freevars, value.__closure__ or (), strict=True)
+        yield from ((f"'s variable {name}", cell) for name, cell in cells)
+    elif isinstance(value, MethodType):
+        yield ".__self__", value.__self__
+    elif isinstance(value, dict):
+        yield from ((f"[{key!r:.40}]", part) for key, part in dict.items(value))
+        yield ".default_factory", getattr(value, "default_factory", None)
+    elif isinstance(value, tuple) and hasattr(value, "_fields"):
+        yield from ((f".{name}", part) for name, part in zip(value._fields, value, strict=True))
+    elif isinstance(value, tuple | list | deque):
+        yield from ((f"[{index}]", part) for index, part in enumerate(value))
+    elif isinstance(value, set | frozenset):
+        yield from (("{...}", part) for part in value)
+    if type(value) not in (tuple, frozenset) and (parts := shape_of(type(value)).split(value)):
+        if not isinstance(value, CellType):
+            yield from ((f".{name}", part) for name, part in attributes_of(value).items())
+        yield from (("", part) for part in parts)
+
+
+def attributes_of(value: Any) -> dict[str, Any]:
+    """Return the attributes and slots of an object by name."""
+    slots = {name: getattr(value, name) for name in slots_of(type(value)) if hasattr(value, name)}
+    return (vars(value) if type(value).__dictoffset__ else {}) | slots
 
 
 def type_with_article(value: Any) -> str:
     """Return the type name of `value` with its article, such as "an int"."""
     name = type(value).__name__
     return f"an {name}" if name[0] in "aeiouAEIOU" else f"a {name}"
-
-
-def _attribute_values(value: Any) -> list[Any]:
-    """Return the values of an object's fields, attributes and slots."""
-    if is_library_value(type(value)):
-        return []
-    if is_dataclass(value) and not isinstance(value, type):
-        return [getattr(value, f.name) for f in fields(value)]
-    slots = [name for cls in type(value).__mro__ for name in _slot_names(cls)]
-    attributes = getattr(value, "__dict__", {})
-    return [*attributes.values(), *(getattr(value, name) for name in slots if hasattr(value, name))]
-
-
-def _slot_names(cls: type) -> tuple[str, ...]:
-    slots = cls.__dict__.get("__slots__", ())
-    names = (slots,) if isinstance(slots, str) else tuple(slots)
-    return tuple(name for name in names if name not in ("__dict__", "__weakref__"))

@@ -12,7 +12,7 @@ from random import Random
 from typing import Any
 
 from precede.checker.core.loading.user_code import format_exception, raise_if_stop
-from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls import ModelCalls, snapshots
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.result import Event, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.support.errors import ModelError
@@ -36,6 +36,7 @@ class Simulator:
         self, calls: ModelCalls, processes: int, properties: Sequence[str | UserProperty], poll: Callable[[], None]
     ) -> None:
         self.model, self.load = calls.model, calls.bounds.dests
+        self._pure = snapshots.PureModel(self.model)
         self._channel_rule, self._poll = calls.channel_rule, poll
         self.processes, self.random = range(1, processes + 1), Random(processes)
         self.monitor = Monitor(self.model, self._call, self.processes, properties)
@@ -215,7 +216,7 @@ class Simulator:
         if self._call_count % 16 == 0:
             self._poll()
         try:
-            answer = getattr(self.model, method)(*arguments)
+            answer = self._pure.call(method, *arguments)
             if answer is None:
                 return ()
             if isinstance(answer, Step):
@@ -229,13 +230,16 @@ class Simulator:
 
     def _call(self, method: str, *arguments: Any) -> Any:
         try:
-            return getattr(self.model, method)(*arguments)
+            return self._pure.call(method, *arguments)
         except BaseException as error:
             raise self._model_error(method, error) from error
 
     def _model_error(self, method: str, error: BaseException) -> ModelError:
         raise_if_stop(error)
+        if isinstance(error, ModelError):
+            return error
         frames = traceback.extract_tb(error.__traceback__)
-        frame = [one for one in frames if one.filename == frames[:2][-1].filename][-1]
+        first = next((one for one in frames[1:] if one.filename != snapshots.__file__), frames[-1])
+        frame = [one for one in frames if one.filename == first.filename][-1]
         where = f"{frame.filename}, line {frame.lineno}"
         return ModelError(f"{type(self.model).__name__}.{method} raised {format_exception(error)} ({where})")

@@ -1,0 +1,158 @@
+"""Makes a model that changes its state in place behave as pure functions.
+
+The checker holds only *snapshots*: copies, in the user's own types, that no model can reach. A call gets fresh copies
+of its arguments, and each step is copied at the moment when the model returns or yields it. The state and each packet
+are copied separately, so they share nothing. Immutable values are never copied.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Hashable, Iterable, Iterator
+from itertools import islice
+from typing import Any
+
+from precede.checker.support.errors import ImpureModel, ModelError
+from precede.models import Joint, Model, Step
+from ..identity import freeze, is_opaque, pinned, shape_of
+from ..programs import Program
+from .hidden_state import find_variables
+from .values import CannotCopy, copy_value, find_defect, is_plain
+
+MAX_ALTERNATIVES = 200
+
+STEP_METHODS = ("send", "receive", "signal", "internal", "joint")
+"""The model methods that return a choice of steps."""
+STATE_METHODS = ("start", "recover")
+"""The model methods that return a state."""
+
+INSPECTED_CALLS, INSPECTION_INTERVAL = 4000, 64
+"""While all results were immutable, `PureModel.call` inspects the first ones, and then one in so many."""
+
+MAX_REMEMBERED_MODELS = 16
+_variables: dict[int, dict[int, tuple[str, Any]]] = {}
+"""For recent models, by address: the objects that their code could reach before their first call."""
+
+
+class PureModel:
+    """Calls a model on copies of its arguments, and returns snapshots. It does not check the model's contract.
+
+    `is_mutable` says whether a mutable value has occurred.
+    """
+
+    def __init__(self, model: Model) -> None:
+        self.model = model
+        self.is_mutable = False
+        self._is_trusted = is_trusted(model)
+        self._results = 0
+        self._held: dict[int, tuple[str, Any, Hashable]] = {}
+        """The model's variables that a state or packet holds: name, object and the form of its contents."""
+        if len(_variables) >= MAX_REMEMBERED_MODELS:
+            _variables.clear()
+        if id(model) not in _variables and not self._is_trusted:
+            _variables[id(model)] = find_variables(model)
+        self._variables = _variables.get(id(model), {})
+
+    def call(self, method: str, *arguments: Any) -> Any:
+        """Return the result of the model's `method`: for a choice of steps None, a Step or a tuple of them.
+
+        The states and packets in `arguments` must be results of this object. Raises ModelError for a result that cannot
+        be copied, and whatever the model raises.
+        """
+        if self._is_trusted:
+            return getattr(self.model, method)(*arguments)
+        is_due = self._results < INSPECTED_CALLS or self._results % INSPECTION_INTERVAL == 0
+        result = self.evaluate(method, arguments, is_due)
+        self._results += result is not None
+        return result
+
+    def evaluate(self, method: str, arguments: tuple[Any, ...], inspects: bool = True) -> Any:
+        """Do the work of `call`. Without `inspects`, a model whose values were immutable so far is taken on trust."""
+        if self.is_mutable:
+            inspects = True
+            arguments = (copy_each(*arguments),) if method == "joint" else copy_each(arguments)
+        result = getattr(self.model, method)(*arguments)
+        if result is None:
+            pass
+        elif method in STATE_METHODS:
+            result = self._snapshot(method, result, "state")
+        elif method in STEP_METHODS:
+            if isinstance(result, Step):
+                result = self._snapshot_step(method, result, inspects)
+            elif isinstance(result, Iterable) and not isinstance(result, str | bytes | dict | Joint):
+                steps = islice(result, MAX_ALTERNATIVES + 1)
+                result = tuple([self._snapshot_step(method, step, inspects) for step in steps])
+        if self._held:
+            self._require_unchanged_variables(method)
+        return result
+
+    def _snapshot_step(self, method: str, step: Any, inspects: bool) -> Any:
+        """Return a snapshot of a step, with tuples for its lists. Anything else is left to the contract's checks."""
+        if isinstance(step, Joint) and isinstance(states := _as_tuple(step.states), tuple):
+            return step._replace(states=tuple([self._snapshot(method, state, "state") for state in states]))
+        if not isinstance(step, Step):
+            return step
+        state, packets, delivered = step[:3]
+        if type(packets) is not tuple or type(delivered) is not tuple:
+            step = Step(state, packets := _as_tuple(packets), delivered := _as_tuple(delivered), *step[3:])
+        if not inspects or (not self.is_mutable and is_plain(step)):
+            return step
+        if isinstance(packets, tuple):
+            packets = tuple([self._snapshot(method, packet, "packet") for packet in packets])
+        return Step(self._snapshot(method, state, "state"), packets, delivered, *step[3:])
+
+    def _snapshot(self, method: str, value: Any, name: str) -> Any:
+        try:
+            copy = copy_value(value, self._is_variable)
+        except CannotCopy:
+            defect = find_defect(value, name) or f"{name} cannot be copied"
+            raise ModelError(f"{type(self.model).__name__}.{method} returns a {name} in which {defect}") from None
+        if copy is not value:
+            self.is_mutable = True
+        return copy
+
+    def _is_variable(self, address: int) -> bool:
+        """Return whether a mutable object is a variable of the model, such as a global table or a sentinel.
+
+        A state holds such an object itself, so that `is` keeps its meaning. It must therefore never change.
+        """
+        if address not in self._variables and address not in pinned:
+            return False
+        if address not in self._held:
+            name, value = self._variables.get(address) or ("a global", pinned[address])
+            parts = tuple(shape_of(type(value)).split(value))
+            if is_opaque(parts):
+                return False
+            self._held[address] = name, value, None
+            try:
+                copy_value(parts, self._is_variable)
+            except CannotCopy:
+                del self._held[address]
+                raise
+            pinned[address] = value
+            self._held[address] = name, value, freeze(parts)
+        return True
+
+    def _require_unchanged_variables(self, method: str) -> None:
+        for name, value, form in self._held.values():
+            if freeze(tuple(shape_of(type(value)).split(value))) != form:
+                raise ImpureModel(
+                    f"{type(self.model).__name__}.{method} changes {name}, which a state or packet holds too, and "
+                    "which all processes share: put a copy of it there (copy.deepcopy)"
+                )
+
+
+def is_trusted(model: Model) -> bool:
+    """Return whether a model is known to have immutable values: a program, or built in with all that it wraps."""
+    if not type(model).__module__.startswith("precede.models."):
+        return isinstance(model, Program)
+    return all(is_trusted(part) for part in vars(model).values() if isinstance(part, Model))
+
+
+def copy_each(values: Iterable[Any]) -> tuple[Any, ...]:
+    """Return separate copies of states or packets."""
+    return tuple(map(copy_value, values))
+
+
+def _as_tuple(items: Any) -> Any:
+    return tuple(items) if isinstance(items, list | deque | Iterator) else items
