@@ -23,7 +23,7 @@ from precede.checker.core.problem import (
     Problem,
     SearchOptions,
 )
-from precede.checker.support.errors import UsageError
+from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.support.progress import STARTING, Progress, ProgressLine, text_callback
 from precede.checker.support.stop_reason import raise_if_interrupted
 from precede.models import Model
@@ -295,8 +295,12 @@ def check(
     options = build_options(CheckOptions, locals())
     from precede.checker.core.limits import forward_signals
 
-    with forward_signals():
-        result = Checked.from_report(run_check(options))
+    try:
+        with forward_signals():
+            result = Checked.from_report(run_check(options))
+    except PrecedeError as error:
+        save_trace(getattr(error, "trace", None), trace)  # the run in which a program fails
+        raise
     if options.mode is Mode.Z3:  # that search catches the KeyboardInterrupt itself
         raise_if_interrupted(result.stopped)
     save_trace(result.trace, trace)

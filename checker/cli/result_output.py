@@ -7,6 +7,7 @@ from contextlib import ExitStack
 
 from precede.checker.api.results import Report, save_trace
 from precede.checker.api.validation import Options
+from precede.checker.support.errors import PrecedeError
 from precede.checker.support.progress import ProgressLine
 from .options import console_for, probe_targets, write_json
 
@@ -17,8 +18,13 @@ def run_and_report(
 ) -> int:  # fmt: skip
     """Check that the output files can be written, run a job with a progress line, and `report` its result."""
     probe_targets(json_target, trace_target)
-    with ProgressLine() as progress:
-        result = dispatcher(options, progress)
+    try:
+        with ProgressLine() as progress:
+            result = dispatcher(options, progress)
+    except PrecedeError as error:
+        if (run_to_failure := getattr(error, "report", None)) is not None:
+            report(run_to_failure, trace_target, json_target)
+        raise
     return report(result, trace_target, json_target)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -107,6 +107,7 @@ def build_problem(
     """
     from .loading import load_model
     from .model_calls import ModelCalls
+    from .programs.model import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, Program
     from .properties import select_properties
 
     loaded = load_model(model, readings, settings)
@@ -144,6 +145,10 @@ def build_problem(
             model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
             crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario,
         )  # fmt: skip
+    if isinstance(loaded.model, Program) and loaded.model.is_maelstrom(bounds.processes):
+        selected = selected if properties else MAELSTROM_PROPERTIES
+        own_copy = "network" if self_addressed == "forbidden" and script is None else self_addressed  # it is in `read`
+        bounds = replace(bounds, sends=MAELSTROM_SENDS if sends is None else sends, self_addressed=own_copy)
     if script is not None:
         bounds = scripted_bounds(script, bounds)
     problem = Problem(ModelCalls(loaded, bounds), bounds, selected, script)

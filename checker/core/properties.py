@@ -31,6 +31,7 @@ from .model_calls.set_order import DEPENDS_ON_ORDER, MAX_CACHED, REBUILT, REVERS
 from .model_calls.snapshots import copy_each
 from .model_calls.values import copy_value, is_plain, type_with_article
 from .programs import Body, Node, Program
+from .programs.model import NO_FAILURE
 
 LOCAL_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "NoNeedlessDelay", "Minimality")
 """The built-in properties that every engine can check."""
@@ -116,6 +117,7 @@ def _find_claim(spec: str, name: str | None) -> UserProperty | None:
     return UserProperty(claim.id, kind, needs, _wrap_with_error_checks(claim.id, claim.judge), function=claim.judge)
 
 
+NO_FAILURE_PROPERTY = UserProperty(NO_FAILURE, "state", frozenset({"state"}), lambda state: state.reply.error is None)
 FAULT_PROPERTIES = ("Delivery", "Integrity")
 """The properties that faults endanger in any algorithm. With faults they are checked by default."""
 
@@ -136,7 +138,8 @@ def select_properties(
     """
     if not specs:
         return tuple(dict.fromkeys((*_claimed_properties(model), *(FAULT_PROPERTIES if faulty else ()))))
-    named = {spec: _find_claim(spec, name) or _resolve_property(spec) for spec in specs if isinstance(spec, str)}
+    own = {NO_FAILURE: NO_FAILURE_PROPERTY} if isinstance(model, Program) else {}
+    named = {s: own.get(s) or _find_claim(s, name) or _resolve_property(s) for s in specs if isinstance(s, str)}
     by_name: dict[str, str | UserProperty] = {}
     for spec in specs:
         others = (*beside, *named.values(), *by_name.values())
@@ -170,7 +173,7 @@ def _property_with_unique_name(function: Callable[..., bool], others: Sequence[s
 
 def _adapt_to_program(item: str | UserProperty) -> str | UserProperty:
     """Wrap a property so that it receives a program's states and packet bodies as decoded JSON."""
-    if isinstance(item, str):
+    if isinstance(item, str) or item is NO_FAILURE_PROPERTY:
         return item
     if item.words is None:
         raise UsageError(f"--property {item.name} is a claim about a built-in model, not about a program")

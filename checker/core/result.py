@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
 from precede.checker.support.formats import RESULT
 from precede.checker.support.hooks import html_renderers
 from precede.checker.support.stop_reason import StopReason, reason_of
@@ -225,6 +225,8 @@ class Result:
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
     symmetry: str | None = None
     """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
+    caveats: tuple[str, ...] = ()
+    """For a program: what precede could not control. In JSON they are among the warnings."""
 
     def __post_init__(self) -> None:
         if any(p.witness is not None and p.witness.loop is not None for p in self.properties):
@@ -233,7 +235,7 @@ class Result:
     @property
     def warnings(self) -> list[str]:
         """The reasons why the verdict may mean less than it seems to."""
-        return self.sending.warnings if self.sending else []
+        return [*self.caveats, *(self.sending.warnings if self.sending else ())]
 
     @property
     def departures(self) -> list[str]:
@@ -262,6 +264,8 @@ class Result:
     def exit_code(self) -> int:
         """The exit code, as in TLC: 12 (safety) before 11 (stuck) before 13 (cycle); then 3 (incomplete) or 0."""
         violated = {p.name: p for p in self.properties if p.verdict == "violated"}
+        if self.program is not None and "NoFailure" in violated:
+            return ModelError.exit_code
         if violated.keys() - {"Delivery"}:
             return VIOLATED
         if violated:

@@ -9,16 +9,20 @@ from __future__ import annotations
 from dataclasses import replace
 
 from precede.checker.core.problem import Problem
+from precede.checker.core.programs import control
 from precede.checker.core.programs.failures import ProgramError
 from precede.checker.core.programs.model import Program
 from precede.checker.core.programs.nodes import Node
-from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
+from precede.checker.core.properties import LIVENESS, NO_FAILURE_PROPERTY, depends_on_delivery_order, property_name
 from precede.checker.core.result import PropertyResult, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.core.semantics.violations import LoopMonitor
+from .explicit.explore import explore
+from .outcome import CheckOutcome
+from .vacuity_checks import OnProgress
 
 MERGED_STATES_NOTE = (
     'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
@@ -28,6 +32,39 @@ INCOMPLETE_STATE_ERROR = (
     'the program\'s "state" is incomplete: with --merge-states a run violates {}, but the program does not make that '
     "run. Put all that it remembers into the state, or omit --merge-states"
 )
+UNCONTROLLED_WARNING = (
+    "the program's clock and random numbers were not controlled, so what it does after a timeout was not checked; it "
+    'can take them from "time" and "seed" in its inputs, and answer "clock": true'
+)
+RANDOM_NOTE = "the program's random numbers came from one fixed seed for each process; other values were not tried"
+RESTART_WARNING = "after a restart the program gets the same times and random numbers as before, so its ids may repeat"
+MAELSTROM_NOTE = (
+    "a timer lets time pass until the node transmits, or has been silent for 10 s; before the node has a message, a "
+    "timer that transmits counts twice"
+)
+
+
+def require_unreachable_failure(
+    error: ProgramError, problem: Problem, program: Program, on_progress: OnProgress
+) -> None:
+    """Search for the shortest run in which the program fails, and raise `error` with it as its `report`.
+
+    Returns if there is no such run: an engine may try inputs that the channels rule out.
+    """
+    program.answers.tolerate_failures()
+    problem = replace(problem, properties=(NO_FAILURE_PROPERTY,))
+    try:
+        result = explore(
+            problem.calls, problem.bounds, problem.properties, limits=problem.limits, scenario=problem.scenario,
+            on_progress=on_progress,
+        )  # fmt: skip
+        if result.verdict == "violated":
+            error.report = CheckOutcome(problem, confirm_program_result(result, problem, program), verbose=False)
+            _ = error.trace  # recording it needs the program
+    except ProgramError:
+        raise error from None
+    if result.verdict != "holds":
+        raise error
 
 
 def confirm_program_result(result: Result, problem: Problem, program: Program) -> Result:
@@ -48,12 +85,48 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
         notes.append(MERGED_STATES_NOTE)
     if problem.bounds.self_addressed == "forbidden" and any(map(depends_on_delivery_order, problem.properties)):
         notes.append(OWN_MESSAGES_NOTE)
+    times = "once" if program.timers == 1 else f"{program.timers} times"
     if answers.sets_timers:
-        times = "once" if program.timers == 1 else f"{program.timers} times"
         notes.append(f"a timer fired at most {times} until its process sent or delivered a new message (--timers)")
+    if program.is_maelstrom(problem.bounds.processes) and answers.sets_timers:
+        notes.append(MAELSTROM_NOTE)
+    if control.CLOCK in answers.remarks:
+        notes.append(
+            f"the program reads the clock, which at each process jumped ahead by a year at most {times} (--timers), "
+            "and otherwise moved 10 ms with each input"
+        )
+    notes += [RANDOM_NOTE] * (control.RANDOM in answers.remarks) + _texts(answers.remarks, control.NOTE)
     if [found.verdict for found in properties] != [found.verdict for found in result.properties]:
         result = replace(result, complete=False, stopped=None)
-    return replace(result, properties=properties, notes=(*result.notes, *notes))
+    result = replace(result, properties=properties, notes=(*result.notes, *notes))
+    return _qualify_by_control(result, answers.remarks)
+
+
+def _qualify_by_control(result: Result, remarks: set[str]) -> Result:
+    """Add a warning for all that was not controlled. With real timers nothing holds, and no run is surely stuck."""
+    caveats = _texts(remarks, control.WARNING)
+    if control.CONTROLLED not in remarks:
+        is_declared = control.CLOCK in remarks
+        caveats.append(
+            "only the time in the program's inputs was controlled, not its own clock"
+            if is_declared
+            else UNCONTROLLED_WARNING
+        )
+    if result.bounds.restarts and remarks & {control.CLOCK, control.RANDOM}:
+        caveats.append(RESTART_WARNING)
+    properties = result.properties
+    if reason := "; ".join(_texts(remarks, control.INCOMPLETE)):
+        properties = tuple(
+            PropertyResult(found.name, "incomplete", note=reason, empty=True)
+            if found.verdict == "holds" or (found.verdict == "violated" and found.name in LIVENESS)
+            else found
+            for found in properties
+        )
+    return replace(result, properties=properties, caveats=tuple(caveats))
+
+
+def _texts(remarks: set[str], prefix: str) -> list[str]:
+    return sorted(remark.removeprefix(prefix) for remark in remarks if remark.startswith(prefix))
 
 
 def _confirm_property(outcome: PropertyResult, problem: Problem, program: Program, ends: list[Node]) -> PropertyResult:

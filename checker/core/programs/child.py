@@ -8,11 +8,12 @@ import signal
 import subprocess
 import time
 import weakref
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 
 from precede.checker.support import portable
 from precede.checker.support.errors import SpecificationError
+from .control import CLOCK, MAX_REMARKS, NOTE, REMARK_PREFIX, WARNING, build_environment
 from .protocol import ProtocolViolation, excerpt, require_short
 
 STDERR_TAIL_BYTES = 8192
@@ -20,6 +21,7 @@ STDERR_TAIL_BYTES = 8192
 READ_BYTES = 1 << 16
 MAX_STARTUP_RENEWALS = 5
 """How often the timeout for the first reply is renewed while the program is busy, perhaps compiling itself."""
+_CLOCK_REMARK = REMARK_PREFIX + CLOCK.encode()
 
 
 class ProgramExited(ProtocolViolation):
@@ -30,26 +32,41 @@ class ReplyTimeout(ProtocolViolation):
     """The program did not reply in time."""
 
 
+class ClockLine(bytes):
+    """A reply for which the program has read the clock."""
+
+    __slots__ = ()
+
+
 class ChildProcess:
     """A running instance of the program. `lines` are its output lines that have not been consumed yet.
 
+    Its clock and random numbers are controlled where that is possible, and `remarks` says how far (see `control`).
     It is killed, with its descendants, by `close`, when this object is garbage-collected, or when Python exits.
     """
 
-    def __init__(self, words: Sequence[str], answer_limit: float) -> None:
+    def __init__(self, words: Sequence[str], answer_limit: float, remarks: set[str] | None = None) -> None:
         """Start the command `words`, without a shell. Raises SpecificationError if it cannot be started."""
-        pipe = subprocess.PIPE
+        (its_input, self._input), (self._output, its_output) = os.pipe(), os.pipe()
+        environment = build_environment(f"{os.fstat(its_input).st_ino} {os.fstat(its_output).st_ino}")
         try:
-            process = subprocess.Popen(words, bufsize=0, stdin=pipe, stdout=pipe, stderr=pipe, start_new_session=True)
+            process = subprocess.Popen(
+                words, 0, None, its_input, its_output, subprocess.PIPE, env=environment, start_new_session=True
+            )
         except (OSError, ValueError) as error:
+            _close_all(self._input, self._output)
             raise SpecificationError(
                 f"--program: cannot start {words[0]!r}: {getattr(error, 'strerror', error)}; give the whole command, "
                 'such as "python3 node.py" or "./node" (no shell reads it)'
             ) from None
-        assert process.stdin and process.stdout and process.stderr
+        finally:
+            _close_all(its_input, its_output)
+        assert process.stderr
         self._process, self._timeout = process, answer_limit
-        self.close = weakref.finalize(self, _kill, process, os.getpid())
-        self._input, self._output, self._errors = (s.fileno() for s in (process.stdin, process.stdout, process.stderr))
+        self.close = weakref.finalize(self, _kill, process, os.getpid(), self._input, self._output)
+        self._errors = process.stderr.fileno()
+        self.remarks = set() if remarks is None else remarks
+        self._has_read_clock = False
         for descriptor in (self._input, self._output, self._errors):
             portable.set_nonblocking(descriptor)
         self.readable = [self._output, self._errors]
@@ -78,9 +95,12 @@ class ChildProcess:
     def read(self) -> bool:
         """Add what the program has printed to `lines`, without empty lines. Returns whether there is a new line."""
         self._read_stderr()
-        *lines, self._partial = (self._partial + self._read(self._output).replace(b"\r", b"")).split(b"\n")
+        data = self._partial + self._read(self._output).replace(b"\r", b"")
+        *lines, self._partial = data.split(b"\n")
         count = len(self.lines)
-        self.lines += filter(None, lines)
+        self.lines += (
+            self._take_remarks(lines) if self._has_read_clock or REMARK_PREFIX in data else filter(None, lines)
+        )
         if len(self.lines) > count:
             self._silent_since, self._renewals = None, 0
         return len(self.lines) > count
@@ -110,6 +130,18 @@ class ChildProcess:
             if not self.read():
                 self.require_alive()
         return self.lines.pop(0)
+
+    def _take_remarks(self, lines: list[bytes]) -> Iterator[bytes]:
+        """Note the remarks among `lines`, and yield the replies."""
+        for line in filter(None, lines):
+            if line.startswith(REMARK_PREFIX):
+                remark = CLOCK if line == _CLOCK_REMARK else excerpt(line[len(REMARK_PREFIX) :], 300)
+                self._has_read_clock |= remark == CLOCK
+                if len(self.remarks) < MAX_REMARKS or not remark.startswith((NOTE, WARNING)):
+                    self.remarks.add(remark)
+            else:
+                yield ClockLine(line) if self._has_read_clock else line
+                self._has_read_clock = False
 
     def _is_computing(self) -> bool:
         """Return whether the program, or a process that it started, uses the processor during a fifth of a second."""
@@ -160,7 +192,13 @@ class ChildProcess:
         return ProgramExited(f"ended ({how})", advice)
 
 
-def _kill(process: subprocess.Popen[bytes], owner: int) -> None:
+def _kill(process: subprocess.Popen[bytes], owner: int, *pipes: int) -> None:
     if os.getpid() == owner:  # a forked copy of precede leaves the program to the original
         with process:
             portable.kill_process_group(process)
+        _close_all(*pipes)
+
+
+def _close_all(*descriptors: int) -> None:
+    for descriptor in descriptors:
+        os.close(descriptor)

@@ -7,11 +7,20 @@ import tempfile
 import time
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
+from typing import Any
 
 from precede.checker.support.errors import ModelError, PrecedeError
 from .child import ChildProcess, ProgramExited
 from .nodes import Request
-from .protocol import LOGGING_ADVICE, MalformedReply, ProtocolViolation, excerpt, is_same_json, parse_reply
+from .protocol import (
+    LOGGING_ADVICE,
+    MalformedReply,
+    ProtocolViolation,
+    ReportedFailure,
+    excerpt,
+    is_same_json,
+    parse_reply,
+)
 
 NONDETERMINISM_ADVICE = "an answer must not depend on random numbers, the time, threads or the order of a hash table"
 RESET_ADVICE = "init must reset everything"
@@ -25,6 +34,15 @@ class ProgramError(PrecedeError):
 
     exit_code = ModelError.exit_code
     inputs: Path | None = None
+    has_ended = is_step_failure = False
+    """Whether the program ended; whether it ended or reported an error after `init`, so that a run may lead to it."""
+    report: Any = None
+    """The outcome of the check, if `check` has found the shortest run to the failure."""
+
+    @property
+    def trace(self) -> Any:
+        """The `Trace` of the shortest run to the failure; None if there is none."""
+        return None if self.report is None else self.report.trace
 
 
 class NondeterministicReply(ProtocolViolation):
@@ -66,6 +84,8 @@ def build_program_error(
         return ProgramError(f"{text} (the inputs could not be saved: {failure.strerror})")
     error = ProgramError(f"{text}. To see it: {command} < {shlex.quote(file.name)}")
     error.inputs = Path(file.name)
+    error.has_ended = isinstance(violation, ProgramExited)
+    error.is_step_failure = isinstance(violation, ProgramExited | ReportedFailure) and request.before is not None
     return error
 
 

@@ -17,14 +17,20 @@ from pathlib import Path
 from precede.checker.support.errors import UsageError
 from precede.models import Message, Model, Packet, Signal, Step
 from .child import ChildProcess
-from .nodes import Input, Node
-from .reply_cache import LiveReplies, ReplyCache
+from .control import CLOCK
+from .nodes import Input, Jump, Node
+from .protocol import MAELSTROM
+from .reply_cache import LiveReplies, ReplyCache, node_of
 
 PROGRAM_MODEL_NAME = "program"
 """The model name that results and traces use for a program."""
 DEFAULT_REPLY_TIMEOUT = 5.0
 DEFAULT_TIMERS = 1
 MAX_TIMERS = 1000
+NO_FAILURE = "NoFailure"
+"""The property that a program neither ends nor answers with an "error". It is always checked."""
+MAELSTROM_PROPERTIES, MAELSTROM_SENDS = ("Delivery", "Integrity"), 1
+"""The defaults for a Maelstrom node, whose acknowledgements and timers make many runs of each broadcast."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -32,8 +38,8 @@ class Program(Model):
     """The external program that `command` starts. It accepts every packet on arrival, and buffers early ones itself.
 
     `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
-    may fire until its process sends or delivers a new message. `answer_limit`: seconds to wait for one reply. The steps
-    raise ProgramError. Use it in a `with` block to terminate its processes promptly.
+    may fire until its process sends or delivers a new message, and how often its clock may jump. `answer_limit`:
+    seconds to wait for one reply. The steps raise ProgramError. Use it in a `with` block to terminate its processes.
     """
 
     direct = False
@@ -89,23 +95,48 @@ class Program(Model):
 
     def send(self, state: Node, message: Message) -> tuple[Step, ...]:
         """Send the input `send`, and return the program's step."""
-        return (self.answers.step(state, message),)
+        return self._take(state, message)
 
     def receive(self, state: Node, packet: Packet) -> tuple[Step, ...]:
         """Send the input `receive`, and return the program's step."""
-        return (self.answers.step(state, packet),)
+        return self._take(state, packet)
 
     def signal(self, state: Node, signal: Signal) -> tuple[Step, ...]:
         """Send the input `receive` for a packet without a message, and return the program's step."""
-        return (self.answers.step(state, signal),)
+        return self._take(state, signal)
 
     def internal(self, state: Node) -> tuple[Step, ...]:
         """Send the input `timer` if the timer may fire, and return the program's step."""
-        return (self.answers.step(state, None),) if self.may_fire(state) else ()
+        steps = self._take(state, None) if self.may_fire(state) else ()
+        if steps and state.fired + 1 == self.timers and _is_waiting_maelstrom_node(state):
+            return tuple(step for step in steps if not step.packets)  # empty gossip multiplies runs: it counts twice
+        return steps
 
     def ask_ahead(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
         """Prefetch the replies to these (state, input) pairs in one batch, which is much faster than one by one."""
-        self.answers.prefetch([pair for pair in wanted if pair[1] is not None or self.may_fire(pair[0])], interrupted)
+        pairs = [(n, e) for n, e in wanted if n.reply.error is None and (e is not None or self.may_fire(n))]
+        self.answers.prefetch(pairs, interrupted)
+        if CLOCK in self.answers.remarks and not interrupted():
+            jumps = [(node, Jump(event)) for node, event in pairs if self._may_jump(self.answers.step(node, event))]
+            self.answers.prefetch(jumps, interrupted)
+
+    def is_maelstrom(self, processes: int) -> bool:
+        """Return whether the program is the adapter for Maelstrom's nodes."""
+        return self.start(1, processes).reply.workload == MAELSTROM
+
+    def _take(self, state: Node, event: Input) -> tuple[Step, ...]:
+        """Return the step on an input and, if it reads the clock, the same step after a jump of the clock.
+
+        A jump before a step that does not read the clock could as well come after it, and is left out.
+        """
+        if state.reply.error is not None:
+            return ()
+        step = self.answers.step(state, event)
+        return (step, self.answers.step(state, Jump(event))) if self._may_jump(step) else (step,)
+
+    def _may_jump(self, step: Step) -> bool:
+        node = node_of(step)
+        return node.reads_clock and node.jumps < self.timers and self.answers.has_stamps
 
     def may_fire(self, state: Node) -> bool:
         """Return whether the timer is set, and the bound `timers` lets it fire."""
@@ -120,8 +151,16 @@ class Program(Model):
         return len(signal.control.text)
 
 
+def _is_waiting_maelstrom_node(node: Node) -> bool:
+    """Return whether `node` is a state of a Maelstrom node that has no message yet."""
+    return node.root.reply.workload == MAELSTROM and not any(each.reply.delivered for each in node.ancestors())
+
+
 class LiveProgram(Program):
     """A program in one simulated run, where each state gets only one next input."""
+
+    def _may_jump(self, step: Step) -> bool:
+        return False
 
     @cached_property
     def answers(self) -> ReplyCache:

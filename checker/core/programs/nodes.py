@@ -16,10 +16,32 @@ from precede.models import Message, Packet, Signal, Step
 from ..causal_past import MessageId
 from ..identity import identified_by_equality
 from ..incarnations import NAME_ONLY, tag_message
-from .protocol import OutgoingPacket, ProtocolViolation, Reply
+from .protocol import (
+    INPUT_MILLISECONDS,
+    JUMP_MILLISECONDS,
+    START_TIME,
+    TIMER_MILLISECONDS,
+    OutgoingPacket,
+    ProtocolViolation,
+    Reply,
+    remove_stamp,
+)
 
 Input = Message | Packet | Signal | None
 """An input to a process: a message to send, an arriving packet or signal, or its timer firing (None)."""
+
+
+class Jump(NamedTuple):
+    """An input before which the clock of the process jumps ahead."""
+
+    event: Input
+
+
+def time_of_input(me: int, before: Node | None, event: Input, is_jump: bool = False) -> int:
+    """Return the virtual time of an input, in milliseconds. Up to ten processes never see the same time."""
+    if before is None:
+        return START_TIME + me
+    return before.time + (TIMER_MILLISECONDS if event is None else INPUT_MILLISECONDS) + is_jump * JUMP_MILLISECONDS
 
 
 class Body(NamedTuple):
@@ -42,10 +64,14 @@ class Node:
     """The state of a process after its last input, `event`, which was sent as `line` and answered with `reply`.
 
     `timer`: whether its timer is set. `fired`: how often the timer has fired since the process sent or delivered a new
-    message. Nodes with different input sequences are different states.
+    message. `time`: its virtual clock, which has made `jumps` jumps. `reads_clock`: whether the reply may depend on it.
+    Nodes with different input sequences are different states.
     """
 
-    __slots__ = ("_script", "event", "fired", "line", "me", "multicasts", "parent", "processes", "reply", "timer")
+    __slots__ = (
+        "_script", "event", "fired", "jumps", "line", "me", "multicasts", "parent", "processes", "reads_clock", "reply",
+        "time", "timer",
+    )  # fmt: skip
 
     def __init__(self, me: int, processes: int, parent: Node | None, event: Input, line: bytes, reply: Reply) -> None:
         self.me, self.processes, self.parent = me, processes, parent
@@ -55,7 +81,24 @@ class Node:
             self.timer = reply.timer
         self.fired: int = parent.fired if parent else 0
         self.multicasts: frozenset[Message] = parent.multicasts if parent else frozenset()
+        is_jump = b'"jump":true' in line and remove_stamp(line)[1]
+        self.jumps: int = (parent.jumps if parent else 0) + is_jump
+        self.time: int = time_of_input(me, parent, event, is_jump)
+        self.reads_clock = reply.clock
         self._script: tuple[bytes, list[bytes]] | None = None
+
+    @property
+    def has_jumped(self) -> bool:
+        """Whether the clock jumped before the last input."""
+        return self.parent is not None and self.jumps > self.parent.jumps
+
+    @property
+    def root(self) -> Node:
+        """The state after `init`, whose reply has the program's declarations."""
+        node = self
+        while node.parent is not None:
+            node = node.parent
+        return node
 
     def ancestors(self) -> Iterator[Node]:
         """Yield this node and its ancestors, back to `init`."""
@@ -85,6 +128,10 @@ class Node:
         }
         if any(node.timer for node in path):
             fields["timer"] = "set" if self.timer else "not set"
+        if self.jumps:
+            fields["time"] = f"{self.jumps} year{'s' * (self.jumps > 1)} later"
+        if self.reply.error is not None:
+            fields["failure"] = self.reply.error
         if self.reply.state is not None:
             state = json.loads(self.reply.state)
             own = state if isinstance(state, dict) else {"state": state}
@@ -99,7 +146,8 @@ class MergingNode(Node):
     __slots__ = ()
 
     def _key(self) -> tuple[object, ...]:
-        return self.reply.state, self.me, self.processes, self.timer, self.fired, self.multicasts
+        own = self.reply.state, self.reply.error
+        return own, self.me, self.processes, self.timer, self.fired, self.jumps, self.multicasts
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, MergingNode) and self._key() == other._key()
@@ -140,12 +188,13 @@ class Request(NamedTuple):
 
     def describe(self, limit: int = 8) -> str:
         """Describe the last `limit` inputs up to this one, such as "init as process 1, send 1.1"."""
-        events = [*(node.event for node in self.before.path()[1:]), self.event] if self.before else []
+        inputs = [*map(Request.leading_to, self.before.path()[1:]), self] if self.before else []
+        events = [describe_input(each.event) + " a year later" * remove_stamp(each.line)[1] for each in inputs]
         skipped = [f"{len(events) - limit} more inputs"] if len(events) > limit else []
-        return ", ".join([f"init as process {self.me}", *skipped, *map(describe_input, events[-limit:])])
+        return ", ".join([f"init as process {self.me}", *skipped, *events[-limit:]])
 
 
-TIMER_STEP_NAME = "its timer fires"
+TIMER_STEP_NAME, JUMP_STEP_NAME = "its timer fires", "a year later"
 NAME_MESSAGE_ADVICE = 'a packet that passes a message on, or sends it again or later, must name it: "message": "{}"'
 
 
@@ -168,7 +217,8 @@ def build_step(node: Node) -> Step:
         elif message.sender != node.me:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise ProtocolViolation(f"delivered {_format_id(id)} at a process that is no destination of it", advice)
-    return Step(node, packets, tuple(delivered), None, TIMER_STEP_NAME if event is None else "")
+    name = ", ".join([TIMER_STEP_NAME] * (event is None) + [JUMP_STEP_NAME] * node.has_jumped)
+    return Step(node, packets, tuple(delivered), None, name)
 
 
 def note_multicasts(node: Node) -> None:

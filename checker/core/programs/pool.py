@@ -11,10 +11,10 @@ from collections import deque
 from collections.abc import Callable, Sequence
 
 from precede.checker.support import portable
-from .child import ChildProcess
+from .child import ChildProcess, ProgramExited
 from .failures import NondeterministicReply, diagnose_failure, extra_line_violation
 from .nodes import Request
-from .protocol import ProtocolViolation, is_same_json, parse_reply
+from .protocol import ProtocolViolation, ReportedFailure, error_line, is_same_json, parse_reply
 
 MAX_CHILDREN = 8
 REQUESTS_PER_CHILD = 1000
@@ -42,10 +42,14 @@ class _Instance:
 
 
 class Pool:
-    """Starts instances of a program on demand. `repeated` counts the replies that were compared with earlier ones."""
+    """Starts instances of a program on demand. `repeated` counts the replies that were compared with earlier ones.
 
-    def __init__(self, command: str, start: Callable[[], ChildProcess]) -> None:
+    `command` gives the command for error messages. With `survives_exits`, an exit is a reply with an "error".
+    """
+
+    def __init__(self, command: Callable[[], str], start: Callable[[], ChildProcess]) -> None:
         self._command, self._start = command, start
+        self.survives_exits = False
         self._instances: list[_Instance] = []
         self.repeated = 0
 
@@ -97,7 +101,7 @@ class Pool:
         """Handle the complete replies of one instance, and check the repeated ones against the originals."""
         has_new_lines = instance.child.read()
         lines, index = instance.child.lines, 0
-        request = instance.pending[0][0]
+        request, expected = instance.pending[0]
         try:
             while instance.pending:
                 request, expected = instance.pending[0]
@@ -120,11 +124,25 @@ class Pool:
             if not has_new_lines:
                 instance.child.require_alive()
         except ProtocolViolation as violation:
+            if self.survives_exits and isinstance(violation, ProgramExited) and len(lines) == len(expected) > 0:
+                on_reply(instance.pending.popleft()[0], error_line(f"it {violation.what}; {violation.advice}"))
+                self._replace_child(instance)
+                return
             self.close()
-            raise diagnose_failure(self._command, self._start, violation, request, list(instance.done)) from None
+            raise diagnose_failure(self._command(), self._start, violation, request, list(instance.done)) from None
+
+    def _replace_child(self, instance: _Instance) -> None:
+        """Give the pending requests of an instance that has ended to a new process."""
+        requests = [request for request, _ in instance.pending]
+        instance.child.close()
+        instance.child, instance.pending = self._start(), deque()
+        instance.done.clear()
+        self._write(instance, requests)
 
 
 def require_same_reply(first: bytes, again: bytes) -> None:
     """Raise `ProtocolViolation` unless the line `again` is the same reply as `first`."""
-    if first != again and not is_same_json(first, parse_reply(again).line):
-        raise NondeterministicReply(first, again)
+    if first == again or is_same_json(first, parse_reply(again).line):
+        return
+    if (error := parse_reply(again).error) is None or parse_reply(first).error is None:  # errors may name addresses
+        raise ReportedFailure(error) if error else NondeterministicReply(first, again)

@@ -11,7 +11,7 @@ from precede.models import Message
 from ..causal_past import MessageId
 
 TIMER_LINE = b'{"type":"timer"}'
-REPLY_FIELDS = ("packets", "delivered", "state", "timer")
+REPLY_FIELDS = ("packets", "delivered", "state", "timer", "atomic", "clock", "error", "workload")
 PACKET_FIELDS = ("to", "body", "message", "ack")
 MAX_ITEMS = 500
 """The maximum number of packets, and of deliveries, in one reply."""
@@ -19,6 +19,14 @@ MAX_LINE_BYTES = 99_000
 """The maximum length of a reply. It must fit into a trace, whose strings hold 100,000 characters."""
 LOGGING_ADVICE = "logs belong on standard error"
 
+MAELSTROM = "maelstrom"
+
+START_TIME = 1_800_000_000_000
+"""The virtual time at `init`, in milliseconds since 1970."""
+INPUT_MILLISECONDS, TIMER_MILLISECONDS, JUMP_MILLISECONDS = 10, 60_000, 366 * 86_400_000
+"""How far the virtual time moves on with an input, with a timer, and with a jump."""
+
+_STAMP = re.compile(rb'(?:,"seed":\d+)?(,"jump":true)?,"time":\d+}$')
 _MESSAGE_ID = re.compile(r"([1-9]\d{0,3})\.([1-9]\d{0,8})", re.ASCII)
 _compact_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
@@ -33,6 +41,13 @@ class ProtocolViolation(Exception):
 
 class MalformedReply(ProtocolViolation):
     """The program printed a line that is not a valid reply. An earlier input may have caused it."""
+
+
+class ReportedFailure(ProtocolViolation):
+    """The program answered with an "error"."""
+
+    def __init__(self, error: str) -> None:
+        super().__init__("failed", excerpt(error, 400))
 
 
 class OutgoingPacket(NamedTuple):
@@ -52,6 +67,10 @@ class Reply(NamedTuple):
     delivered: tuple[MessageId, ...]
     state: str | None
     timer: bool | None
+    atomic: bool = False
+    clock: bool = False
+    error: str | None = None
+    workload: str | None = None
 
 
 def init_line(me: int, processes: int) -> bytes:
@@ -68,6 +87,23 @@ def send_line(message: Message) -> bytes:
 def receive_line(sender: int, body: str) -> bytes:
     """Build the input for an arriving packet; `body` is a JSON string."""
     return b'{"type":"receive","from":%d,"body":%s}' % (sender, body.encode())
+
+
+def add_stamp(line: bytes, time: int, seed: int | None = None, is_jump: bool = False) -> bytes:
+    """Return an input with the virtual time, and with the seed if it is `init`. The injected code removes both."""
+    fields = b',"jump":true' if is_jump else b"" if seed is None else b',"seed":%d' % seed
+    return b'%s%s,"time":%d}' % (line[:-1], fields, time)
+
+
+def remove_stamp(line: bytes) -> tuple[bytes, bool]:
+    """Return an input without its seed and time, and whether the clock jumps before it."""
+    match = _STAMP.search(line, max(0, len(line) - 60))
+    return (line[: match.start()] + b"}", bool(match[1])) if match else (line, False)
+
+
+def error_line(error: str) -> bytes:
+    """Build the reply that stands for a program that has ended."""
+    return _compact_json({"error": error}).encode()
 
 
 def excerpt(line: bytes | str, max_length: int = 120) -> str:
@@ -99,7 +135,11 @@ def parse_reply(line: bytes) -> Reply:
         packets = tuple(map(_parse_packet, _parse_list(fields, "packets")))
         delivered = tuple(map(_parse_message_id, _parse_list(fields, "delivered")))
         state = None if fields.get("state") is None else _compact_json(fields["state"])
-        return Reply(line, packets, delivered, state, _parse_flag(fields, "timer"))
+        timer, atomic, clock = (_parse_flag(fields, name) for name in ("timer", "atomic", "clock"))
+        error, workload = fields.get("error"), fields.get("workload")
+        if not isinstance(error, str | None) or workload not in (None, MAELSTROM):
+            raise TypeError(f'"error" must be a string, and "workload" can only be "{MAELSTROM}"')
+        return Reply(bytes(line), packets, delivered, state, timer, bool(atomic), bool(clock), error, workload)
     except TypeError as error:
         raise MalformedReply(f"answered {excerpt(line)}", str(error)) from None
     except (ValueError, RecursionError):

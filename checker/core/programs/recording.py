@@ -8,11 +8,12 @@ from functools import cached_property
 from itertools import takewhile
 from typing import NamedTuple, NoReturn
 
+from .child import ClockLine
 from .failures import ProgramError
 from .model import Program
 from .nodes import Node, Request
 from .pool import ReplyHandler
-from .protocol import ProtocolViolation
+from .protocol import ProtocolViolation, remove_stamp
 from .reply_cache import ReplyCache
 
 _INIT = '{"type":"init"'
@@ -81,23 +82,30 @@ class RecordedProgram(Program):
 class _RecordedReplies(ReplyCache):
     def __init__(self, program: RecordedProgram) -> None:
         super().__init__(program.command, _refuse_to_start, program.merge_states)
-        self._transitions: dict[tuple[int, bytes], tuple[int, bytes]] = {}
-        """Maps (number of the previous exchange or 0, next input) to the number and the reply of the next exchange."""
+        self._transitions: dict[tuple[int, bytes, bool], tuple[int, bytes]] = {}
+        """Maps (number of the previous exchange or 0, next input, jump) to the next exchange's number and reply."""
+        self.tolerate_failures()
         latest: dict[int, int] = {}
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):
-            key = 0 if input.startswith(_INIT) else latest.get(process, 0), input.encode(errors="replace")
+            key = (
+                0 if input.startswith(_INIT) else latest.get(process, 0),
+                *remove_stamp(input.encode(errors="replace")),
+            )
             latest[process], _ = self._transitions.setdefault(key, (number, answer.encode(errors="replace")))
 
     def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
         for request in requests:
             number, answer = 0, _UNRECORDED
             for line in request.lines():
-                number, answer = self._transitions.get((number, line), (-1, _UNRECORDED))
+                bare, is_jump = remove_stamp(line)
+                may_jump = (number, bare, True) in self._transitions
+                number, answer = self._transitions.get((number, bare, is_jump), (-1, _UNRECORDED))
+                answer = ClockLine(answer) if may_jump else answer
             try:
                 on_reply(request, answer)
             except ProtocolViolation as violation:
                 raise ProgramError(f"in the trace the program {violation.what}") from None
 
 
-def _refuse_to_start() -> NoReturn:
+def _refuse_to_start(remarks: set[str]) -> NoReturn:
     raise ProgramError("a program is not run because a trace names it: give --program COMMAND")

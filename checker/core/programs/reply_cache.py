@@ -5,19 +5,35 @@ A state (`Node`) is a sequence of inputs. With --merge-states, nodes that report
 
 from __future__ import annotations
 
+import shlex
+import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 
 from precede.models import Message, Packet, Step
 from ..causal_past import MessageId
-from .child import ChildProcess
-from .failures import build_program_error, extra_line_violation, format_reply_pair
-from .nodes import Input, MergingNode, Node, Request, build_step, note_multicasts, unknown_message_violation
+from . import control
+from .child import ChildProcess, ClockLine
+from .failures import ProgramError, build_program_error, extra_line_violation, format_reply_pair
+from .nodes import (
+    Input,
+    Jump,
+    MergingNode,
+    Node,
+    Request,
+    build_step,
+    note_multicasts,
+    time_of_input,
+    unknown_message_violation,
+)
 from .pool import Pool, ReplyHandler, require_same_reply
 from .protocol import (
     TIMER_LINE,
     ProtocolViolation,
     Reply,
+    ReportedFailure,
+    add_stamp,
     init_line,
     is_same_json,
     parse_reply,
@@ -36,10 +52,14 @@ MAX_IDLE_INPUTS = 150
 class ReplyCache:
     """The tree of a program's states, which grows as steps are requested. All methods may raise ProgramError."""
 
-    def __init__(self, command: str, start: Callable[[], ChildProcess], merge_states: bool) -> None:
-        self.command = command
-        self.pool = Pool(command, start)
-        self.steps: dict[tuple[int, Input], Step] = {}
+    def __init__(self, command: str, start: Callable[[set[str]], ChildProcess], merge_states: bool) -> None:
+        self.remarks: set[str] = set()
+        """What the instances have said about clocks, random numbers and threads (see `control`)."""
+        self._command, self._start = command, partial(start, self.remarks)
+        self.pool = Pool(partial(_reproducing_command, command, self.remarks), self._start)
+        self.has_stamps = True
+        """Whether the inputs have a seed and a time. They do not if the program refuses these fields."""
+        self.steps: dict[tuple[int, Input | Jump], Step] = {}
         """The cached steps, by (id(node), input). By id, because merged nodes with different inputs are equal."""
         self.sets_timers = False
         self._node_class = MergingNode if merge_states else Node
@@ -48,6 +68,15 @@ class ReplyCache:
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}
         self._representatives: dict[Node, Node] = {}
         self._first_replies_time = 0.0
+
+    @property
+    def command(self) -> str:
+        """The command that shows a failure when it is given the inputs."""
+        return _reproducing_command(self._command, self.remarks)
+
+    def tolerate_failures(self) -> None:
+        """From now on, make a failure of the program a state with an "error", in place of raising ProgramError."""
+        self.pool.survives_exits = True
 
     def close(self) -> None:
         """Terminate the running instances of the program; keep the cached replies."""
@@ -62,16 +91,30 @@ class ReplyCache:
 
         def handle_reply(request: Request, line: bytes) -> None:
             reply = self._parse_and_cache(line)
+            if reply.error is not None:
+                raise ReportedFailure(reply.error)
             if reply.packets or reply.delivered:
                 advice = 'answer init with {"timer": true}, and send the first packets when the timer fires'
                 raise ProtocolViolation("sent or delivered something at its start", advice)
             self._roots[me, processes] = self._node_class(me, processes, None, None, request.line, reply)
 
+        def ask() -> None:
+            line = init_line(me, processes)
+            line = add_stamp(line, time_of_input(me, None, None), seed=me) if self.has_stamps else line
+            self._send_requests([Request(me, None, None, line)], handle_reply)
+
         if (me, processes) not in self._roots:
-            self._send_requests([Request(me, None, None, init_line(me, processes))], handle_reply)
+            try:
+                ask()
+            except ProgramError as error:
+                if self._roots or not self.has_stamps or self.remarks or not error.has_ended:
+                    raise
+                self.close()
+                self.has_stamps = False  # a strict parser may have refused the fields that older inputs lack
+                ask()
         return self._roots[me, processes]
 
-    def step(self, node: Node, event: Input) -> Step:
+    def step(self, node: Node, event: Input | Jump) -> Step:
         """Return the step that the program takes on the input `event` in the state `node`."""
         step = self.steps.get((id(node), event))
         if step is None:
@@ -79,7 +122,7 @@ class ReplyCache:
             step = self.steps[id(node), event]
         return step
 
-    def prefetch(self, wanted: Sequence[tuple[Node, Input]], interrupted: Callable[[], bool]) -> None:
+    def prefetch(self, wanted: Sequence[tuple[Node, Input | Jump]], interrupted: Callable[[], bool]) -> None:
         """Request many steps in one batch, so that `step` finds them in the cache.
 
         If states are merged, one other node with the same `state` gets each input too, and must give the same reply.
@@ -130,22 +173,28 @@ class ReplyCache:
     @property
     def sends_extra_packets(self) -> bool:
         """Whether the program has transmitted in response to an input other than a send."""
-        return any(step.packets and not isinstance(event, Message) for (_, event), step in self.steps.items())
+        return any(step.packets and not isinstance(node_of(step).event, Message) for step in self.steps.values())
 
     def _send_requests(self, requests: Sequence[Request], on_reply: ReplyHandler) -> None:
         self.pool.run_requests(requests, on_reply)
 
-    def _make_request(self, node: Node, event: Input) -> Request:
+    def _make_request(self, node: Node, key: Input | Jump) -> Request:
+        event = key.event if isinstance(key, Jump) else key
         line = self._lines.get(event)
         if line is None:
             assert event is not None
             line = send_line(event) if isinstance(event, Message) else receive_line(event.sender, event.control.text)
             self._lines[event] = line
+        if self.has_stamps:
+            is_jump = event is not key
+            line = add_stamp(line, time_of_input(node.me, node, event, is_jump), None, is_jump)
         return Request(node.me, node, event, line)
 
     def _parse_and_cache(self, line: bytes) -> Reply:
         reply = self._replies[line] = parse_reply(line)
         self.sets_timers |= bool(reply.timer)
+        if reply.clock:
+            self.remarks.add(control.CLOCK)
         return reply
 
     def _handle_reply(self, request: Request, line: bytes) -> None:
@@ -153,22 +202,25 @@ class ReplyCache:
         me, before, event, input_line = request
         assert before is not None
         reply = self._replies.get(line) or self._parse_and_cache(line)
+        if reply.error is not None and not self.pool.survives_exits:
+            raise ReportedFailure(reply.error)
         node = self._node_class(me, before.processes, before, event, input_line, reply)
+        node.reads_clock |= type(line) is ClockLine
         self._note_multicasts(node)
         step = build_step(node)
-        if self._node_class is MergingNode:
+        if self._node_class is MergingNode and reply.error is None:
             if reply.state is None:
                 advice = "--merge-states needs the whole state in every answer"
                 raise ProtocolViolation('answered without "state"', advice)
             self._representatives[node] = node
-        self.steps[id(before), event] = step
+        self.steps[id(before), Jump(event) if node.has_jumped else event] = step
         if len(self.steps) <= RECHECK_SAMPLE_SIZE:
             self._first_replies_time = time.monotonic()
 
     def _note_multicasts(self, node: Node) -> None:
         note_multicasts(node)
 
-    def _require_same_reply(self, node: Node, twin: Node, event: Input) -> None:
+    def _require_same_reply(self, node: Node, twin: Node, event: Input | Jump) -> None:
         """Raise ProgramError if `node` and `twin`, which report the same state, reply differently to `event`."""
         one, other = node_of(self.step(node, event)), node_of(self.step(twin, event))
         if not is_same_json(one.reply.line, other.reply.line):
@@ -181,9 +233,8 @@ class ReplyCache:
 class LiveReplies(ReplyCache):
     """Replies for a single run, with one instance per process. No input is repeated, so the program may be random."""
 
-    def __init__(self, command: str, start: Callable[[], ChildProcess]) -> None:
+    def __init__(self, command: str, start: Callable[[set[str]], ChildProcess]) -> None:
         super().__init__(command, start, merge_states=False)
-        self._start = start
         self._children: dict[int, ChildProcess] = {}
 
     def close(self) -> None:
@@ -205,6 +256,12 @@ class LiveReplies(ReplyCache):
                     raise extra_line_violation(child.lines[0])
             except ProtocolViolation as violation:
                 raise build_program_error(self.command, violation, request) from None
+
+
+def _reproducing_command(command: str, remarks: set[str]) -> str:
+    """Return `command`, with the control around it if the program may need that to give the same answers."""
+    is_needed = remarks - {control.CONTROLLED}
+    return f"{shlex.quote(sys.executable)} -m {control.__name__} {command}" if is_needed else command
 
 
 def _is_livelocked(node: Node | None) -> bool:

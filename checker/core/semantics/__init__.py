@@ -82,7 +82,7 @@ class Run(System):
             return self._send_rendezvous(event, message, label)
         step = _choose_step(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
         effect = after_send(self.locals[p], step, message, self.takes_own)
-        return self._apply_effect(StepTaken(event, message), p, effect)
+        return self._apply_effect(StepTaken(event, message, called=self._name_jump(step.name)), p, effect)
 
     def _send_rendezvous(self, event: SendEvent, message: Message, label: str) -> StepTaken:
         """Execute a send together with the receipts of its packets."""
@@ -111,7 +111,11 @@ class Run(System):
         del self.in_transit[transit.number]
         message = transit.sent.message if transit.sent else None
         effect = after_receive(self.locals[p], p, step, transit.sent)
-        return self._apply_effect(StepTaken(event, message, transit), p, effect)
+        return self._apply_effect(StepTaken(event, message, transit, self._name_jump(step.name)), p, effect)
+
+    def _name_jump(self, name: str) -> str:
+        """Return the name of a send or a receipt if it is a program's, where it tells of a jump of the clock."""
+        return name if self.calls.program else ""
 
     def _internal(self, event: InternalEvent) -> StepTaken:
         p, label = event.process, describe(event)

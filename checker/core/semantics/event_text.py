@@ -74,6 +74,8 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
 
     `message` is the message sent, or carried by the packet; `called` the model's name for an internal or joint step.
     """
+    if called and isinstance(event, SendEvent | ReceiveEvent):  # a program's clock jumps
+        return f"{describe(event, message, '', names)}, {called}"
     if isinstance(event, SendEvent):
         number = f" {names.message(message[:2])}" if message else ""
         return f"send{number} to {','.join(map(names.place, sorted(event.dests)))}"

@@ -13,8 +13,9 @@ from typing import Any
 from precede.models import Message, Packet, Signal
 from ..causal_past import MessageId, Past, required_on_copy
 from ..loading.user_code import raise_if_stop
+from ..programs.nodes import Node
 from ..programs.protocol import excerpt
-from ..properties import PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
+from ..properties import NO_FAILURE_PROPERTY, PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
 from ..result import Counterexample, ReceiveEvent, Schedule
 from . import Run, StepTaken
 from .event_text import format_message_id
@@ -84,6 +85,11 @@ def replay_and_explain(run: Run, item: str | UserProperty, schedule: Schedule) -
     before, last = dict(run.locals), None
     for event in schedule:
         before, last = dict(run.locals), run.take(event)
+    if item is NO_FAILURE_PROPERTY:
+        p, error = next(
+            (p, s.reply.error) for p, s in run.states.items() if isinstance(s, Node) and s.reply.error is not None
+        )
+        return Counterexample(schedule, f"the program fails at process {p}: {excerpt(error, 500)}", p)
     if isinstance(item, UserProperty) and item.words is not None:
         monitor = Monitor((item,))
         if monitor.wrong_at_start(run) if last is None else monitor.wrong_after(run, before, last):

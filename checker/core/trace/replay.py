@@ -15,7 +15,7 @@ from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout
 from ..model_calls import ModelCalls
 from ..paper_properties import CLAIMS
 from ..programs import Program
-from ..programs.model import PROGRAM_MODEL_NAME
+from ..programs.model import NO_FAILURE, PROGRAM_MODEL_NAME
 from ..properties import LIVENESS, select_properties
 from ..scenario import parse_scenario
 from ..semantics import ImpossibleStep, Run
@@ -95,7 +95,10 @@ def load_trace_model(trace: Trace, model: str | Program | None = None) -> Loaded
                 f"the trace is of the program {printable(trace.program.command)[:200]!r}; a program is not run because "
                 "a file names it: give --program COMMAND"
             )
-        return load_model(replace(model, merge_states=trace.program.merge_states, timers=trace.program.timers))
+        program = replace(model, merge_states=trace.program.merge_states, timers=trace.program.timers)
+        if trace.violation is not None and trace.violation.property == NO_FAILURE:
+            program.answers.tolerate_failures()
+        return load_model(program)
     if trace.model == PROGRAM_MODEL_NAME:
         raise UsageError("the run is that of a program, but this file lacks its answers: use the original trace")
     if isinstance(model, Program):
@@ -143,7 +146,7 @@ def _replay_and_compare(trace: Trace, run: Run) -> _ReplayState:
 def _make_monitor(trace: Trace, run: Run) -> Monitor:
     """Return a monitor for the violated property if it is a paper's claim, else one that checks nothing."""
     property = trace.violation.property if trace.violation else None
-    if property is None or property not in CLAIMS:
+    if property is None or not (property in CLAIMS or (trace.program and property == NO_FAILURE)):
         return Monitor(())
     return Monitor(select_properties([property], run.calls.model, trace.model))
 
@@ -154,7 +157,7 @@ def _violation_status(trace: Trace, run: Run, state: _ReplayState) -> str:
     if not state.finished:
         return "not judged"
     property = trace.violation.property
-    if property in DELIVERY_STEP_PROPERTIES or property in CLAIMS:
+    if property in DELIVERY_STEP_PROPERTIES or property in CLAIMS or (trace.program and property == NO_FAILURE):
         return "there" if property in state.violated else "gone"
     is_violated = state.is_state_violated
     if is_violated is not None and trace.loop is not None:

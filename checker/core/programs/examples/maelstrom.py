@@ -1,36 +1,295 @@
-"""Runs a node of Maelstrom's broadcast workload: precede check --program "python3 maelstrom.py ./your-node".
+"""Runs an unchanged node of Maelstrom's broadcast workload: precede check --program "python3 maelstrom.py ./your-node".
 
-The node must handle one input after the other, without threads or timers, forget everything at each `init`, and answer
-`read` with its messages in the order of delivery. A packet that passes a message on has it in the field `message`.
+Each `init` starts a new instance. After each input the node is asked to `read`, and the new messages count as
+delivered. Give `--topology total` or `line` before the node's command for another topology than Maelstrom's grid.
+
+precede puts a host into a node in Python or JavaScript, which controls its timers and threads. The host says
+{"host": ...}, and answers each of these commands with {"output", "timer", "remarks"}, or with {"ended"}:
+{"new": seed} starts an instance, {"line": text} gives it a line, {"wait": true} lets time pass, {"end": true} ends it.
 """
 
 import json
+import math
+import os
+import queue
+import re
 import subprocess
 import sys
+import threading
+import time
+from collections import deque
+from contextlib import suppress
 
-node = subprocess.Popen(sys.argv[1:], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-BASE = 1_000_000  # Maelstrom's messages are numbers: "2.1" is 2000001
+BASE = 1000  # Maelstrom's messages are numbers: "2.1" is 2001
+MAX_WAITS = 50  # how often time may pass until the node answers a client
+START_SECONDS, QUIET_SECONDS = 4, 0.02  # without a host: the wait for an answer, and for more output after it
+UNCONTROLLED = "incomplete the node's threads and timers could not be controlled, as they can in Python and JavaScript"
 
-for line in sys.stdin:
-    event, source = json.loads(line), "c1"
-    if event["type"] == "init":
-        me, nodes, seen = f"n{event['me']}", [f"n{p + 1}" for p in range(event["processes"])], 0
-        topology = {one: [other for other in nodes if other != one] for one in nodes}
-        bodies = [{"type": "init", "node_id": me, "node_ids": nodes}, {"type": "topology", "topology": topology}]
-    elif event["type"] == "send":
-        sender, number = map(int, event["message"].split("."))
-        bodies = [{"type": "broadcast", "message": sender * BASE + number}]
-    else:
-        source, bodies = f"n{event['from']}", [event["body"]]
-    for src, body in [*((source, body) for body in bodies), ("c2", {"type": "read"})]:
-        request = body | {"msg_id": 1} if src[0] == "c" else body
-        print(json.dumps({"src": src, "dest": me, "body": request}), file=node.stdin, flush=True)
-    packets = []
-    while (out := json.loads(node.stdout.readline()))["dest"] != "c2":  # the answer to `read` ends the step
-        if out["dest"] in nodes:
-            value = out["body"].get("message")
-            name = f"{value // BASE}.{value % BASE}" if isinstance(value, int) else None
-            packets.append({"to": int(out["dest"][1:]), "body": out["body"], "message": name})
-    delivered = [f"{value // BASE}.{value % BASE}" for value in (out["body"]["messages"] or [])[seen:]]
-    seen += len(delivered)
-    print(json.dumps({"packets": packets, "delivered": delivered}), flush=True)
+
+class Failure(Exception):
+    """The node ended, or broke the rules of the workload."""
+
+
+class Process:
+    """A running node, with the end of its standard error."""
+
+    def __init__(self, words, setting):
+        pipe, environment = subprocess.PIPE, {**os.environ, "PRECEDE_CONTROL": setting}
+        try:
+            self.child = subprocess.Popen(words, stdin=pipe, stdout=pipe, stderr=pipe, env=environment)
+        except OSError as error:
+            sys.exit(f"error: cannot start {words[0]}: {error.strerror}")
+        self.lines, self.log = queue.SimpleQueue(), deque(maxlen=40)
+        threading.Thread(target=self.pump, args=(self.child.stdout, self.lines.put), daemon=True).start()
+        self.logger = threading.Thread(target=self.pump, args=(self.child.stderr, self.log.append), daemon=True)
+        self.logger.start()
+
+    def pump(self, stream, take):
+        for line in stream:
+            take(line.decode(errors="replace"))
+        take("")
+
+    def write(self, line):
+        with suppress(OSError):  # it has ended, which the next read shows
+            os.write(self.child.stdin.fileno(), line.encode() + b"\n")
+
+    def read(self, seconds=None):
+        """Return the next line; "" if the node has ended, and None if it is silent."""
+        try:
+            return self.lines.get(timeout=seconds)
+        except queue.Empty:
+            return None
+
+    def explain_end(self, how="", cause=None):
+        """End the process, and return the failure with the node's own last error."""
+        self.close()
+        self.logger.join(1)
+        lines = [line.rstrip() for line in list(self.log) if line.strip()]
+        print(*lines, sep="\n", file=sys.stderr)
+        errors = [line.strip(" |") for line in lines if re.match(r"(?i)[ |]*[\w.]*(error|exception|panic)\b", line)]
+        cause = cause or (errors or lines or [""])[-1]
+        return Failure(f"the node ended{how}" + (f": {cause[:300]}" if cause else ""))
+
+    def close(self):
+        self.child.stdin.close()
+        self.child.kill()
+        self.child.wait()
+
+
+class HostedNode:
+    """A node with virtual time. `give` and `wait` return what it has written when it has nothing left to do."""
+
+    def __init__(self, words):
+        self.words, self.process, self.timer, self.remarks = words, None, False, []
+
+    def restart(self, seed):
+        """Start a new instance. Returns False if there is no host in it."""
+        if self.process:
+            self.process.write('{"end": true}')
+            if json.loads(self.process.read() or '{"last": true}').get("last"):
+                self.close()
+        if self.process:
+            self.process.log.clear()
+            self.ask(new=seed)
+            return True
+        self.process = Process(self.words, "maelstrom")
+        self.process.write(json.dumps({"new": seed, **envelope("c0", "n0", {"type": "init", **LONE_NODE})}))
+        if not (self.process.read(START_SECONDS) or "").startswith('{"host"'):
+            return False
+        self.receive()
+        return True
+
+    def give(self, line):
+        return self.ask(line=line)
+
+    def wait(self):
+        return self.ask(wait=True)
+
+    def ask(self, **command):
+        self.process.write(json.dumps(command))
+        return self.receive()
+
+    def receive(self):
+        answer = json.loads(self.process.read() or '{"ended": ""}')
+        if "ended" in answer:
+            process, self.process = self.process, None
+            raise process.explain_end(answer["ended"], answer.get("cause"))
+        self.timer, self.remarks = answer["timer"], answer["remarks"]
+        return answer["output"]
+
+    def close(self):
+        if self.process:
+            self.process.close()
+            self.process = None
+
+
+class RealTimeNode(HostedNode):
+    """A node without a host. It is taken to be done with an input when it has been silent for a moment."""
+
+    def restart(self, seed):
+        self.close()
+        self.process, self.remarks = Process(self.words, "off"), [UNCONTROLLED]
+        return True
+
+    def give(self, line):
+        self.process.write(line)
+        return self.wait(QUIET_SECONDS)
+
+    def wait(self, seconds=START_SECONDS / MAX_WAITS):
+        output, end = "", time.monotonic() + 1
+        while time.monotonic() < end and (line := self.process.read(seconds)) is not None:
+            if not line:
+                process, self.process = self.process, None
+                raise process.explain_end()
+            output, seconds = output + line, QUIET_SECONDS
+        return output
+
+
+LONE_NODE = {
+    "msg_id": 1,
+    "node_id": "n0",
+    "node_ids": ["n0"],
+}  # makes the first command valid for a node without a host
+
+
+def envelope(source, destination, body):
+    return {"id": 0, "src": source, "dest": destination, "body": body}
+
+
+def build_topology(kind, nodes):
+    """Return the neighbours of each node."""
+    side = len(nodes) if kind == "line" else math.ceil(math.sqrt(len(nodes)))
+
+    def are_linked(i, j):
+        return i != j if kind == "total" else abs(i // side - j // side) + abs(i % side - j % side) == 1
+
+    return {one: [other for j, other in enumerate(nodes) if are_linked(i, j)] for i, one in enumerate(nodes)}
+
+
+def name_of(value):
+    return f"{value // BASE}.{value % BASE}"
+
+
+class Run:
+    """One instance of the node, from its `init` on. Process 1 is Maelstrom's n0."""
+
+    def __init__(self, node, me, processes):
+        self.node, self.me, self.nodes = node, f"n{me - 1}", [f"n{p}" for p in range(processes)]
+        self.packets, self.replies, self.requests, self.partial = [], {}, 0, ""
+        self.read = set()
+
+    def start(self, topology):
+        self.call(type="init", node_id=self.me, node_ids=self.nodes)
+        self.call(type="topology", topology=build_topology(topology, self.nodes))
+
+    def collect(self, output):
+        """Sort the node's output into packets and replies to clients."""
+        *lines, self.partial = (self.partial + output).split("\n")
+        for line in filter(str.strip, lines):
+            try:
+                message = json.loads(line)
+                to, body = message["dest"], {**message["body"]}
+            except (ValueError, KeyError, TypeError):
+                raise Failure(f"the node printed '{line[:100]}', which is no message of Maelstrom") from None
+            if to in self.nodes:
+                self.packets.append({"to": self.nodes.index(to) + 1, "body": body})
+            elif to != "c1":
+                raise Failure(f"the node wrote to {to}, which is no node; Maelstrom's services are not provided")
+            elif body.get("type") == "error":
+                raise Failure(f"the node answered a client with error {body.get('code')}: {body.get('text')}")
+            else:
+                self.replies[str(body.get("in_reply_to"))] = body
+
+    def give(self, source, body):
+        self.collect(self.node.give(json.dumps(envelope(source, self.me, body))))
+
+    def request(self, **body):
+        self.requests += 1
+        self.give("c1", {**body, "msg_id": self.requests})
+
+    def call(self, **body):
+        """Send a client's request, and return the reply."""
+        self.request(**body)
+        for _ in range(MAX_WAITS):
+            if str(self.requests) in self.replies:
+                return self.replies.pop(str(self.requests))
+            self.collect(self.node.wait())
+        raised = [remark.partition("the node ")[2] for remark in self.node.remarks if " raised " in remark]
+        raise Failure(
+            f"the node did not answer `{body['type']}`; " + (f"it {raised[-1]}" if raised else "is it flushed?")
+        )
+
+    def step(self, event):
+        """Give the node one of precede's inputs, and return the answer."""
+        is_idle = False
+        if event["type"] == "send":
+            sender, number = map(int, event["message"].split("."))
+            self.request(type="broadcast", message=sender * BASE + number)
+        elif event["type"] == "receive":
+            self.give(self.nodes[event["from"] - 1], event["body"])
+        else:
+            for _ in range(MAX_WAITS):
+                if not self.packets and not is_idle:
+                    self.collect(self.node.wait())
+                    is_idle = not self.node.timer
+        values = self.call(type="read").get("messages") or []
+        if not isinstance(values, list):
+            raise Failure(f"the node's `read` gave {json.dumps(values)[:100]}, which is no list")
+        for value in values:
+            if (
+                type(value) not in (int, float)
+                or value % 1
+                or not 1 <= value // BASE <= len(self.nodes)
+                or not value % BASE
+            ):
+                raise Failure(f"the node's `read` gave {json.dumps(value)[:100]}, which nobody has broadcast")
+        values = set(map(int, values))
+        if lost := self.read - values:
+            raise Failure(f"message {name_of(min(lost))} ({min(lost)}) has disappeared from the node's `read`")
+        new, self.read = values - self.read, values
+        packets, self.packets = sorted(self.packets, key=lambda packet: packet["to"]), []
+        timer = self.node.timer and not is_idle
+        return {"packets": packets, "delivered": [name_of(value) for value in sorted(new)], "timer": timer}
+
+
+def main(words):
+    topology = "grid"
+    if words[:1] == ["--topology"]:
+        topology, words = "".join(words[1:2]), words[2:]
+    if not words or topology not in ("grid", "line", "total"):
+        sys.exit("error: the arguments are [--topology grid|line|total] and the command that starts the node")
+    node, run, reported = HostedNode(words), None, set()
+    for event in map(json.loads, sys.stdin):
+        try:
+            if event["type"] != "init":
+                answer = run.step(event)
+            else:
+                node, run = start_run(node, event, topology, is_first=run is None)
+                answer = {"workload": "maelstrom", "timer": node.timer or bool(run.packets)}
+        except Failure as failure:
+            answer = {"error": str(failure)}
+        for remark in {*node.remarks, "controlled", f"note the topology was Maelstrom's {topology}"} - reported:
+            reported.add(remark)
+            print("#precede", remark)
+        print(json.dumps(answer), flush=True)
+    node.close()
+
+
+def start_run(node, event, topology, is_first):
+    """Return the node and a new run of it. The first run decides whether the node works with a host."""
+    try:
+        if node.restart(event.get("seed", event["me"])):
+            run = Run(node, event["me"], event["processes"])
+            run.start(topology)
+            return node, run
+    except Failure:
+        if not is_first or isinstance(node, RealTimeNode):
+            raise
+    node.close()
+    return start_run(RealTimeNode(node.words), event, topology, is_first)
+
+
+if __name__ == "__main__":
+    if "precede_virtual" in sys.modules:
+        sys.modules["precede_virtual"].uninstall()
+    main(sys.argv[1:])

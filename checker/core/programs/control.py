@@ -1,0 +1,45 @@
+"""Builds the environment in which a Python or Node program gets a virtual clock and repeatable random numbers.
+
+The interpreters load the code in `injected/` through PYTHONPATH and NODE_OPTIONS. It acts only in a process whose
+standard input and output are precede's own pipes, and reports what it sees in *remarks*: lines that begin with
+`REMARK_PREFIX`, and precede an answer. `python -m` of this module runs a command in that environment.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+INJECTED = Path(__file__).parent / "injected"
+VARIABLE = "PRECEDE_CONTROL"
+"""Holds the inodes of the two pipes; or "off", which the user may set; or "on", for any input and without remarks."""
+REMARK_PREFIX = b"#precede "
+CLOCK, RANDOM, CONTROLLED = "clock", "random", "controlled"
+"""Remarks: the next answer may depend on the time; the program drew random numbers; the injected code is active."""
+NOTE, WARNING, INCOMPLETE = "note ", "warning ", "incomplete "
+"""Prefixes of remarks whose text is shown with the verdict. The last also rules out "holds"."""
+MAX_REMARKS = 20
+
+
+def build_environment(setting: str) -> dict[str, str]:
+    """Return precede's environment with the control added; `setting` is the value of `VARIABLE`."""
+    environment = dict(os.environ)
+    if environment.get(VARIABLE) == "off":
+        return environment
+    preload = json.dumps((INJECTED / "preload.cjs").as_posix(), ensure_ascii=False)
+    environment[VARIABLE] = setting
+    environment["PYTHONPATH"] = os.pathsep.join(filter(None, [str(INJECTED), environment.get("PYTHONPATH")]))
+    environment["NODE_OPTIONS"] = f"--require {preload} {environment.get('NODE_OPTIONS', '')}".strip()
+    if not environment.get("PYTHONHASHSEED", "").isdigit():
+        environment["PYTHONHASHSEED"] = "0"
+    return environment
+
+
+if __name__ == "__main__":
+    try:
+        sys.exit(subprocess.call(sys.argv[1:], env=build_environment("on")))
+    except (OSError, IndexError):
+        sys.exit("give the command that starts the program, such as: python3 node.py")

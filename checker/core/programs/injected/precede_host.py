@@ -1,0 +1,286 @@
+"""Hosts a Maelstrom node in Python for the adapter (../examples/maelstrom.py, which defines the commands).
+
+The process forks before the node's first line, once for each instance. In an instance only one thread runs at a time,
+until it blocks. When all are blocked, the adapter gets the node's output, and gives it a line or lets time pass.
+"""
+
+from __future__ import annotations
+
+import _thread
+import json
+import os
+import select
+import sys
+import threading
+import time
+from collections.abc import Callable
+
+import precede_virtual as virtual
+
+SILENCE_NS = 10 * 10**9
+"""How long a silent node is given to transmit: as long as Maelstrom waits before its final reads."""
+TOGETHER_NS = 50_000_000
+"""Timers that are due within this time after one that transmits fire with it."""
+MAX_FIRINGS = 1100
+POLL_SECONDS = 0.05
+"""How long a loop that polls its input and watches the clock is put to sleep."""
+THREADS = "warning the node's threads took turns in one fixed order; races between them were not explored"
+ALARMS = "incomplete the node sets a timer of the operating system, which could not be controlled"
+
+_allocate, _select, _read, _write = _thread.allocate_lock, select.select, os.read, os.write
+_loads, _dumps = json.loads, json.dumps
+
+
+class _Waiter:
+    """A blocked thread, which goes on when `is_ready()`, or at the virtual time `deadline`."""
+
+    def __init__(self, is_ready: Callable[[], object], timeout: float | None = None) -> None:
+        self.is_ready = is_ready
+        self.deadline = None if timeout is None else virtual.now + int(timeout * 1e9) + (timeout > 0) * 1000
+        self.turn = _allocate()
+        self.turn.acquire()
+
+
+_waiters: list[_Waiter] = []
+_empty_polls = 0
+_driver = iter(())
+"""Advancing it makes something happen when all threads are blocked."""
+
+
+def _pass_turn() -> None:
+    """Wake the longest-blocked thread that can go on."""
+    while True:
+        for waiter in _waiters:
+            if (waiter.deadline is not None and waiter.deadline <= virtual.now) or waiter.is_ready():
+                _waiters.remove(waiter)
+                waiter.turn.release()
+                return
+        next(_driver)
+
+
+def _block(is_ready: Callable[[], object], timeout: float | None = None) -> bool:
+    """Let the other threads run until `is_ready()` or the timeout; return whether it is ready."""
+    if not is_ready():
+        waiter = _Waiter(is_ready, timeout)
+        _waiters.append(waiter)
+        _pass_turn()
+        waiter.turn.acquire()
+    return bool(is_ready())
+
+
+class _Lock:
+    """Stands in for `threading.Lock`, on which conditions, events, semaphores and queues are built."""
+
+    is_held = False
+
+    def acquire(self, blocking: bool = True, timeout: float = -1) -> bool:
+        if self.is_held and not (blocking and _block(lambda: not self.is_held, None if timeout < 0 else timeout)):
+            return False
+        self.is_held = True
+        return True
+
+    def release(self) -> None:
+        if not self.is_held:
+            raise RuntimeError("release unlocked lock")
+        self.is_held = False
+
+    def locked(self) -> bool:
+        return self.is_held
+
+    def _at_fork_reinit(self) -> None:
+        self.is_held = False
+
+    __enter__ = acquire
+
+    def __exit__(self, *raised: object) -> None:
+        self.release()
+
+
+class _Started:
+    """Stands in for the event with which a new thread, outside its turn, tells its parent that it exists."""
+
+    def __init__(self) -> None:
+        self._lock, self._is_set = _allocate(), False
+        self._lock.acquire()
+        self.wait = self._lock.acquire
+
+    def set(self) -> None:
+        self._is_set = True
+        self._lock.release()
+
+    def is_set(self) -> bool:
+        return self._is_set
+
+
+def _note_exception(error: BaseException) -> None:
+    virtual.remarks.add(f"warning the node raised {type(error).__name__}: {error}".partition("\n")[0])
+
+
+def _patch_threads() -> None:
+    running: set[threading.Thread] = set()
+
+    def start(thread: threading.Thread) -> None:
+        def run_in_turn() -> None:
+            waiter.turn.acquire()
+            try:
+                run()
+            except SystemExit:
+                pass
+            except BaseException as error:
+                _note_exception(error)
+                sys.__excepthook__(*sys.exc_info())
+            running.discard(thread)
+            _pass_turn()
+
+        if thread._started.is_set():
+            raise RuntimeError("threads can only be started once")
+        waiter, run = _Waiter(lambda: True), thread.run
+        thread.run, thread._started = run_in_turn, _Started()
+        real_start(thread)
+        running.add(thread)
+        _waiters.append(waiter)
+        virtual.remarks.add(THREADS)
+
+    def join(thread: threading.Thread, timeout: float | None = None) -> None:
+        _block(lambda: thread not in running, timeout)
+
+    def shut_down() -> None:
+        if not hasattr(sys, "last_value"):  # the main thread did not raise
+            _block(lambda: all(thread.daemon for thread in running))
+        sys.stderr.flush()
+        os._exit(1)
+
+    real_start = virtual.patch(threading.Thread, "start", start)
+    threading.Thread.join, threading.Thread.is_alive = join, lambda thread: thread in running
+    threading.Lock = threading._allocate_lock = _Lock
+    threading._CRLock, threading._time, threading._shutdown = None, time.monotonic, shut_down
+    virtual.after_import("queue", lambda queue: setattr(queue, "SimpleQueue", queue._PySimpleQueue))
+
+
+def _select_in_turn(reading, writing, exceptional, timeout: float | None = None):
+    global _empty_polls
+    if timeout is not None and timeout <= 0:
+        _empty_polls += 1
+        if _empty_polls > (500 if virtual.caller() == "selectors" else 2):  # an event loop polls between its callbacks
+            _empty_polls, timeout = 0, POLL_SECONDS
+    _block(lambda: any(_select(reading, writing, exceptional, 0)), timeout)
+    ready = _select(reading, writing, exceptional, 0)
+    if any(ready):
+        _empty_polls = 0
+    return ready
+
+
+def _patch_selectors(selectors) -> None:
+    selectors.SelectSelector._select = staticmethod(_select_in_turn)
+    selectors.DefaultSelector = selectors.PollSelector = selectors.EpollSelector = selectors.SelectSelector
+
+
+def _patch_asyncio(asyncio) -> None:
+    def handle(loop, context: dict) -> None:
+        if "exception" in context:
+            _note_exception(context["exception"])
+        real(loop, context)
+
+    real = virtual.patch(asyncio.BaseEventLoop, "call_exception_handler", handle)
+
+
+def _read_in_turn(size: int) -> bytes:
+    _block(lambda: _select([0], [], [], 0)[0])
+    return _read(0, size)
+
+
+def _sleep_in_turn(seconds: float) -> None:
+    _block(lambda: False, max(seconds, 0.001))
+
+
+def _drive(commands, answers: int, node_input: int, node_output: int, preloaded: set[str]):
+    """Answer the adapter and carry out its commands. Yields whenever the node may be able to go on."""
+    is_idle = False
+    while True:
+        virtual.note_random_use()
+        output = b""
+        while _select([node_output], [], [], 0)[0] and (data := _read(node_output, 1 << 16)):
+            output += data
+        answer = {
+            "output": output.decode(errors="replace"),
+            "timer": not is_idle and (bool(_timers()) or "clock" in virtual.remarks),
+            "remarks": sorted(virtual.remarks - {"clock"}),
+        }
+        _write(answers, _dumps(answer).encode() + b"\n")
+        command = _loads(commands.readline() or '{"end": true}')
+        is_idle, virtual.reads = False, 0
+        if "end" in command:
+            new = [name for name in sys.modules if name not in preloaded]
+            library = [name for name in new if virtual.is_library_file(getattr(sys.modules[name], "__file__", None))]
+            _write(_imports[1], " ".join(library).encode()[:60_000])
+            os._exit(0)
+        elif "line" in command:
+            virtual.now += 1_000_000
+            _write(node_input, command["line"].encode() + b"\n")
+            yield
+        else:
+            is_idle = yield from _pass_time(lambda: _select([node_output], [], [], 0)[0])
+
+
+def _timers() -> list[_Waiter]:
+    return sorted((waiter for waiter in _waiters if waiter.deadline is not None), key=lambda waiter: waiter.deadline)
+
+
+def _pass_time(has_output: Callable[[], object]):
+    """Fire timers until the node writes something. Returns whether it has stayed silent for long."""
+    pending = _timers()
+    end = max([virtual.now + SILENCE_NS, *(timer.deadline for timer in pending)])
+    for _ in range(MAX_FIRINGS):
+        timers = _timers()
+        if not timers or timers[0].deadline > end:
+            virtual.now = max(virtual.now, end)
+            return True
+        virtual.now, virtual.reads = max(virtual.now, timers[0].deadline), 0
+        yield
+        if has_output():
+            near = [timer.deadline for timer in pending if timer.deadline <= virtual.now + TOGETHER_NS]
+            virtual.now = max([virtual.now, *near])
+            yield
+            break
+    return False
+
+
+_imports = (0, 0)
+"""The pipe on which an instance names the modules of the library that it needed, to have them imported only once."""
+
+
+def install() -> None:
+    """Serve the adapter. Returns only in a new instance, which then runs the node."""
+    global _driver, _imports
+    os.environ["PRECEDE_CONTROL"] = "off"
+    commands, answers = open(os.dup(0), "rb"), os.dup(1)  # noqa: SIM115 (open for the life of the process)
+    _write(answers, b'{"host": "python"}\n')
+    _imports = os.pipe()
+    virtual.install()
+    virtual.replace_input(_read_in_turn)
+    _patch_threads()
+    select.select, time.sleep = _select_in_turn, virtual.Function(_sleep_in_turn)
+    virtual.after_import("selectors", _patch_selectors)
+    virtual.after_import("asyncio", _patch_asyncio)
+    virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, ALARMS))
+    while line := commands.readline():
+        child = os.fork()
+        if child == 0:
+            (reading, node_input), (node_output, writing) = os.pipe(), os.pipe()
+            os.dup2(reading, 0)
+            os.dup2(writing, 1)
+            virtual.remarks.clear()
+            virtual.now = virtual.EPOCH_NS
+            virtual.reseed(_loads(line)["new"])
+            _driver = _drive(commands, answers, node_input, node_output, set(sys.modules))
+            return
+        status = os.waitpid(child, 0)[1]
+        has_names = _select([_imports[0]], [], [], 0)[0]
+        for name in _read(_imports[0], 1 << 16).decode().split() if has_names else ():
+            try:  # noqa: SIM105 (contextlib may be the name of one of the node's modules)
+                __import__(name)
+            except ImportError:
+                pass
+        signal = f" (signal {os.WTERMSIG(status)})" if os.WIFSIGNALED(status) else ""
+        _write(answers, _dumps({"ended": signal}).encode() + b"\n")
+    os._exit(0)

@@ -1,0 +1,157 @@
+"""Follows the inputs and answers of a Python program, and sets its clock and its random numbers for each input.
+
+Threads and the timers of asyncio run in real time here; they are only reported.
+"""
+
+from __future__ import annotations
+
+import _thread
+import io
+import os
+import sys
+import time
+from _collections import deque
+
+import precede_virtual as virtual
+
+STEP_NS = 10_000_000
+"""How long an input without a "time" takes."""
+THREADS = "warning the program starts threads, whose order was not controlled"
+REAL_TIMERS = 'incomplete the program sets real timers, which never fired in the search; answer with "timer" instead'
+
+_read, _write, _sleep = os.read, os.write, time.sleep
+_lock = _thread.RLock()
+_unanswered: deque[tuple] = deque()
+"""(seed, time) of each input that the program has read but not answered. The first one is in effect."""
+_reported: set[str] = set()
+_incoming = _outgoing = _rest = b""
+_main_thread = _thread.get_ident()
+_is_quiet = os.environ.get("PRECEDE_CONTROL") == "on"
+
+
+def _take_number(line: bytes, name: bytes) -> tuple[bytes, int | None]:
+    """Remove the last field of a line if it is the number `name`."""
+    head, found, tail = line.rpartition(b',"%s":' % name)
+    return (head + b"}", int(tail[:-1])) if found and tail[:-1].isdigit() else (line, None)
+
+
+def _accept(line: bytes) -> bytes:
+    """Note the seed and the time of an input, and return it without them."""
+    line, milliseconds = _take_number(line, b"time")
+    seed = None
+    if line.startswith(b'{"type":"init"'):
+        line, seed = _take_number(line, b"seed")
+        seed = seed or int.from_bytes(line, "little") % 1_000_000_007
+        milliseconds = milliseconds or virtual.EPOCH_NS // 10**6
+    elif line.endswith(b',"jump":true}'):
+        line = line[: -len(b',"jump":true}')] + b"}"
+    with _lock:
+        _unanswered.append((seed, milliseconds))
+        if len(_unanswered) == 1:
+            _begin_step(seed, milliseconds)
+    return line + b"\n"
+
+
+def _begin_step(seed: int | None, milliseconds: int | None) -> None:
+    virtual.reads = 0
+    virtual.remarks.discard("clock")
+    if seed is None:
+        virtual.now = max(virtual.now + 1000, milliseconds * 10**6) if milliseconds else virtual.now + STEP_NS
+        return
+    if "controlled" not in _reported:
+        os.environ["PRECEDE_CONTROL"] = "off"  # its children may inherit the pipes, but are not the program
+        virtual.remarks.add("controlled")
+    virtual.reseed(seed)
+    virtual.now = milliseconds * 10**6
+
+
+def _read_input(size: int) -> bytes:
+    """Return the complete inputs that have arrived, at most `size` bytes of them."""
+    global _incoming, _rest
+    while not _rest:
+        data = _read(0, max(1, size - len(_incoming)))
+        if not data:
+            data, _incoming = _incoming, b""
+            return data
+        *lines, _incoming = (_incoming + data).split(b"\n")
+        _rest = b"".join(map(_accept, lines))
+    data, _rest = _rest[:size], _rest[size:]
+    return data
+
+
+def _end_step() -> bytes:
+    """Return the remarks on the step that has just been answered, and begin the next one."""
+    if "random" not in _reported and (len(_unanswered) == 1 or _unanswered[1][0]):  # the last step of a run
+        virtual.note_random_use()
+    loop = sys.modules["asyncio"]._get_running_loop() if hasattr(sys.modules.get("asyncio"), "run") else None
+    if any(not timer.cancelled() for timer in getattr(loop, "_scheduled", ())):
+        virtual.remarks.add(REAL_TIMERS)
+    new = virtual.remarks - _reported
+    _reported.update(new - {"clock"})
+    _unanswered.popleft()
+    if _unanswered:
+        _begin_step(*_unanswered[0])
+    return b"" if _is_quiet else "".join([f"#precede {remark}\n" for remark in new]).encode()
+
+
+def _write_output(data: bytes) -> int:
+    """Write each complete line, after the remarks on it."""
+    global _outgoing
+    with _lock:
+        *lines, _outgoing = (_outgoing + bytes(data)).split(b"\n")
+        text = b"".join([(_end_step() if _unanswered and line.strip() else b"") + line + b"\n" for line in lines])
+        if len(_outgoing) > 100_000:  # too long for an answer, which precede will say
+            text, _outgoing = text + _outgoing, b""
+        while text:
+            try:
+                text = text[_write(1, text) :]
+            except BlockingIOError:
+                _sleep(0.001)
+    return len(data)
+
+
+class _Output(io.RawIOBase):
+    name, mode = "<stdout>", "wb"
+
+    def writable(self) -> bool:
+        return True
+
+    def fileno(self) -> int:
+        return 1
+
+    def write(self, data: bytes) -> int:
+        return _write_output(data)
+
+
+def _pass_time(seconds: float) -> None:
+    if _thread.get_ident() == _main_thread:
+        virtual.now += int(seconds * 1e9)
+    else:
+        virtual.remarks.add(REAL_TIMERS)
+    _sleep(seconds)
+
+
+def _watch_threads(threading) -> None:
+    def start(self) -> None:
+        virtual.remarks.add(REAL_TIMERS if isinstance(self, threading.Timer) else THREADS)
+        real_start(self)
+
+    def wait(self, timeout: float | None = None) -> bool:
+        if timeout and _thread.get_ident() != _main_thread:
+            virtual.remarks.add(REAL_TIMERS)
+        return real_wait(self, timeout)
+
+    real_start = virtual.patch(threading.Thread, "start", start)
+    real_wait = virtual.patch(threading.Condition, "wait", wait)
+
+
+def install() -> None:
+    """Take over the clocks, the random numbers, and the standard input and output."""
+    virtual.real_time_callers |= {"asyncio", "concurrent", "multiprocessing", "queue", "subprocess", "threading"}
+    virtual.install()
+    virtual.replace_input(_read_input)
+    virtual.replace_output(_Output)
+    virtual.patch(os, "write", lambda file, data: _write_output(data) if file == 1 else _write(file, data))
+    virtual.patch(time, "sleep", virtual.Function(_pass_time))
+    virtual.after_import("threading", _watch_threads)
+    virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, REAL_TIMERS))

@@ -1,0 +1,124 @@
+// Gives a Node program one input at a time, with the clock and the random numbers set for it.
+// Timers fire when an input moves the clock past them, and in real time while the program waits for one to answer.
+"use strict";
+const fs = require("fs");
+const virtual = require("./virtual.cjs");
+const { real, remarks, timers } = virtual;
+
+const STEP = 10; // how many milliseconds an input without a "time" takes
+const MAX_FIRINGS = 100; // before one input
+const STAMP = /(?:,"seed":(\d+))?(?:,"jump":true)?,"time":(\d+)}$/;
+const NEWLINE = 10;
+
+const isQuiet = process.env.PRECEDE_CONTROL === "on";
+const getRealInput = Object.getOwnPropertyDescriptor(process, "stdin").get.bind(process);
+const { readSync } = fs;
+const reported = new Set();
+let lines = [], position = 0, incoming = "", outgoing = Buffer.alloc(0); // inputs are held in Latin-1, byte by byte
+let lasting; // the timers that are older than the first `init`, and so outlive each run
+let isAnswerDue = false, isFeeding = false, hasEnded = false, realInput, alarm;
+
+function receive(bytes) {
+  const parts = (incoming + bytes.toString("latin1")).split("\n");
+  incoming = parts.pop();
+  [lines, position] = [lines.slice(position).concat(parts), 0];
+}
+
+function reset(line, seed, time) {
+  if (!lasting) {
+    lasting = [...timers.values()];
+    process.env.PRECEDE_CONTROL = "off"; // its children may inherit the pipes, but are not the program
+    remarks.add("controlled");
+  }
+  virtual.reseed(seed ?? [...line].reduce((hash, letter) => (hash * 31 + letter.charCodeAt(0)) | 0, 0));
+  virtual.now = +(time ?? virtual.EPOCH);
+  timers.clear();
+  for (const timer of lasting) if (timer.repeats) timer.refresh();
+}
+
+// Sets the clock for the next input. Returns the input without its seed and time, and the timers that are now due.
+function beginStep() {
+  const stamped = lines[position++];
+  const at = stamped.length - 60, [stamp, seed, time] = STAMP.exec(at > 0 ? stamped.slice(at) : stamped) ?? [];
+  const line = stamp ? stamped.slice(0, -stamp.length) + "}" : stamped;
+  virtual.reads = 0;
+  remarks.delete("clock");
+  if (line.startsWith('{"type":"init"')) reset(line, seed, time);
+  else virtual.now = Math.max(virtual.now + 0.001, time ?? virtual.now + STEP);
+  if (timers.size) remarks.add("clock");
+  isAnswerDue = true;
+  return Buffer.from(line + "\n", "latin1");
+}
+
+const dueTimer = () => (timers.size && virtual.nextTimer().deadline <= virtual.now ? virtual.nextTimer() : undefined);
+const nextTurn = () => new Promise(real.setImmediate);
+
+async function feed() {
+  if (isFeeding) return;
+  isFeeding = true;
+  while (!isAnswerDue && position < lines.length) {
+    const line = beginStep();
+    for (let count = 0; count < MAX_FIRINGS && dueTimer(); count++) {
+      dueTimer().fire();
+      await nextTurn();
+    }
+    input.push(line);
+    if (isAnswerDue) await nextTurn();
+  }
+  isFeeding = false;
+  if (hasEnded && position === lines.length && !isAnswerDue) input.push(null);
+  setAlarm();
+}
+
+function setAlarm() {
+  real.clearTimeout(alarm);
+  const timer = (isAnswerDue || !lasting) && !isFeeding && virtual.nextTimer();
+  alarm = timer ? real.setTimeout(() => (timers.has(timer.id) && timer.fire(), setAlarm()), timer.deadline - virtual.now) : undefined;
+  if (alarm && ![...timers.values()].some((each) => each.isRef)) alarm.unref();
+}
+
+function endStep() {
+  const fresh = [...remarks].filter((remark) => !reported.has(remark));
+  for (const remark of fresh) if (remark !== "clock") reported.add(remark);
+  isAnswerDue = false;
+  if (alarm) setAlarm();
+  if (realInput && !isFeeding) real.setImmediate(feed);
+  return isQuiet ? "" : fresh.map((remark) => `#precede ${remark}\n`).join("");
+}
+
+function write(bytes) {
+  const all = outgoing.length ? Buffer.concat([outgoing, bytes]) : bytes;
+  const end = all.length > 100_000 ? all.length : all.lastIndexOf(NEWLINE) + 1;
+  outgoing = Buffer.from(all.subarray(end));
+  const prefix = isAnswerDue && end > 2 ? endStep() : ""; // anything shorter is an empty line
+  virtual.writeAll(prefix ? Buffer.concat([Buffer.from(prefix), all.subarray(0, end)]) : all.subarray(0, end));
+}
+
+let unread = Buffer.alloc(0);
+const chunk = Buffer.alloc(1 << 16);
+
+function readInput(buffer, offset, length) {
+  if (typeof offset === "object" && offset) ({ offset, length } = offset);
+  while (!unread.length && position === lines.length) {
+    const count = readSync(0, chunk);
+    if (!count) return 0;
+    receive(chunk.subarray(0, count));
+  }
+  if (!unread.length) {
+    unread = beginStep();
+    for (let count = 0; count < MAX_FIRINGS && dueTimer(); count++) dueTimer().fire();
+  }
+  const count = unread.copy(buffer, offset ?? 0, 0, Math.min(length ?? Infinity, unread.length));
+  unread = unread.subarray(count);
+  return count;
+}
+
+virtual.install("warning");
+virtual.onTimerSet = () => (isAnswerDue || !lasting) && !isFeeding && process.nextTick(setAlarm);
+virtual.replaceOutput(write);
+fs.readSync = (file, ...values) => (file === 0 ? readInput(...values) : readSync(file, ...values));
+const input = virtual.replaceInput(() => {
+  realInput ??= getRealInput()
+    .on("data", (bytes) => (receive(bytes), feed()))
+    .on("end", () => ((hasEnded = true), feed()));
+});
