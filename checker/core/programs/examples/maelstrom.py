@@ -248,6 +248,9 @@ class Run:
             raise Failure(f"message {name_of(min(lost))} ({min(lost)}) has disappeared from the node's `read`")
         new, self.read = values - self.read, values
         packets, self.packets = sorted(self.packets, key=lambda packet: packet["to"]), []
+        for packet in packets:  # only a guess, for traces: precede finds out if a packet carries more
+            numbers = values.intersection(map(int, re.findall(r"\b\d{4,7}\b", json.dumps(packet["body"]))))
+            packet.update({"message": name_of(max(numbers))} if numbers else {"ack": True})
         timer = self.node.timer and not is_idle
         return {"packets": packets, "delivered": [name_of(value) for value in sorted(new)], "timer": timer}
 
