@@ -20,11 +20,15 @@ from rich.text import Text
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.problem import STATE_SEARCH, Problem
+from precede.checker.core.properties import BUILT_IN_PROPERTIES
+from precede.checker.core.report import STYLES, arrange_report, describe_bounds
 from precede.checker.core.result import Counterexample, JobResult, Result
+from precede.checker.core.run_report import counterexample_lines
+from precede.checker.core.semantics import Run
+from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.tla_specs import SPEC_MODULES, list_extended_modules, read_module
 from precede.checker.core.trace import Trace, record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.core.trace.text import format_run
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit import Limits, iter_full_states
 from precede.checker.support.errors import DISAGREE, HOLDS, EnvironmentProblem, PrecedeError, UsageError
@@ -157,7 +161,11 @@ class CrossCheck(JobResult):
         counterexample = Counterexample(schedule, explain_violation(tlc), loop=tlc.loop)
         violated = tlc.violated_property
         trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
-        return trace, replay(trace, calls.loaded).violation
+        outcome = replay(trace, calls.loaded).violation
+        if outcome == "there" and violated in BUILT_IN_PROPERTIES and tlc.loop is None:  # say which message is at fault
+            counterexample = replay_and_explain(Run(calls, bounds), violated, schedule)
+            trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
+        return trace, outcome
 
     @property
     def trace(self) -> Trace | None:
@@ -187,8 +195,16 @@ class CrossCheck(JobResult):
         return next(filter(None, codes), HOLDS) if self.agree else DISAGREE
 
     def lines(self) -> list[Text | str]:
-        """Return both results side by side, or the outcome of the random walks."""
-        return list(self.text)
+        """Return TLC's counterexample if it has one; then both results side by side, or the outcome of the walks."""
+        trace = None
+        with suppress(PrecedeError):  # the Python model cannot take TLC's steps
+            trace = self.trace
+        if trace is None or trace.violation is None:
+            return list(self.text)
+        verdict = f"violated: {trace.violation.property}; in runs of {describe_bounds(trace.bounds)}"
+        verdict += "" if self.agree else "; says TLC, but precede disagrees"
+        run = counterexample_lines(trace)
+        return [*arrange_report(self.text[0], [Text(verdict, STYLES["violated"])], run), *self.text[1:]]
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede tlc`. Raises UsageError if the specification was only written."""
@@ -281,11 +297,7 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
 def simulate_with_tlc(run: TlcRun) -> CrossCheck:
     """Let TLC take random walks, and replay its counterexample, if there is one, in the Python model."""
     result = CrossCheck(run.specification, [], tlc := run.execute(), reports_replay=True)
-    trace, outcome = result.replay
-    result.text += format_simulation(tlc, outcome)
-    if trace is not None:
-        heading = f"\nthe counterexample, to {tlc.violated_property}: {explain_violation(tlc)}\n"
-        result.text += [heading, format_run(trace, differences=True)]
+    result.text += format_simulation(tlc, result.replay[1])
     return result
 
 

@@ -22,10 +22,10 @@ from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty
 from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Schedule
+from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.semantics import Run
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
-from precede.checker.core.trace.text import format_run
 from precede.checker.search.dispatch import model_check
 from precede.checker.search.explicit.explore import collect_packets
 from precede.checker.support.errors import HOLDS, INCOMPLETE
@@ -219,8 +219,8 @@ class SizesReport:
         yield f"  over {sizes.distinct_states:,} distinct global states, {sizes.seconds:.2f} s of search"
         yield from (f"note: {note}" for note in self.notes)
         if self.trace and sizes.largest:
-            yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}\n"
-            yield format_run(self.trace, differences=True)
+            yield f"\na shortest run to a packet of {sizes.largest.size} {sizes.largest.measure}"
+            yield from counterexample_lines(self.trace)
 
     def as_json(self) -> dict[str, Any]:
         """Return the document of `--json`."""

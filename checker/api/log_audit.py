@@ -112,7 +112,7 @@ class AuditOptions(SparkOptions):
 
 def run_audit(
     options: AuditOptions, progress: ProgressLine | None = None, on_line: Callable[[str], None] | None = None,
-    runs: int = 0,
+    runs: int = 1,
 ) -> AuditResult:  # fmt: skip
     """Audit the logs; with `follow`, pass each finding to `on_line` at once. Raises a PrecedeError for a mistake.
 
@@ -196,4 +196,4 @@ def audit(
     logs = tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs))
     options = build_options(AuditOptions, locals())
     with library_call():
-        return run_audit(options, on_line=on_line, runs=1)
+        return run_audit(options, on_line=on_line)

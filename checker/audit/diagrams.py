@@ -67,7 +67,9 @@ def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
     if execution is None or paired is None or order is None:
         return []
     scenes: list[Scene] = []
-    pairs = {pair.early: pair for pair in (analysis.fifo_pair, analysis.causal_pair) if pair}
+    pairs = {pair.early: pair for pair in (analysis.causal_pair,) if pair}  # first, since the headline names it
+    if analysis.fifo_pair:
+        pairs.setdefault(analysis.fifo_pair.early, analysis.fifo_pair)
     for i, copy in enumerate(analysis.early[:limit].tolist()):
         until = int(builder.delays.until[i])
         if copy not in pairs and until < 0:

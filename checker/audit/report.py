@@ -12,6 +12,7 @@ from typing import Any
 
 from rich.text import Text
 
+from precede.checker.core.diagram import chart_of, draw_text
 from precede.checker.core.report import format_table
 from precede.checker.core.result import JobResult
 from precede.checker.core.trace import Trace
@@ -78,7 +79,18 @@ def build_json_report(result: AuditOutcome) -> Document:
 
 def sort_worst_first(result: AuditOutcome) -> list[Document]:
     """Return the executions' documents, those with violations and problems first."""
-    return sorted(result.documents, key=lambda d: (WORST_FIRST.index(d["verdict"]), d["well_formed"], d["execution"]))
+    return sorted(result.documents, key=severity)
+
+
+def severity(document: Document) -> tuple[int, bool, str]:
+    """Return the key by which the worst execution sorts first."""
+    return WORST_FIRST.index(document["verdict"]), document["well_formed"], document["execution"]
+
+
+def headline_trace(result: AuditOutcome) -> Trace | None:
+    """Return the events around the violation that the headline names, or else around another; None without one."""
+    texts = (text for document in sort_worst_first(result) for text in result.traces.get(document["execution"], ()))
+    return next((parse_trace(json.loads(text)) for text in texts), None)
 
 
 def format_headline(result: AuditOutcome) -> str:
@@ -117,6 +129,8 @@ def format_report(result: AuditOutcome) -> Iterable[Text]:
     if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
+    if trace := headline_trace(result):
+        yield from (Text(), *draw_text(chart_of(trace)))
     documents = sort_worst_first(result)[:MAX_SHOWN]
     rows: list[list[Any]] = [format_summary_row(document) for document in documents]
     for row, document in zip(rows, documents, strict=True):
@@ -275,8 +289,7 @@ class AuditResult(JobResult):
     @property
     def trace(self) -> Trace | None:
         """The events around one violation of causal order, as a run; None without one, and after `follow`."""
-        texts = [text for texts in self.details.traces.values() for text in texts] if self.details else []
-        return parse_trace(json.loads(texts[0])) if texts else None
+        return headline_trace(self.details) if self.details else None
 
     def lines(self) -> Iterable[Text | str]:
         """Return the verdict, a table of the executions, the details of each, and how the logs were read."""

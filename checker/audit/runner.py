@@ -26,7 +26,7 @@ from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
 from .message_ids import replace_column
 from .read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey
 from .readers.detection import CLOCKS, SHIVIZ
-from .report import build_json_report, format_location
+from .report import build_json_report, format_location, severity
 from .sources import Log, ReadOptions, find_logs, read_all
 from .store import AuditStore
 from .tables import IGNORED, shorten
@@ -102,7 +102,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
         for rows in batches:
             store.add(rows)
     doubts: dict[str, str] = {}
-    traces_left = request.traces
+    traces_left, worst = request.traces, None
     for row in store.read_rows(["document", "traces"]) if store else (row for rows in batches for row in rows):
         document = json.loads(row["document"])
         new_doubts = _collect_doubts(document)
@@ -110,9 +110,12 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
             document["verdict"] = "incomplete"  # an earlier version may have stored another verdict
         doubts = new_doubts | doubts
         _add_to_result(result, document)
-        if traces_left > 0 and document["early_deliveries"]:
-            result.traces[document["execution"]] = row["traces"][:traces_left]
-            traces_left -= len(row["traces"])
+        if request.traces and document["early_deliveries"]:
+            is_headline = worst is None or severity(document) < worst
+            worst = severity(document) if is_headline else worst
+            if traces_left > 0 or is_headline:
+                result.traces[document["execution"]] = row["traces"][: max(traces_left, 1)]
+                traces_left -= len(row["traces"])
     result.documents.sort(key=lambda document: document["execution"])
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
     found = [doubts[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in doubts]

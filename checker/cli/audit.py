@@ -10,7 +10,7 @@ import click
 from precede.checker.api.log_audit import AuditOptions, EventOrder, LogFormat, run_audit
 from precede.checker.support.files import write_text
 from precede.checker.support.progress import ProgressLine
-from .options import Seconds, Size, console_for, json_option, probe_targets
+from .options import Seconds, Size, ascii_option, console_for, json_option, probe_targets
 from .result_output import report
 
 EPILOG = """\b
@@ -75,6 +75,7 @@ FORMATS = get_args(LogFormat)
 @click.option("--master", metavar="URL", help="Let Spark read and distribute: local[*], spark://HOST:PORT, "
               "...  [default: local[*] from 1 GiB of logs on, else one process]")  # fmt: skip
 @click.option("--memory", type=Size(), default="2G", show_default=True, metavar="SIZE", help="Memory of each executor.")
+@ascii_option
 @json_option
 def audit(json_target: str | None, **values: Any) -> int:
     """Check recorded message logs: well-formed or not, and realisable with synchronous communication, causally

@@ -49,7 +49,8 @@ check_options = apply_options(
                       "sending while the others send up to K more messages. --sends then bounds the run before that, "
                       f"by default to {DEFAULT_STARVATION_SENDS}."),
     click.option("-v", "--verbose", is_flag=True,
-                 help="Also show all counts, the memory used, and how often each labelled step ran."),
+                 help="Also show initial states, default readings, all counts, how often each labelled step ran, and "
+                      "notes on the engine."),
     trace_option,
     json_option,
 )  # fmt: skip

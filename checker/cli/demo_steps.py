@@ -14,8 +14,8 @@ from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.problem import STATE_SEARCH, build_problem
 from precede.checker.core.report import describe_bounds, format_table
 from precede.checker.core.result import Result
+from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import write_trace
-from precede.checker.core.trace.text import format_run
 from precede.checker.output.viewer import build_document, render_page
 from precede.checker.papers.tasks import fast_java_startup
 from precede.checker.search.dispatch import check_problem
@@ -65,11 +65,12 @@ def run_demo(folder: Path, print_line: Printer, progress: ProgressLine) -> tuple
     print_line(
         f"\n2. Now one step of {BROKEN_MODEL} is read in another way ({BROKEN_READING}): the receiver of a multicast\n"
         "records only its own copy, and forgets those that went to others. This is the shortest run that goes wrong.\n"
-        "Messages are named by sender and number: 3.1 is the first message of process 3.\n"
+        "Messages are named by sender and number: 3.1 is the first message of process 3."
     )
-    broken, text = check_broken_model(folder, progress)
-    print_line(text)
-    print_line(f"Drawn in {folder / DRAWING_FILE}, recorded in {folder / TRACE_FILE}.")
+    broken, lines = check_broken_model(folder, progress)
+    for line in lines:
+        print_line(line)
+    print_line(f"\nDrawn in {folder / DRAWING_FILE}, recorded in {folder / TRACE_FILE}.")
 
     print_line(f"\n3. For a second opinion, the model checker TLC explores a TLA+ specification of {TLC_MODEL}.")
     print_line("It must find the same verdict and the same number of states.\n")
@@ -96,16 +97,16 @@ def check_model(model: str, bounds: Bounds, progress: ProgressLine, readings: tu
     return found
 
 
-def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, str]:
+def check_broken_model(folder: Path, progress: ProgressLine) -> tuple[Result, list[Text]]:
     """Check the broken reading and write its counterexample to files. Return the result and the run as text."""
     found = check_model(BROKEN_MODEL, CHECK_BOUNDS, progress, (BROKEN_READING,))
     if found.trace is None:
-        return found.result, "No violation was found, although one was expected."
+        return found.result, [Text("No violation was found, although one was expected.")]
     write_trace(found.trace, folder / TRACE_FILE)
     write_text(folder / DRAWING_FILE, draw_diagram(found.trace))
     document = build_document(found.trace, ahead=STATES_ON_PAGE)
     write_text(folder / PAGE_FILE, render_page([document], document["called"]))
-    return found.result, format_run(found.trace, differences=True)
+    return found.result, counterexample_lines(found.trace)
 
 
 def cross_check_with_tlc(progress: ProgressLine) -> tuple[Result, Any]:

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import click
 
+ARGUMENTS = "precede.arguments"
+"""The key of the whole command line in `Context.meta`."""
+
 COMMAND_GROUPS = {
     "Check and look": {
         "demo": "See what precede does, on correct algorithms and a broken one.",
@@ -43,7 +46,7 @@ OPTION_GROUPS = {
     "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry",
     "Measurements": "--sizes --silence",
     "Limits": "--max-states --time-limit --memory-limit --answer-limit",
-    "Output": "--verbose --trace --json --help",
+    "Output": "--verbose --trace --open --ascii --json --help",
 }
 
 
@@ -60,6 +63,11 @@ class GroupedOptions(click.Command):
 
 class GroupedCommands(click.Group):
     """A group whose help lists the commands as `COMMAND_GROUPS` does."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Remember the command line, and parse it."""
+        ctx.meta[ARGUMENTS] = list(args)
+        return super().parse_args(ctx, args)
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """Write one section for each group."""

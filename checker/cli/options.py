@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 __all__ = ["DEFAULT_PROCESSES", "DEFAULT_SENDS", "Problem", "build_problem"]
 
 STDOUT = "-"
+OPEN = "--open"
 
 Command = TypeVar("Command", bound=Callable[..., Any])
 
@@ -66,9 +68,27 @@ def apply_options(*options: Callable[[Command], Command]) -> Callable[[Command],
 json_option = click.option(
     "--json", "json_target", metavar="FILE", help="Write the result as JSON; with -, print only the JSON."
 )
-trace_option = click.option(
-    "--trace", "trace_target", metavar="FILE", help="Write the shortest counterexample, if there is one."
-)
+
+
+def _remember_open(ctx: click.Context, param: click.Parameter, is_given: bool) -> None:
+    ctx.meta[OPEN] = is_given
+
+
+def _select_ascii(ctx: click.Context, param: click.Parameter, is_given: bool) -> None:
+    if is_given and not os.environ.get("PRECEDE_ASCII", "").strip("0"):
+        os.environ["PRECEDE_ASCII"] = "1"
+        ctx.call_on_close(lambda: os.environ.pop("PRECEDE_ASCII"))
+
+
+ascii_option = click.option("--ascii", is_flag=True, expose_value=False, callback=_select_ascii,
+                            help="Draw the diagram with ASCII characters only, as PRECEDE_ASCII=1 does.")  # fmt: skip
+trace_option = apply_options(
+    click.option("--trace", "trace_target", metavar="FILE", help="Write the shortest counterexample, if there is one."),
+    click.option(OPEN, is_flag=True, expose_value=False, callback=_remember_open,
+                 help="Open the counterexample in the browser, as a page to step through."),
+    ascii_option,
+)  # fmt: skip
+"""The options of a command whose result may have a run. `result_output.report` acts on them."""
 time_limit_option = click.option("--time-limit", type=Seconds(), metavar="SECONDS", help="Stop after this time.")
 limit_options = apply_options(
     click.option("--max-states", type=click.IntRange(min=1), metavar="N", help="Stop after N distinct states."),

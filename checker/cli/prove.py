@@ -13,7 +13,16 @@ from precede.checker.support.errors import UsageError
 from precede.checker.support.progress import ProgressLine
 from .check import parse_check
 from .modes import reject_options
-from .options import Seconds, apply_options, console_for, json_option, probe_folder, probe_targets, time_limit_option
+from .options import (
+    Seconds,
+    apply_options,
+    console_for,
+    json_option,
+    probe_folder,
+    probe_targets,
+    time_limit_option,
+    trace_option,
+)
 from .result_output import report
 
 prove_options = apply_options(
@@ -37,7 +46,7 @@ prove_options = apply_options(
     click.option("--effort", default=ProveOptions.effort, show_default=True, metavar="N",
                  help="Multiply the resource limits by N before the result is open."),
     time_limit_option,
-    click.option("--trace", "trace_target", metavar="FILE", help="Write the counterexample, if there is one."),
+    trace_option,
     click.option("--seeds", type=click.IntRange(1, MAX_SEEDS), default=ProveOptions.seeds, show_default=True,
                  metavar="N", help="Run Z3 with N seeds. For a claim, each must prove every verification condition."),
     click.option("--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",

@@ -7,9 +7,10 @@ from contextlib import ExitStack
 
 from precede.checker.api.results import Report, save_trace
 from precede.checker.api.validation import Options
-from precede.checker.support.errors import PrecedeError
+from precede.checker.support.errors import STUCK, UNFAIR_CYCLE, VIOLATED, PrecedeError
 from precede.checker.support.progress import ProgressLine
 from .options import console_for, probe_targets, write_json
+from .page_opening import is_open_requested, open_run, page_command
 
 
 def run_and_report(
@@ -37,15 +38,29 @@ def report(result: Report, trace_target: str | None, json_target: str | None) ->
 
     def write_trace() -> None:
         if save_trace(result.trace, trace_target):
-            out.print(f"\ntrace written to {trace_target}: `precede trace draw {trace_target} -o x.svg` draws it")
+            out.print(f"\ntrace written to {trace_target}")
         else:
             out.print(f"\nno counterexample or other run to record, so nothing was written to {trace_target}")
+
+    def offer_page(error: type[BaseException] | None, *_: object) -> None:
+        if error is not None:
+            return
+        if is_open_requested():
+            out.print("\n" + ("no counterexample, so no page" if result.trace is None else open_run(result.trace)))
+        elif (lines := page_command(trace_target)) and _has_run(result, trace_target):
+            out.print("\n" * (trace_target is None) + "\n".join(lines))
 
     with ExitStack() as remaining:  # runs the callbacks in reverse order
         if json_target is not None:
             remaining.callback(lambda: write_json(json_target, result.as_json()))
+        remaining.push(offer_page)
         if trace_target is not None:
             remaining.callback(write_trace)
         for line in result.lines():
             out.print(line)
     return result.exit_code
+
+
+def _has_run(result: Report, trace_target: str | None) -> bool:
+    is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE)
+    return (is_violated or trace_target is not None) and result.trace is not None

@@ -17,6 +17,8 @@ from precede.checker.support.progress import ProgressLine
 from .options import (
     STDOUT,
     Seconds,
+    ascii_option,
+    console_for,
     json_option,
     model_option,
     probe_targets,
@@ -27,6 +29,7 @@ from .options import (
     write_json,
     write_output,
 )
+from .page_opening import open_page, write_temporary_page
 from .programs import inputs, takes_program
 from .result_output import run_and_report
 
@@ -42,14 +45,18 @@ def trace() -> None:
 
 @trace.command()
 @trace_file
-@click.option("--differences", is_flag=True, help="Show only the variables that each step changed.")
+@click.option("-v", "--verbose", is_flag=True, help="Show whole states, the initial ones too, and default readings.")
+@click.option("--differences", is_flag=True, help="With --verbose: still show only what each step changed.")
 @click.option("--process", type=int, metavar="P", help="Only the steps and states of one process.")
-def show(file: Path, differences: bool, process: int | None) -> None:
-    """Print a trace as text."""
+@ascii_option
+def show(file: Path, verbose: bool, differences: bool, process: int | None) -> None:
+    """Print a trace: its diagram, and what each step changed."""
+    from precede.checker.core.run_report import trace_lines
     from precede.checker.core.trace import read_trace
-    from precede.checker.core.trace.text import format_trace
 
-    click.echo(format_trace(read_trace(file), differences=differences, process=process))
+    out = console_for(None)
+    for line in trace_lines(read_trace(file), verbose, differences, process):
+        out.print(line)
 
 
 @trace.command()
@@ -233,16 +240,17 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
 @takes_program()
 @trace.command()
 @click.argument("files", nargs=-1, required=True, type=click.Path(path_type=Path), metavar="FILE...")
-@click.option("-o", "--output", required=True, metavar="x.html", help="The page to write; - is standard output.")
+@click.option("-o", "--output", metavar="x.html", help="The page to write; - is standard output.")
+@click.option("--open", "opens", is_flag=True, help="Open the page in the browser; without -o, from a temporary file.")
 @model_option
 @click.option("--beside", metavar="MODEL", help="Show the same schedule under this model too, side by side.")
 @click.option("--reading", "readings", multiple=True, metavar="ID", help="A reading of the --beside model.")
 @click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of the --beside model.")
 @click.option("--max-states", type=click.IntRange(min=0), metavar="N", help="States to branch into; fewer make the "
-              "page quicker to write.  [default: as many as fit in 1 MB]")  # fmt: skip
+              "page quicker to write.  [default: as many as fit in 1 MB; without -o, 300]")  # fmt: skip
 def html(
-    files: tuple[Path, ...], output: str, model: ModelSource, beside: str | None, readings: tuple[str, ...],
-    settings: tuple[str, ...], max_states: int | None,
+    files: tuple[Path, ...], output: str | None, opens: bool, model: ModelSource, beside: str | None,
+    readings: tuple[str, ...], settings: tuple[str, ...], max_states: int | None,
 ) -> None:  # fmt: skip
     """Make one page out of traces: play a run, see why a message waits, and try other steps.
 
@@ -251,13 +259,17 @@ def html(
     """
     if (readings or settings) and beside is None:
         raise UsageError("--reading and --set describe the second model: name it with --beside MODEL")
-    if output != STDOUT:
+    if output is None and not opens:
+        raise UsageError("name the page with -o x.html, or give --open")
+    if output is not None and (opens or output != STDOUT):
         probe_page(output, "-o")
     from precede.checker.core.trace import read_trace
-    from precede.checker.output.viewer import render_page
+    from precede.checker.output.viewer import notebook, render_page
     from precede.checker.output.viewer.comparison import Side, build_view, display_name, rerun, side_by_side
     from precede.checker.output.viewer.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
 
+    if output is None and max_states is None:
+        max_states = notebook.MAX_BRANCH_STATES
     traces = [read_trace(file) for file in files]
     second = None if beside is None else load_model(beside, readings, settings)
     share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
@@ -274,7 +286,11 @@ def html(
     for document in documents:
         if model is not None and document["notExecuted"]:
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
-    write_output(output, render_page(documents, documents[0]["called"]))
+    page = render_page(documents, documents[0]["called"])
+    if output is not None:
+        write_output(output, page)
+    if opens:
+        click.echo(open_page(write_temporary_page(page) if output is None else Path(output)))
 
 
 @trace.command()

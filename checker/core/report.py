@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Sequence
+import shutil
+import sys
+from collections.abc import Iterable, Mapping, Sequence
 
+from rich.cells import cell_len, chop_cells
 from rich.console import Console, ConsoleOptions, RenderableType
 from rich.segment import Segment
 from rich.text import Text
 
 from precede.checker.support.progress import format_bytes
+from precede.models import Model
 from .bounds import Bounds
 from .departures import qualify_title
-from .result import LabelCount, PropertyResult, Result
+from .result import Detail, LabelCount, PropertyResult, Result
 
 CHANNEL_TEXT = {
     "unordered": "unordered channels",
@@ -41,6 +45,9 @@ STYLES = {
 
 Cell = str | Text
 
+WIDTH = 80
+MAX_WIDTH = 120
+
 
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]")
 
@@ -56,6 +63,38 @@ class _SanitizingConsole(Console):
 def make_console() -> Console:
     """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
     return _SanitizingConsole(highlight=False, markup=False, emoji=False, soft_wrap=True)
+
+
+def output_width() -> int:
+    """Return the width for text on standard output: that of the terminal, from 40 to `MAX_WIDTH`; in a pipe, 80."""
+    if not sys.stdout or not sys.stdout.isatty():
+        return WIDTH
+    return max(min(shutil.get_terminal_size().columns, MAX_WIDTH), 40)
+
+
+def wrap_text(text: str, width: int) -> list[str]:
+    """Break a text into lines of at most `width` cells: at spaces, in a long word after commas, or else anywhere."""
+    lines = [""]
+    for word in re.findall(r" *[^ ]+", text):
+        for part in [word] if cell_len(word.lstrip()) <= width else re.findall(r"[^,]*,|[^,]+", word):
+            if cell_len(lines[-1]) + cell_len(part) <= width:
+                lines[-1] += part
+            else:
+                lines += chop_cells(part.lstrip(), width)
+    return [line for line in lines if line]
+
+
+def fit_lines(lines: Iterable[Cell], hang: int = 2) -> list[Text]:
+    """Wrap the lines that are wider than the output, and indent their continuations by `hang` more cells."""
+    width, fitted = output_width(), []
+    for line in (part for cell in lines for part in (map(Text, cell.split("\n")) if isinstance(cell, str) else [cell])):
+        if line.cell_len <= width:
+            fitted.append(line)
+            continue
+        indent = min(len(line.plain) - len(line.plain.lstrip()), width // 4)
+        parts = wrap_text(line.plain.lstrip(), width - indent - hang)
+        fitted += [Text(" " * (indent + hang * bool(i)) + part, style=line.style) for i, part in enumerate(parts)]
+    return fitted
 
 
 def format_table(
@@ -140,24 +179,45 @@ def shortest_violation(result: Result) -> PropertyResult | None:
     return min(violated, key=lambda p: p.trace_length or 0, default=None)
 
 
-def result_lines(result: Result, title: str, verbose: bool = True) -> list[Text]:
-    """Format the verdict, the properties, coverage and notes; `verbose` adds the tables of counts and labels."""
+def result_lines(
+    result: Result, title: str, verbose: bool = True, model: Model | None = None, run: Sequence[Text] = ()
+) -> list[Text]:
+    """Format the verdict, the lines of a counterexample (`run`), the properties, coverage and notes.
+
+    `verbose` adds the default readings of `model`, the tables of counts and labels, and the notes on the engine.
+    """
     title = f"{result.model}: {qualify_title(title, result.readings)}" if title else result.model
-    title += f", readings {format_readings(result)}" if result.readings else ""
-    lines = [Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)]
-    lines.append(Text(format_verdict(result), style=STYLES[result.verdict]))
-    lines += warning_lines(result.warnings)
-    lines += [Text(f"reading: {notice}") for notice in result.departures]
+    title += readings_suffix(result.readings, None if verbose else model)
+    heading = Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)
+    verdict = [Text(format_verdict(result), style=STYLES[result.verdict])]
+    verdict += warning_lines(result.warnings)
+    verdict += [Text(f"reading: {notice}") for notice in result.departures]
+    summary = [Text(), *property_lines(result.properties, counterexample_heading(result))]
     if result.verdict == "violated" and not result.complete:
         ending = "the search ended early: " if result.stopped else ""
-        lines.append(Text(f"{ending}{explain_incomplete(result)}"))
-    lines += [Text(), *property_lines(result.properties, counterexample_heading(result)), Text()]
-    lines += count_lines(result) if verbose else coverage_lines(result)
+        summary.append(Text(f"{ending}{explain_incomplete(result)}"))
+    summary += [Text(), *(count_lines(result) if verbose else coverage_lines(result))]
     if verbose and result.labels is not None:
-        lines += [Text(), *label_lines(result.labels, result.complete)]
-    if result.notes:
-        lines += [Text(), *(Text(f"note: {note}") for note in result.notes)]
-    return lines
+        summary += [Text(), *label_lines(result.labels, result.complete)]
+    if notes := [note for note in result.notes if verbose or not isinstance(note, Detail)]:
+        summary += [Text(), *(Text(f"note: {note}") for note in notes)]
+    return arrange_report(heading, verdict, run, summary)
+
+
+def arrange_report(
+    heading: Cell, verdict: Sequence[Cell], run: Sequence[Text], summary: Sequence[Cell] = ()
+) -> list[Text]:
+    """Put the parts of a report in order. With a counterexample (`run`), the verdict and the run come first."""
+    if not run:
+        return [Text(line) if isinstance(line, str) else line for line in (heading, *verdict, *summary)]
+    return [*fit_lines(verdict), *run, *fit_lines(["", heading, *summary])]
+
+
+def readings_suffix(readings: Mapping[str, str], model: Model | type[Model] | None = None) -> str:
+    """Return ", readings KS-2a KS-10b", without the default readings of `model`; "" if none is left."""
+    defaults = {} if model is None else {id: field.default for id, (field, _) in model.readings().items()}
+    chosen = " ".join(f"{id}{letter}" for id, letter in readings.items() if letter != defaults.get(id))
+    return f", readings {chosen}" if chosen else ""
 
 
 def format_readings(result: Result) -> str:

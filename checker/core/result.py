@@ -89,6 +89,10 @@ class Counterexample:
     """For a lasso: the number of steps before the loop that repeats for ever."""
 
 
+class Detail(str):
+    """A note on how the engine worked. It does not limit the verdict, so it is printed only with --verbose."""
+
+
 class EventCounts(NamedTuple):
     """Counts of the events in the explored runs, used to detect vacuous verdicts.
 

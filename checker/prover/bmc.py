@@ -8,7 +8,7 @@ ambiguous step of a paper; under GK-9b a receipt also chooses its dependency.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
@@ -18,8 +18,15 @@ from rich.text import Text
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import Problem
-from precede.checker.core.report import describe_bounds, format_table, unchecked_order_suffix
+from precede.checker.core.report import (
+    arrange_report,
+    describe_bounds,
+    format_table,
+    readings_suffix,
+    unchecked_order_suffix,
+)
 from precede.checker.core.result import Counterexample, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import explain_violation
 from precede.checker.core.semantics.local_steps import Transit
@@ -27,7 +34,6 @@ from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.recorder import record_trace
 from precede.checker.core.trace.replay import replay
-from precede.checker.core.trace.text import format_run
 from precede.checker.core.vacuity import REQUIRED_EVENTS
 from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, VIOLATED, UsageError
 from precede.checker.support.formats.proofs import BOUNDED
@@ -224,14 +230,13 @@ def check_bounded(
 def format_result(result: BoundedResult) -> list[str | Text]:
     """Format the model's name, the verdict with its bound, and a table of the properties."""
     loaded = result.calls.loaded
-    readings = " ".join(f"{id}{letter}" for id, letter in loaded.readings.items())
-    rows = [["property", "verdict", "shortest counterexample", "no violation up to", "seconds"]]
+    rows = [["property", "verdict", "counterexample", "no violation up to", "seconds"]]
     for found in result.findings:
         length = f"{found.steps} steps" if found.is_violated else ""
         safe_depth = f"{found.steps - found.is_violated} steps"
         rows.append([found.name, result.verdict_on(found), length, safe_depth, f"{found.seconds:.2f}"])
     return [
-        f"{loaded.name}: {result.calls.model.title}, readings {readings}",
+        f"{loaded.name}: {result.calls.model.title}{readings_suffix(loaded.readings, loaded.model)}",
         format_verdict(result),
         "",
         *format_table(rows, right=(2, 3, 4)),
@@ -276,10 +281,7 @@ class BoundedReport:
         """Return the document of `--json`."""
         return self.result.as_json()
 
-    def lines(self) -> Iterator[str | Text]:
-        """Yield the verdict and the table of properties, then the shortest counterexample step by step."""
-        yield from format_result(self.result)
-        name = self.result.shortest
-        if name is not None and self.trace is not None:
-            yield f"\nthe shortest counterexample, to {name}: {self.result.witnesses[name].explanation}\n"
-            yield format_run(self.trace, differences=True)
+    def lines(self) -> list[Text]:
+        """Return the verdict, the shortest counterexample if there is one, and the table of properties."""
+        heading, verdict, *summary = format_result(self.result)
+        return arrange_report(heading, [verdict], counterexample_lines(self.trace) if self.trace else [], summary)

@@ -17,7 +17,7 @@ from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
 from precede.checker.core.programs import ProgramError
 from precede.checker.core.properties import is_global, property_name
-from precede.checker.core.result import Result
+from precede.checker.core.result import Detail, Result
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
 from precede.checker.support.stop_reason import StopReason, is_interrupt
 from .explicit.abstraction_levels import FULL
@@ -30,7 +30,7 @@ from .outcome import CheckOutcome
 from .program_confirmation import confirm_program_result, require_unreachable_failure
 from .vacuity_checks import OnProgress, add_sending_report, downgrade_unfinished_scenario
 
-CALLED_IN_NO_RUN = (
+CALLED_IN_NO_RUN = Detail(
     "the model failed on a step that may not occur in any real run, so global states were searched instead"
 )
 NOT_SYMMETRIC = "symmetry could not be verified for every call, so all states were searched"
@@ -295,7 +295,7 @@ def _merge_results(histories: Result, states: Result) -> Result:
         properties=properties,
         complete=all(p.verdict != "incomplete" or p.empty for p in properties),
         stopped=states.stopped if any(p.verdict == "incomplete" for p in properties) else None,
-        notes=(*histories.notes, f"{', '.join(by_name)}: checked on global states (engine states)"),
+        notes=(*histories.notes, Detail(f"{', '.join(by_name)}: checked on global states (engine states)")),
         **{name: getattr(states, name) for name in counts},
     )
 

@@ -10,10 +10,8 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 
 from precede.checker.core.problem import Problem
-from precede.checker.core.properties import add_claim_statement
-from precede.checker.core.report import counterexample_heading, result_lines, shortest_violation
+from precede.checker.core.report import result_lines, shortest_violation
 from precede.checker.core.result import Result
-from precede.checker.core.semantics.event_text import clarify_quiescence
 
 if TYPE_CHECKING:
     from precede.checker.core.trace.data import Trace
@@ -26,7 +24,7 @@ class CheckOutcome:
     problem: Problem
     result: Result
     verbose: bool = True
-    """Whether the text includes the tables of counts and labels."""
+    """Whether the text includes initial states, default readings, counts, labels and notes on the engine."""
 
     @property
     def exit_code(self) -> int:
@@ -49,13 +47,10 @@ class CheckOutcome:
         return record_trace(calls, bounds, run.schedule, property=violation.name, witness=run, scenario=scenario)
 
     def lines(self) -> Iterator[str | Text]:
-        """Yield the verdict with what was covered, then the shortest counterexample step by step."""
-        yield from result_lines(self.result, self.problem.calls.model.title, self.verbose)
-        worst, trace = shortest_violation(self.result), self.trace
-        if worst is not None and worst.witness is not None and trace is not None:
-            from precede.checker.core.trace.text import format_run
+        """Yield the verdict, the shortest counterexample if there is one, and what was covered."""
+        model, run = self.problem.calls.model, []
+        if self.trace is not None:
+            from precede.checker.core.run_report import counterexample_lines
 
-            explanation = clarify_quiescence(trace.names.reworded(worst.witness.explanation))
-            explanation = add_claim_statement(worst.name, explanation)
-            yield f"\nthe {counterexample_heading(self.result)}, to {worst.name}: {explanation}\n"
-            yield format_run(trace, differences=True)
+            run = counterexample_lines(self.trace, self.verbose)
+        yield from result_lines(self.result, model.title, self.verbose, model, run)

@@ -14,7 +14,7 @@ from precede.checker.core.programs.failures import ProgramError
 from precede.checker.core.programs.model import Program
 from precede.checker.core.programs.nodes import Node
 from precede.checker.core.properties import LIVENESS, NO_FAILURE_PROPERTY, depends_on_delivery_order, property_name
-from precede.checker.core.result import PropertyResult, Result
+from precede.checker.core.result import Detail, PropertyResult, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
@@ -77,9 +77,11 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
     answers = program.answers
     if ends or result.verdict == "holds":
         answers.recheck_determinism(ends)
-    notes = [
-        f"the program answered {len(answers.steps):,} distinct sequences of inputs; "
-        f"{answers.pool.repeated:,} answers were asked for again, and were the same"
+    notes: list[str] = [
+        Detail(
+            f"the program answered {len(answers.steps):,} distinct sequences of inputs; "
+            f"{answers.pool.repeated:,} answers were asked for again, and were the same"
+        )
     ]
     if program.merge_states:
         notes.append(MERGED_STATES_NOTE)

@@ -32,9 +32,7 @@ CAPTION_WIDTH = 100
 """The number of caption characters that fit under each panel."""
 TABLE_FONT_SIZE = 7.5
 """The font size of the tables, in points."""
-SENDER_BYTES_NOTE = (
-    "KS pays 2 bytes an entry for its sender; Jang pays none, as a tuple's position gives the sender."
-)
+SENDER_BYTES_NOTE = "KS pays 2 bytes an entry for its sender; Jang pays none, as a tuple's position gives the sender."
 
 
 class Line(NamedTuple):

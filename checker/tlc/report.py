@@ -8,7 +8,7 @@ from __future__ import annotations
 from rich.text import Text
 
 from precede.checker.core.report import STYLES, describe_bounds, format_readings, format_table
-from precede.checker.core.result import Result
+from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from .comparison import StateSetComparison, compare_results
 from .output import ActionCount
@@ -58,7 +58,7 @@ def format_simulation(tlc: TlcResult, replay: str | None) -> list[Text]:
         sentence = f"violated: {tlc.violated_property}; in runs of {runs}"
     else:
         sentence = f"incomplete: {tlc.stopped}; no violation found so far in runs of {runs}"
-    lines += [Text(sentence, style=STYLES[tlc.verdict]), Text()]
+    lines += [Text()] if replay else [Text(sentence, style=STYLES[tlc.verdict]), Text()]  # a replay has its own verdict
     if tlc.trace_length is not None:
         rows = [[f"{tlc.trace_length:,}", f"steps of the counterexample, to {tlc.violated}"]]
     else:
@@ -104,7 +104,7 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
         lines.append(Text(f"TLC is incomplete: {tlc.stopped}"))
     if ours.stopped and not ours.complete:
         lines.append(Text(f"precede ended early: {ours.stopped}"))
-    lines += [Text(f"note: {note}") for note in ours.notes]
+    lines += [Text(f"note: {note}") for note in ours.notes if not isinstance(note, Detail)]
     return lines if sets is None else [*lines, Text(), *format_state_sets(sets)]
 
 

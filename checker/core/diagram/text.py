@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import os
-import shutil
 import sys
 from collections import defaultdict
 from collections.abc import Iterable
 from dataclasses import replace
 from itertools import zip_longest
 
-from rich.cells import cell_len, chop_cells, set_cell_size
+from rich.cells import cell_len, set_cell_size
 from rich.text import Text
 
+from ..report import output_width, wrap_text
 from ..trace.values import printable
 from .abridge import OMITTED, limit_columns, limit_rows
 from .chart import Arrow, Chart, Row
 from .lanes import LEFT, Geometry, fit_geometry, side_of
 
-WIDTH = 80
 MAX_ROWS = 60
 MIN_MARGIN = 24
 MAX_MARGIN = 34
@@ -63,11 +62,6 @@ def draw_text(
     return lines
 
 
-def output_width() -> int:
-    """Return the width for text on standard output: that of the terminal, up to 120; in a pipe, 80."""
-    return min(shutil.get_terminal_size().columns, 120) if sys.stdout and sys.stdout.isatty() else WIDTH
-
-
 def prefers_ascii() -> bool:
     """Return whether PRECEDE_ASCII is set, or standard output is not meant for Unicode."""
     is_unicode = (getattr(sys.stdout, "encoding", None) or "utf").lower().startswith("utf")
@@ -90,17 +84,6 @@ def _sanitize(chart: Chart) -> Chart:
 
 def _shorten(text: str, width: int) -> str:
     return text if cell_len(text) <= width else set_cell_size(text, width - 1) + "…"
-
-
-def _wrap(text: str, width: int) -> list[str]:
-    """Break a text into lines of at most `width` cells, at spaces where possible."""
-    lines: list[str] = []
-    for word in (piece for whole in text.split() for piece in chop_cells(whole, width)):
-        if lines and cell_len(lines[-1]) + 1 + cell_len(word) <= width:
-            lines[-1] += f" {word}"
-        else:
-            lines.append(word)
-    return lines
 
 
 def _style(arrow: Arrow) -> str:
@@ -298,7 +281,7 @@ class _Painter:
 
     def _emit(self, grid: list[list[Cell]], number: str, texts: list[tuple[str, str]]) -> None:
         """Append the lines of `grid`, with the wrapped (text, style) pairs beside them and below."""
-        margin = [(part, style) for text, style in texts for part in _wrap(text, self.margin)]
+        margin = [(part, style) for text, style in texts for part in wrap_text(text, self.margin)]
         for cells, text in zip_longest(grid, margin):
             number = _shorten(number, self.gutter)
             line = Text.assemble((" " * (self.gutter - cell_len(number)) + number, FAINT), "  ")

@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from precede.checker.support.errors import UsageError
+from precede.models.catalog import CATALOG
 from ..bounds import Bounds
+from ..report import readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
@@ -26,33 +28,41 @@ def format_trace(trace: Trace, differences: bool = False, process: int | None = 
 
 def format_run(trace: Trace, differences: bool = False, process: int | None = None) -> str:
     """Like `format_trace`, without the heading: initial states, steps, and the violation."""
+    return "\n".join(run_lines(trace, differences, process))
+
+
+def run_lines(
+    trace: Trace, differences: bool = False, process: int | None = None, initial: bool = True, skipped: int = 0
+) -> list[str]:
+    """Return the lines of `format_run`, without the first `skipped` steps, and with the `initial` states or without."""
     processes = range(1, trace.bounds.processes + 1)
     if process is not None and process not in processes:
         raise UsageError(f"--process {process}: the processes of this trace are 1 to {trace.bounds.processes}")
     lines = []
-    if not trace.is_of_log:
+    if initial and not trace.is_of_log:
         lines.append("Initial states")
         for p in processes if process is None else [process]:
             lines += _state_lines(f"  {trace.names.process(p)}", trace.initial[p - 1])
         lines.append("")
-    for number, step in enumerate(trace.steps, 1):
+    packets = {packet.number: packet for step in trace.steps for packet in step.packets}
+    for number, step in enumerate(trace.steps[skipped:], skipped + 1):
         if number - 1 == trace.loop:
-            lines += [f"{describe_loop(trace)}, for ever:", ""]
+            lines.append(f"{describe_loop(trace)}, for ever:")
         if process is None or process in step.processes:
-            lines += _step_lines(trace, number, step, differences)
+            lines += _step_lines(trace, number, step, packets.get(step.taken or 0), differences)
         if process is None and trace.violation and number == trace.violated_after < len(trace.steps):
-            lines += [_format_violation(trace.violation), ""]
+            lines.append(_format_violation(trace.violation))
     if process is None and trace.violation:
         lines += _final_lines(trace)
-    return "\n".join(lines).rstrip()
+    return lines
 
 
-def heading_lines(trace: Trace) -> list[str]:
+def heading_lines(trace: Trace, default_readings: bool = True, violation: bool = True) -> list[str]:
     """Format the heading of a trace: model, readings (interpretations of the paper), bounds, violated property."""
-    readings = " ".join(f"{id}{letter}" for id, letter in trace.readings.items())
+    model = None if default_readings else CATALOG.get(trace.model.partition("@")[0])
     lines = [f"{printable(trace.title) or 'model'} ({printable(trace.model)})"]
-    if readings:
-        lines.append(f"readings {printable(readings)}")
+    if readings := readings_suffix(trace.readings, model):
+        lines.append(printable(readings.removeprefix(", ")))
     if trace.settings:
         settings = ", ".join(f"{name} = {format_value(value)}" for name, value in trace.settings.items())
         lines.append(f"settings {printable(settings)}")
@@ -60,7 +70,7 @@ def heading_lines(trace: Trace) -> list[str]:
         lines.append(format_trace_bounds(trace))
     if trace.scenario is not None:
         lines.append(f"scenario {printable(trace.scenario[0])}")
-    if trace.violation:
+    if trace.violation and violation:
         lines.append(f"violates {printable(trace.violation.property)}: {_explanation(trace.violation)}")
     lines.append(f"{pluralize(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
@@ -124,17 +134,18 @@ def format_waiting(waiting: Iterable[Waiting], names: DisplayNames = NO_NAMES) -
     return ", ".join(f"{names.message(message)} at {names.place(at)}" for _, message, at in waiting) or "none"
 
 
-def _step_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) -> list[str]:
+def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket | None, only_changes: bool) -> list[str]:
     """Format step `number`: its label, packets, deliveries and undelivered messages, then the new states."""
     names = trace.names
-    lines = [f"{number:>3}  {printable(trace.label(step))}{_format_alternative(step)}"]
+    label = trace.label(step)
+    if taken is not None and taken.message is None:
+        label = label.replace("signal", name_packet(taken), 1)
+    lines = [f"{number:>3}  {printable(label)}{_format_alternative(step)}"]
     if trace.is_of_log:
-        return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state), ""]
+        return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state)]
     if step.is_send and step.id is not None and step.id in names.messages:
         lines[0] += f"  (message {format_message_id(step.id)})"
-    for p in step.packets if step.kind != "duplicate" else ():
-        packet = _describe_step_packet(step, p, names)
-        lines.append(f"       {packet}: {format_record(p.control)}{_format_size(p.units, p.bytes)}")
+    lines += _packet_lines(step, names) if step.kind != "duplicate" else []
     if delivers := _format_deliveries(step, names):
         lines.append(f"       {delivers}")
     if step.held:
@@ -151,17 +162,20 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, only_changes: bool) 
             lines += [f"       {printable(field)}: {change}" for field, change in changes]
         else:
             lines += _state_lines(title, state.state)
-    return [*lines, ""]
+    return lines
 
 
-def _describe_step_packet(step: TraceStep, packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
-    """Describe a packet, with its sender and message if they differ from the step's."""
-    words = describe_packet(packet, names)
-    if packet.sender != step.process:
-        words += f" from {names.place(packet.sender)}"
-    if packet.message not in (None, step.id):
-        words += f" with {names.message(packet.message)}"
-    return f"{words}, received at once" if packet.met else words
+def _packet_lines(step: TraceStep, names: DisplayNames) -> list[str]:
+    """Format the packets that a step transmits. Those that differ only in their destination share a line."""
+    destinations: dict[tuple[str, str], list[str]] = {}
+    for packet in step.packets:
+        rest = f" from {names.place(packet.sender)}" if packet.sender != step.process else ""
+        rest += f" with {names.message(packet.message)}" if packet.message not in (None, step.id) else ""
+        rest += ", received at once" if packet.met else ""
+        rest += f": {format_record(packet.control)}{_format_size(packet.units, packet.bytes)}"
+        noun = "signal" if packet.message is None else "packet"
+        destinations.setdefault((noun, rest), []).append(names.place(packet.to))
+    return [f"       {noun} to {','.join(places)}{rest}" for (noun, rest), places in destinations.items()]
 
 
 def _format_deliveries(step: TraceStep, names: DisplayNames) -> str:
@@ -196,7 +210,7 @@ def _final_lines(trace: Trace) -> list[str]:
 
 
 def _format_violation(violation: Violation) -> str:
-    return f"Here {printable(violation.property)} is violated: {_explanation(violation)}"
+    return f"Here {printable(violation.property)} is violated."
 
 
 def _explanation(violation: Violation) -> str:

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Callable, Iterable, Mapping, Set
 from dataclasses import fields, is_dataclass
 from enum import Enum
 from math import copysign, isfinite
@@ -18,6 +18,7 @@ from types import NoneType
 from typing import Any
 
 from precede.checker.support.errors import ModelError
+from precede.models import Message
 from ..loading.user_code import raise_if_stop
 from ..model_calls.values import MAX_DEPTH
 from ..programs import Body, Node
@@ -159,31 +160,51 @@ def format_value(value: Value) -> str:
 
 def format_record(value: Value) -> str:
     """Format an encoded value on one line, with field names if it is a record: CI = {(1,1,{2})}, DC = {}."""
-    if isinstance(value, dict) and _format_tagged(value) is None:
+    if _is_record(value):
         return ", ".join(f"{printable(name)} = {text}" for name, text in format_fields(value))
+    return format_named(value)
+
+
+def format_named(value: Value) -> str:
+    """Like `format_value`, but records at any depth show their field names, and a message is shown by its id."""
+    if _is_record(value):
+        if _is_message(value):
+            return f"{format_value(value['sender'])}.{format_value(value['number'])}"
+        kind = printable(value[CLASS]) if _has_class(value) else ""
+        named = list(value.items())[bool(kind) :]
+        if kind and [name for name, _ in named] == ["value"]:
+            return f"{kind}({format_named(value['value'])})"
+        return f"{kind}({', '.join(f'{printable(name)}={format_named(part)}' for name, part in named)})"
+    if isinstance(value, list):
+        return f"({_join_values(value, format_named)})"
+    if is_set(value):
+        return f"{{{_join_values(value['set'], format_named)}}}"
+    if _is_map(value):
+        return f"{{{', '.join(f'{format_named(k)}: {format_named(v)}' for k, v in value['map'])}}}"
     return format_value(value)
 
 
 def format_fields(value: Value) -> list[tuple[str, str]]:
-    """Return (name, formatted value) for each field of a state. A state without fields is one field, "state"."""
-    return [(name, format_value(v)) for name, v in _as_record(value).items()]
+    """Return (name, formatted value) for each field of a state; those of a nested state are named as in "ks.LOG".
+
+    A state without fields is one field, "state".
+    """
+    found = []
+    for name, part in _as_record(value).items():
+        if _is_record(part) and not _is_message(part):
+            found += [(f"{name}.{inner}", text) for inner, text in format_fields(part)]
+        else:
+            found.append((name, format_named(part)))
+    return found
 
 
 def diff_values(before: Value, after: Value) -> list[tuple[str, str]]:
     """Return the changes from one encoded value to another, as (field or element, description) pairs.
 
-    Vectors and matrices are compared element by element, counted from 1 as the papers do; sets by their elements.
+    Nested records are compared by field, mappings by key, and sets by their elements. Vectors and matrices are compared
+    element by element, counted from 1 as the papers do; a queue that grows or shrinks shows what it gains and loses.
     """
-    old, new = _as_record(before), _as_record(after)
-    changes: list[tuple[str, str]] = []
-    for name in [*old, *(n for n in new if n not in old)]:
-        if name not in old:
-            changes.append((name, f"new: {format_value(new[name])}"))
-        elif name not in new:
-            changes.append((name, f"{format_value(old[name])} -> gone"))
-        else:
-            changes += _diff_field(name, old[name], new[name])
-    return changes
+    return _diff_parts(_as_record(before), _as_record(after))
 
 
 def printable(text: str) -> str:
@@ -191,17 +212,48 @@ def printable(text: str) -> str:
     return "".join(c if c.isprintable() else "�" for c in text)
 
 
+def _diff_parts(old: dict[str, Value], new: dict[str, Value], prefix: str = "") -> list[tuple[str, str]]:
+    changes: list[tuple[str, str]] = []
+    for name in [*old, *(n for n in new if n not in old)]:
+        if name not in old:
+            changes.append((prefix + name, f"new: {format_named(new[name])}"))
+        elif name not in new:
+            changes.append((prefix + name, f"{format_named(old[name])} -> gone"))
+        else:
+            changes += _diff_field(prefix + name, old[name], new[name])
+    return changes
+
+
 def _diff_field(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
     if is_same_value(old, new):
         return []
-    if isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
-        pairs = enumerate(zip(old, new, strict=True), 1)
-        return [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b)]
-    if is_set(old) and is_set(new):
-        removed = [f"- {format_value(v)}" for v in old["set"] if not _contains(new["set"], v)]
-        added = [f"+ {format_value(v)}" for v in new["set"] if not _contains(old["set"], v)]
-        return [(name, "  ".join(removed + added))]
-    return [(name, f"{format_value(old)} -> {format_value(new)}")]
+    if isinstance(old, list) and isinstance(new, list):
+        if len(old) == len(new):
+            pairs = enumerate(zip(old, new, strict=True), 1)
+            return [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b)]
+        if (changes := _diff_queue(old, new)) is not None:
+            return [(name, changes)]
+    elif is_set(old) and is_set(new):
+        return [(name, _format_changes(_without(old["set"], new["set"]), _without(new["set"], old["set"])))]
+    elif _is_map(old) and _is_map(new):
+        by_key = [{f"[{format_named(key)}]": part for key, part in value["map"]} for value in (old, new)]
+        is_unambiguous = [len(parts) for parts in by_key] == [len(old["map"]), len(new["map"])]
+        if is_unambiguous and (found := _diff_parts(by_key[0], by_key[1], name)):
+            return found
+    elif _is_record(old) and _is_record(new) and not _is_message(old) and old.get(CLASS) == new.get(CLASS):
+        return _diff_parts(old, new, f"{name}.")
+    return [(name, f"{format_named(old)} -> {format_named(new)}")]
+
+
+def _diff_queue(old: list[Value], new: list[Value]) -> str | None:
+    """Describe the elements that a sequence lost and gained; None if that would not determine the new sequence well."""
+    removed, added = _without(old, new), _without(new, old)
+    is_in_order = is_same_value(_without(old, removed) + added, new)
+    return _format_changes(removed, added) if is_in_order and (removed or added) else None
+
+
+def _format_changes(removed: list[Value], added: list[Value]) -> str:
+    return "  ".join([*(f"- {format_named(v)}" for v in removed), *(f"+ {format_named(v)}" for v in added)])
 
 
 def is_same_value(a: Value, b: Value) -> bool:
@@ -209,8 +261,9 @@ def is_same_value(a: Value, b: Value) -> bool:
     return _sort_key(a) == _sort_key(b)
 
 
-def _contains(values: Iterable[Value], value: Value) -> bool:
-    return any(is_same_value(v, value) for v in values)
+def _without(values: list[Value], others: list[Value]) -> list[Value]:
+    excluded = set(map(_sort_key, others))
+    return [value for value in values if _sort_key(value) not in excluded]
 
 
 def is_set(value: Value) -> bool:
@@ -218,30 +271,41 @@ def is_set(value: Value) -> bool:
     return isinstance(value, dict) and set(value) == {"set"} and isinstance(value["set"], list)
 
 
+def _is_map(value: Value) -> bool:
+    pairs = value.get("map") if isinstance(value, dict) and len(value) == 1 else None
+    return isinstance(pairs, list) and all(isinstance(pair, list) and len(pair) == 2 for pair in pairs)
+
+
+def _is_opaque(value: dict[str, Value]) -> bool:
+    """Return whether an object is a large integer, or the text of a value that has no encoding."""
+    return len(value) == 1 and isinstance(value.get("int", value.get("text")), str)
+
+
+def _is_record(value: Value) -> bool:
+    return isinstance(value, dict) and bool(value) and not (is_set(value) or _is_map(value) or _is_opaque(value))
+
+
+def _is_message(record: dict[str, Value]) -> bool:
+    return list(record) == list(Message._fields)
+
+
 def _as_record(value: Value) -> dict[str, Value]:
-    if isinstance(value, dict) and value and _format_tagged(value) is None:
-        return value
-    return {"state": value}
+    return value if _is_record(value) else {"state": value}
 
 
 def _format_tagged(value: dict[str, Value]) -> str | None:
     """Format a tagged object (a set, a mapping, a large integer or an opaque value); return None for a record."""
-    if len(value) != 1:
-        return None
-    kind, content = next(iter(value.items()))
-    if kind == "set" and isinstance(content, list):
-        return f"{{{_join_values(content)}}}"
-    if kind == "map" and isinstance(content, list) and all(isinstance(p, list) and len(p) == 2 for p in content):
-        return f"{{{', '.join(f'{format_value(k)}: {format_value(v)}' for k, v in content)}}}"
-    if kind in ("int", "text") and isinstance(content, str):
-        return printable(content)
-    return None
+    if is_set(value):
+        return f"{{{_join_values(value['set'])}}}"
+    if _is_map(value):
+        return f"{{{', '.join(f'{format_value(k)}: {format_value(v)}' for k, v in value['map'])}}}"
+    return printable(next(iter(value.values()))) if _is_opaque(value) else None
 
 
-def _join_values(values: list[Value]) -> str:
+def _join_values(values: list[Value], format: Callable[[Value], str] = format_value) -> str:
     """Join values with ", " if all are lists or all are objects, such as the rows of a matrix; else with ","."""
     is_nested = any(all(isinstance(v, kind) for v in values) for kind in (list, dict))
-    return (", " if is_nested else ",").join(map(format_value, values))
+    return (", " if is_nested else ",").join(map(format, values))
 
 
 def _sort_key(value: Value) -> tuple[Any, ...]:

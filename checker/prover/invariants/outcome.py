@@ -18,8 +18,8 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.properties import property_name
 from precede.checker.core.report import CHANNEL_TEXT, describe_bounds, format_table, warning_lines
 from precede.checker.core.result import SendingReport
+from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import Trace
-from precede.checker.core.trace.text import format_run
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED
 from precede.checker.support.formats import THEOREM
 from ..long_runs import LongRuns
@@ -133,10 +133,16 @@ class Outcome:
     def lines(self) -> Iterator[str | Text]:
         """Yield the report for the terminal."""
         loaded, bounds = self.question.calls.loaded, self.question.bounds
-        readings = [f"{id}{letter}" for id, letter in loaded.readings.items()]
-        details = [loaded.model.title, readings and f"readings {' '.join(readings)}"]
+        details = [loaded.model.title, report.readings_suffix(loaded.readings, loaded.model).removeprefix(", ")]
         details += [f"{name}={value}" for name, value in loaded.settings.items()]
-        yield f"{loaded.name}: {', '.join(str(part) for part in details if part)}".removesuffix(": ")
+        heading = f"{loaded.name}: {', '.join(part for part in details if part)}".removesuffix(": ")
+        if self.violated and not (self.long_runs and self.long_runs.violation):
+            runs = describe_bounds(self.trace.bounds if self.trace else bounds)
+            verdict = Text(f"violated: {', '.join(self.violated)}; in a run of {runs}", report.STYLES["violated"])
+            shown = counterexample_lines(self.trace) if self.trace else []
+            yield from report.arrange_report(heading, [verdict, *warning_lines(self.warnings)], shown)
+            return
+        yield heading
         scope = f"any number of processes and {bounds.dests}s, {CHANNEL_TEXT[bounds.channel]}"
         if self.long_runs and self.long_runs.violation:
             run = self.long_runs.runs[-1]
@@ -144,14 +150,6 @@ class Outcome:
             yield f"\n{self.explanation}"
             yield "--trace FILE writes the run" if self.trace else "the run is too large for a trace"
             yield f"Z3 had proved the property of the translated model; {INTERNAL_ERROR}"
-            return
-        if self.violated:
-            runs = describe_bounds(self.trace.bounds if self.trace else bounds)
-            yield f"violated: {', '.join(self.violated)}; in a run of {runs}"
-            yield from warning_lines(self.warnings)
-            if self.trace is not None and (violation := self.trace.violation) is not None:
-                yield f"\na counterexample to {violation.property}: {violation.explanation}\n"
-                yield format_run(self.trace, differences=True)
             return
         if self.outside:
             yield str(self.outside)

@@ -6,14 +6,17 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from rich.text import Text
+
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.limits import LimitMonitor
 from precede.checker.core.loading import LoadedModel
 from precede.checker.core.programs import Program
 from precede.checker.core.properties import UserProperty, property_name
+from precede.checker.core.report import arrange_report, describe_bounds, format_table, readings_suffix
 from precede.checker.core.result import EventCounts
+from precede.checker.core.run_report import counterexample_lines
 from precede.checker.core.trace import Trace
-from precede.checker.core.trace.text import format_run
 from precede.checker.core.vacuity import REQUIRED_EVENTS, explain_vacuity
 from precede.checker.support.errors import INCOMPLETE, STUCK, VIOLATED
 from precede.checker.support.formats import SEEK
@@ -64,12 +67,10 @@ class SeekResult:
 
     trace = shortest
 
-    def lines(self) -> Iterator[str]:
-        """Yield the verdicts, then the shortest counterexample step by step."""
-        yield from format_report(self)
-        if self.trace is not None and (violation := self.trace.violation) is not None:
-            yield f"\nthe shortest, to {violation.property}: {violation.explanation}\n"
-            yield format_run(self.trace, differences=True)
+    def lines(self) -> list[Text]:
+        """Return the verdict, the shortest counterexample if there is one, and the table of properties."""
+        heading, verdict, *summary = format_report(self)
+        return arrange_report(heading, [verdict], counterexample_lines(self.trace) if self.trace else [], summary)
 
     def as_json(self) -> dict[str, Any]:
         """Return the versioned JSON object of `precede seek --json`."""
@@ -136,11 +137,9 @@ def find_violations(
 
 def format_report(result: SeekResult) -> Iterator[str]:
     """Yield the result as lines of text, with the model and the bounds."""
-    from precede.checker.core.report import describe_bounds, format_table
-
-    stats, readings = result.statistics, " ".join(f"{id}{letter}" for id, letter in result.loaded.readings.items())
+    stats = result.statistics
     command = f": {result.loaded.model.command}" if isinstance(result.loaded.model, Program) else ""
-    yield f"{result.loaded.name}{command}{', readings ' + readings if readings else ''}"
+    yield f"{result.loaded.name}{command}{readings_suffix(result.loaded.readings, result.loaded.model)}"
     runs = f"{stats.runs:,} runs (seed {result.seed}) of {describe_bounds(result.bounds)}"
     counts = EventCounts(stats.sends, stats.deliveries, stats.steps)
     is_exercised = any(getattr(counts, REQUIRED_EVENTS.get(name, "steps")) for name in result.properties)

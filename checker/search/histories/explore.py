@@ -19,7 +19,7 @@ from precede.checker.core.limits import Aborted, LimitMonitor, Limits
 from precede.checker.core.loading.digest import model_result_fields
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.properties import UserProperty, property_name, require_local
-from precede.checker.core.result import Counterexample, LabelCount, PropertyResult, Result
+from precede.checker.core.result import Counterexample, Detail, LabelCount, PropertyResult, Result
 from precede.checker.core.scenario import Scenario
 from precede.checker.core.vacuity import downgrade_vacuous
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
@@ -345,7 +345,7 @@ def explore_histories(
             pasts=LEVEL_NAMES[check.level],
             symmetry="assumed" if assume_symmetry else None if check.unreduced_states is None else "verified",
             shortest=is_shortest,
-            notes=(*compilation_notes(), *check.notes(), *label_notes),
+            notes=(*compilation_notes(), *map(Detail, (*check.notes(), *label_notes))),
             judged=event_counts,
             exhaustive=check.closure.complete,
             refuses_sends=may_have_refused_send(space),

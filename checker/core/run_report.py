@@ -1,0 +1,48 @@
+"""Prints a run for people: one sentence, the space-time diagram, and the steps with what they changed."""
+
+from __future__ import annotations
+
+from rich.text import Text
+
+from .diagram import chart_of, draw_text
+from .diagram.text import MAX_ROWS
+from .properties import add_claim_statement
+from .report import fit_lines
+from .semantics.event_text import clarify_quiescence
+from .trace.data import Trace
+from .trace.text import heading_lines, run_lines
+from .trace.values import printable
+
+MAX_STEPS = 40
+"""Of a longer counterexample, only the last steps are listed."""
+
+
+def counterexample_lines(trace: Trace, verbose: bool = False) -> list[Text]:
+    """Return what follows the verdict. `verbose` adds the initial states, and abridges no run."""
+    skipped = 0 if verbose or len(trace.steps) <= MAX_ROWS else max(trace.violated_after - MAX_STEPS, 0)
+    lines = [*_sentence(trace), Text(), *draw_text(chart_of(trace), max_rows=None if verbose else MAX_ROWS), Text()]
+    if skipped:
+        lines += fit_lines([f"{skipped:,} steps are not listed; `precede trace show` lists all", ""])
+    return lines + fit_lines(run_lines(trace, differences=True, initial=verbose, skipped=skipped))
+
+
+def trace_lines(
+    trace: Trace, verbose: bool = False, differences: bool = False, process: int | None = None
+) -> list[Text]:
+    """Return the text of `precede trace show`. Raises UsageError for a `process` that the trace does not have.
+
+    `verbose` adds all readings and the initial states, and shows whole states unless `differences` is set.
+    """
+    steps = run_lines(trace, differences or not verbose, process, initial=verbose)
+    verdict = [Text(f"violated: {printable(trace.violation.property)}", style="bold red")] if trace.violation else []
+    diagram = [*draw_text(chart_of(trace), max_rows=None if verbose else 2 * MAX_ROWS), Text()]
+    heading = heading_lines(trace, default_readings=verbose, violation=False)
+    opening = [*verdict, *_sentence(trace), Text()] if verdict else []
+    return [*opening, *(diagram if process is None else []), *fit_lines([*steps, "", *heading])]
+
+
+def _sentence(trace: Trace) -> list[Text]:
+    if trace.violation is None or not trace.violation.explanation:
+        return []
+    text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
+    return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0)]
