@@ -12,6 +12,7 @@ from rich.text import Text
 from precede.checker.core.problem import Problem
 from precede.checker.core.report import result_lines, shortest_violation
 from precede.checker.core.result import Result
+from precede.checker.support.errors import PrecedeError
 
 if TYPE_CHECKING:
     from precede.checker.core.trace.data import Trace
@@ -49,8 +50,13 @@ class CheckOutcome:
     def lines(self) -> Iterator[str | Text]:
         """Yield the verdict, the shortest counterexample if there is one, and what was covered."""
         model, run = self.problem.calls.model, []
-        if self.trace is not None:
+        try:
+            trace = self.trace
+        except PrecedeError:  # the verdict stands, although its run cannot be recorded
+            yield from result_lines(self.result, model.title, self.verbose, model)
+            raise
+        if trace is not None:
             from precede.checker.core.run_report import counterexample_lines
 
-            run = counterexample_lines(self.trace, self.verbose)
+            run = counterexample_lines(trace, self.verbose)
         yield from result_lines(self.result, model.title, self.verbose, model, run)

@@ -70,7 +70,7 @@ def tables(tmp_path_factory):
     ids=["tlc", "audit", "simulate", "explore", "query"],
 )
 def test_the_keywords_are_the_flags(function, command, only_command, only_function):
-    flags = {each.opts[-1].lstrip("-").replace("-", "_") for each in command.params}
+    flags = {each.opts[-1].lstrip("-").replace("-", "_") for each in command.params if each.expose_value}
     assert flags - {"json"} - only_command == set(signature(function).parameters) - only_function
 
 

@@ -50,7 +50,7 @@ def test_a_model_may_be_given_as_class_instance_file_or_name(model):
 
 def test_a_failed_assertion_shows_the_counterexample():
     result = check(Eager, sends=2)
-    with pytest.raises(AssertionError, match=r"receive 1\.2 at 2[\s\S]*although 1\.1"):
+    with pytest.raises(AssertionError, match=r"although 1\.1[\s\S]*too early: before 1\.1[\s\S]*receive 1\.2 at 2"):
         assert result.holds, result
 
 
@@ -139,7 +139,7 @@ def test_an_option_that_the_command_refuses_is_refused(options):
 
 
 def test_the_function_has_every_option_of_the_command():
-    flags = {each.opts[-1].lstrip("-").replace("-", "_") for each in command.params}
+    flags = {each.opts[-1].lstrip("-").replace("-", "_") for each in command.params if each.expose_value}
     assert flags - {"json"} == set(signature(check).parameters)
 
 

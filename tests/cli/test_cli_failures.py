@@ -108,10 +108,10 @@ def test_more_sends_than_the_engine_can_number_are_refused(capsys):
 def test_a_terminal_without_unicode_gets_escapes(mine):
     environment = os.environ | {"PYTHONIOENCODING": "ascii", "LC_ALL": "C"}
     done = subprocess.run(
-        [sys.executable, "-m", "precede.checker.cli", "check", f"{mine}:Mine", "--sends", "2"],
+        [sys.executable, "-m", "precede.checker.cli", "check", f"{mine}:Mine", "--sends", "2", "-v"],
         capture_output=True, text=True, env=environment,
     )  # fmt: skip
-    assert done.returncode == 12 and "state = \\xe9" in done.stdout
+    assert done.returncode == 12 and "state = \\xe9" in done.stdout and ">X" in done.stdout
 
 
 @pytest.mark.parametrize("arguments", [(), ("trace",)])

@@ -167,14 +167,17 @@ class _Painter:
                 self.verticals.pop(columns[column], None)
         for i in self.wait_ends[index]:
             self.verticals.pop(self.geometry.waits.get(i, -1), None)
-        texts = [(row.text, {"wrong": WRONG, "minor": FAINT}.get(row.mark, "")), (row.note, WRONG)]
-        self._emit(grid, row.number or "", texts)
+        note = [(row.note, WRONG)] if row.note else []
+        texts = [(row.text, {"wrong": WRONG, "minor": FAINT}.get(row.mark, ""))]
+        self._emit(grid, row.number or "", texts + note if row.mark == "wrong" else texts)
         for i in self.arrived[index]:
             if i in self.geometry.arrows and arrows[i].ended != index:
                 self.verticals[self.geometry.arrows[i]] = (BAR, _style(arrows[i]) or WAITING)
             if row.number != OMITTED:
                 text = f"{arrows[i].label or 'a message'} waits at {self.chart.columns[arrows[i].target]}"
                 self._emit([self._blank()], "", [(text, WAITING)])
+        if note and row.mark != "wrong":
+            self._emit([self._blank()], "", note)
 
     def _departures(self, index: int) -> list[list[Cell]]:
         """Return a line for each send of a row. The copies of a multicast share one."""

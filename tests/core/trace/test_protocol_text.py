@@ -25,14 +25,14 @@ def step_lines(text, number):
     """The lines of one step, stripped."""
     lines = text.split("Initial states")[1].splitlines()
     first = next(i for i, line in enumerate(lines) if line.startswith(f"{number:>3}  "))
-    end = lines.index("", first) if "" in lines[first:] else len(lines)
+    end = next((i for i in range(first + 1, len(lines)) if not lines[i].startswith(" " * 7)), len(lines))
     return [line.strip() for line in lines[first:end]]
 
 
 def test_signals_are_shown_as_signals_and_unchanged_states_are_omitted():
     text = format_run(toys.Ack(), send(1, 2), ReceiveEvent(2, (1, 1), 0, 1, 0), ReceiveEvent(1, None, 0, 2, 0))
     assert step_lines(text, 2) == ["2  receive 1.1 at 2", "signal to 1: ack"]
-    assert step_lines(text, 3) == ["3  receive signal from 2 at 1", "awaited: - 2"]
+    assert step_lines(text, 3) == ["3  receive ack from 2 at 1", "awaited: - 2"]
 
 
 def test_buffered_messages_and_their_later_delivery_are_shown():
@@ -43,7 +43,7 @@ def test_buffered_messages_and_their_later_delivery_are_shown():
         "3  receive 1.2 at 2",
         "delivers nothing",
         "arrived and not delivered: 1.2 at 2",
-        "buffer: + (1,2,{2})",
+        "buffer: + 1.2",
     ]
     assert step_lines(text, 5)[:2] == ["5  process 2: deliver from 1", "delivers 1.1, 1.2"]
 
@@ -54,7 +54,7 @@ def test_a_relayed_packet_names_its_relay():
         "2  receive 2.1 at 1",
         "packet to 3: down",
         "delivers nothing",
-        "state[2]: - -> (2,1,{3})",
+        "state[2]: - -> 2.1",
     ]
     assert step_lines(text, 3) == ["3  receive 2.1 from 1 at 3"]
 
@@ -63,8 +63,7 @@ def test_a_step_of_several_processes_names_each():
     text = format_run(toys.Meeting(), send(1, 2, 3))
     assert step_lines(text, 1) == [
         "1  send 1.1 to 2,3",
-        "packet to 2, received at once: ()",
-        "packet to 3, received at once: ()",
+        "packet to 2,3, received at once: ()",
         "signal to 1 from 2: seen",
         "signal to 1 from 3: seen",
         "delivers 1.1 at 2, 1.1 at 3",
