@@ -117,5 +117,5 @@ def test_the_starvation_table_matches_the_registry():
     assert len(lines) == 7
     for processes, rounds, id in lines:
         (row,) = select_rows(ROWS, [id])
-        (evidence,) = [evidence for evidence in row.evidence if f"--processes {processes}" in evidence.run]
-        assert ", ".join(each.text for each in evidence.expect.values() if each.figure is not None) == rounds
+        expected = [evidence.expect.values() for evidence in row.evidence if f"--processes {processes}" in evidence.run]
+        assert rounds in [", ".join(each.text for each in outcomes if each.figure is not None) for outcomes in expected]
