@@ -7,6 +7,7 @@ counts and, on request, the sets of states. TLC's counterexample is replayed as 
 from __future__ import annotations
 
 import re
+import shlex
 import tempfile
 import threading
 from collections.abc import Iterator, Mapping, Sequence
@@ -47,7 +48,7 @@ from precede.checker.tlc import (
     run_tlc,
     trace_to_schedule,
 )
-from precede.checker.tlc.configuration import PROPERTY_OF, format_configuration, select_invariants
+from precede.checker.tlc.configuration import NO_DEADLOCK_CHECK, PROPERTY_OF, format_configuration, select_invariants
 from precede.checker.tlc.custom_specs import use_specification
 from precede.checker.tlc.process import OnProgress
 from precede.checker.tlc.report import format_comparison, format_simulation
@@ -124,12 +125,12 @@ def write_specification(problem: Problem, folder: Path) -> list[str]:
     except OSError as error:
         raise EnvironmentProblem(f"--write-spec {folder}: {error.strerror}") from None
     invariants = select_invariants(model, problem.properties)
-    files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants)
+    files[folder / f"{name}.cfg"] = format_configuration(model, {}, problem.bounds, invariants) + NO_DEADLOCK_CHECK
     for file, text in files.items():
         write_text(file, text)
     return [
         f"wrote {folder / name}.tla, its configuration, and the modules that it extends",
-        f"in that folder, TLC checks it with: java -cp tla2tools.jar tlc2.TLC -deadlock {name}.tla",
+        f"TLC checks it with: precede tlc {shlex.quote(str(folder / name))}.tla",
     ]
 
 
@@ -257,6 +258,7 @@ class TlcRun:
     time_limit: float | None
     memory_limit: int | None
     on_progress: OnProgress | None
+    jar: str | Path | None = None
 
     def execute(self, dump: Path | None = None, graph: Path | None = None, judge: bool = True) -> TlcResult:
         """Run TLC, and return its result."""
@@ -265,7 +267,7 @@ class TlcRun:
             loaded.name, loaded.readings, self.problem.bounds, self.problem.properties, settings=loaded.settings,
             workers=self.workers, time_limit=self.time_limit, memory=self.memory_limit, on_progress=self.on_progress,
             temporal=self.temporal, symmetry=self.symmetry, coverage=self.coverage, simulate=self.simulation,
-            dump=dump, graph=graph, judge=judge,
+            dump=dump, graph=graph, judge=judge, jar=self.jar,
         )  # fmt: skip
 
     def explore_all(self, dump: Path | None = None, graph: Path | None = None) -> TlcResult:

@@ -5,20 +5,21 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
-from typing import TYPE_CHECKING, Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Protocol, Self, cast
 
 from precede.checker.core.result import Result
 from precede.checker.support.stop_reason import StopReason, reason_of
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
+    from precede.checker.tlc.tla_trace import TlaTrace
 
 
 class Report(Protocol):
     """The outcome of a job, in the forms that a command writes."""
 
     @property
-    def trace(self) -> Trace | None:
+    def trace(self) -> Trace | TlaTrace | None:
         """The run that `--trace` writes, usually a counterexample; None if there is none."""
 
     @property
@@ -32,13 +33,16 @@ class Report(Protocol):
         """Return the versioned document of `--json`."""
 
 
-def save_trace(trace: Trace | None, path: str | Path | None) -> bool:
+def save_trace(trace: Trace | TlaTrace | None, path: str | Path | None) -> bool:
     """Write a trace, if there is one and `path` is given. Return whether a file was written."""
     if path is None or trace is None:
         return False
-    from precede.checker.core.trace import write_trace
+    from precede.checker.core.trace import Trace, write_trace
 
-    write_trace(trace, path)
+    if isinstance(trace, Trace):
+        write_trace(trace, path)
+    else:
+        trace.write(path)
     return True
 
 
@@ -92,7 +96,8 @@ class Checked(str):
     @classmethod
     def from_report(cls, report: Report) -> Self:
         """Return the result for a report. A report that wraps the engine's own result has it as `result`."""
-        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), report.trace)
+        trace = cast("Trace | None", report.trace)  # only `tlc` has other traces
+        return cls.of(report.lines(), getattr(report, "result", report), report.as_json(), trace)
 
     def lines(self) -> list[str]:
         """Return the lines of the text."""

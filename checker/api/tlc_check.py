@@ -1,11 +1,15 @@
-"""Cross-checks with TLC: `TlcOptions`, the dispatcher `run_cross_check`, and `precede.tlc` on top of both."""
+"""The jobs of TLC, and `precede.tlc` on top of them.
+
+`TlcOptions` and `run_cross_check` cross-check a model. `SpecOptions` and `run_spec_check` check any specification.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+import os
+from collections.abc import Iterable, Mapping, Set
+from dataclasses import dataclass, fields
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypedDict, Unpack, overload
 
 from precede.checker.core.bounds import Channel, Dests, SelfAddressed
 from precede.checker.support.errors import UsageError
@@ -14,10 +18,11 @@ from precede.checker.support.stop_reason import raise_if_interrupted
 from .jobs import library_call
 from .problem_options import PROBLEM_RULES, AnyModel, ProblemOptions, Property
 from .results import save_trace
-from .validation import SEED, Duration, Integer, Rule, build_options, validate
+from .validation import SEED, Duration, Integer, Rule, convert_arguments, flag_of, several, validate
 
 if TYPE_CHECKING:
     from precede.checker.analyses.cross_check import CrossCheck
+    from precede.checker.tlc.spec_result import SpecResult
 
 DEFAULT_DEPTH = 100
 MAX_DEPTH = 60_000
@@ -51,12 +56,10 @@ class TlcOptions(ProblemOptions):
     time_limit: float | None = None
     memory_limit: int | None = None
     trace: str | Path | None = None
+    jar: str | Path | None = None
 
     def __post_init__(self) -> None:
-        validate(self, RULES)
-        for name in ("depth", "seed"):
-            if self.simulate is None and getattr(self, name) is not None:
-                raise UsageError(f"--{name} {getattr(self, name)}: it is about --simulate, the random walks")
+        _validate(self)
         for name in ("temporal", "symmetry", "states"):
             if self.simulate is not None and getattr(self, name):
                 raise UsageError(f"--{name} and --simulate exclude each other: random walks are finite samples")
@@ -64,6 +67,113 @@ class TlcOptions(ProblemOptions):
             raise UsageError("--spec names a module of your own, and --generate and --write-spec make one: choose one")
         if self.write_spec is not None and self.trace is not None:
             raise UsageError("--write-spec runs nothing, so there is no result for --trace")
+
+
+@dataclass(frozen=True, kw_only=True)
+class SpecOptions:
+    """The options of `precede tlc FILE.tla`. Raises UsageError for a value out of range."""
+
+    file: str | Path
+    config: str | Path | None = None
+    constant: tuple[str, ...] = ()
+    invariant: tuple[str, ...] = ()
+    properties: tuple[str, ...] = ()
+    deadlock: bool | None = None
+    library: tuple[str | Path, ...] = ()
+    messages: str | None = None
+    sender: str | None = None
+    receiver: str | None = None
+    workers: int = 1
+    coverage: bool = False
+    simulate: int | None = None
+    depth: int | None = None
+    seed: int | None = None
+    time_limit: float | None = None
+    memory_limit: int | None = None
+    trace: str | Path | None = None
+    jar: str | Path | None = None
+
+    def __post_init__(self) -> None:
+        _validate(self)
+        if not all(isinstance(formula, str) for formula in (*self.invariant, *self.properties)):
+            raise UsageError("an invariant or property of a specification is the name of a definition, or TLA+ text")
+
+
+def _validate(options: TlcOptions | SpecOptions) -> None:
+    validate(options, RULES)
+    for name in ("depth", "seed"):
+        if options.simulate is None and getattr(options, name) is not None:
+            raise UsageError(f"--{name} {getattr(options, name)}: it is about --simulate, the random walks")
+
+
+def _find_specification(model: object) -> Path | None:
+    """Return the file if the argument names a specification rather than a model; the suffix .tla may be left out."""
+    name = os.fspath(model) if isinstance(model, str | os.PathLike) else ""
+    if name.lower().endswith(".tla"):
+        return Path(name)
+    if name.endswith(".cfg"):
+        raise UsageError(f"{name} is a configuration: name the module, and give this file with --config")
+    from precede.models.catalog import CATALOG
+
+    return Path(f"{name}.tla") if name not in CATALOG and os.path.isfile(f"{name}.tla") else None
+
+
+def select_options(model: Any, values: Mapping[str, Any]) -> TlcOptions | SpecOptions:
+    """Return the options for a model or a specification. `values` may have the fields of both types.
+
+    Raises UsageError for a field that is set, but belongs to the other type.
+    """
+    file = _find_specification(model)
+    own, other = (SpecOptions, TlcOptions) if file else (TlcOptions, SpecOptions)
+    names = {field.name for field in fields(own)}
+    for field in fields(other):
+        if field.name not in names and values.get(field.name, field.default) != field.default:
+            purpose = "a model; a specification has --config and --constant" if file else "a specification, FILE.tla"
+            raise UsageError(f"{flag_of(field.name)} is for {purpose}")
+    chosen = {name: value for name, value in values.items() if name in names}
+    return SpecOptions(file=file, **chosen) if file else TlcOptions(model=model, **chosen)
+
+
+def run_spec_check(options: SpecOptions, progress: ProgressLine | None = None) -> SpecResult:
+    """Let TLC check a specification. Raises a PrecedeError for a mistake that keeps TLC from starting its search."""
+    from precede.checker.support.java import select_jar
+    from precede.checker.tlc import Simulation
+    from precede.checker.tlc.spec_runner import SpecRun, run_specification, show_progress
+    from precede.checker.tlc.tla_trace import MessageHints
+
+    depth = options.depth or DEFAULT_DEPTH
+    run = SpecRun(
+        spec=Path(options.file),
+        config=None if options.config is None else Path(options.config),
+        constants=options.constant,
+        invariants=options.invariant,
+        properties=options.properties,
+        deadlock=options.deadlock,
+        libraries=[Path(library) for library in options.library],
+        jar=select_jar(options.jar),
+        workers=options.workers,
+        coverage=options.coverage,
+        simulation=Simulation(options.simulate, depth, options.seed or 0) if options.simulate else None,
+        time_limit=options.time_limit,
+        memory_limit=options.memory_limit,
+        hints=MessageHints(options.messages, options.sender, options.receiver),
+    )
+    return run_specification(run, progress and show_progress(progress))
+
+
+def _format_constants(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ...]:
+    """Return constants as NAME=VALUE. A string is TLA+ text; Booleans, sets, ranges and sequences are translated."""
+
+    def format_constant(value: object) -> str:
+        if isinstance(value, Set | range):
+            return f"{{{', '.join(sorted(map(format_constant, value)))}}}"
+        if isinstance(value, list | tuple):
+            return f"<<{', '.join(map(format_constant, value))}>>"
+        return str(value).upper() if isinstance(value, bool) else str(value)
+
+    if isinstance(given, Mapping):
+        return tuple(f"{name}={format_constant(value)}" for name, value in given.items())
+    return several(given)
 
 
 def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -> CrossCheck:
@@ -94,7 +204,7 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         walks = Simulation(options.simulate, depth, options.seed or 0) if options.simulate else None
         run = cross_check.TlcRun(
             problem, specification, options.workers, formulas, options.symmetry, options.coverage, walks,
-            options.time_limit, options.memory_limit, progress,
+            options.time_limit, options.memory_limit, progress, options.jar,
         )  # fmt: skip
         if walks is not None:
             return cross_check.simulate_with_tlc(run)
@@ -102,8 +212,42 @@ def run_cross_check(options: TlcOptions, progress: ProgressLine | None = None) -
         return cross_check.cross_check_with_tlc(run, compares_states, reports_replay=options.trace is not None)
 
 
+class CommonKeywords(TypedDict, total=False):
+    """The keywords of `tlc` for both a model and a specification."""
+
+    workers: int
+    coverage: bool
+    simulate: int | None
+    depth: int | None
+    seed: int | None
+    time_limit: float | None
+    memory_limit: int | None
+    trace: str | Path | None
+    jar: str | Path | None
+
+
+@overload
 def tlc(
-    model: AnyModel,
+    model: AnyModel, *, processes: int | None = ..., sends: int | None = ..., sends_per_process: int | None = ...,
+    dests: Dests | None = ..., groups: str | None = ..., channel: Channel | None = ..., self: SelfAddressed = ...,
+    set: Mapping[str, Any] | Iterable[str] | str = ..., reading: Iterable[str] | str = ...,
+    property: Iterable[Property] | Property = ..., generate: bool = ..., spec: str | Path | None = ...,
+    write_spec: str | Path | None = ..., states: bool = ..., temporal: bool = ..., symmetry: bool = ...,
+    **common: Unpack[CommonKeywords],
+) -> CrossCheck: ...  # fmt: skip
+
+
+@overload
+def tlc(
+    model: str | Path, *, config: str | Path | None = ..., constant: Mapping[str, Any] | Iterable[str] | str = ...,
+    invariant: Iterable[str] | str = ..., property: Iterable[str] | str = ..., deadlock: bool | None = ...,
+    library: Iterable[str | Path] | str | Path = ..., messages: str | None = ..., sender: str | None = ...,
+    receiver: str | None = ..., **common: Unpack[CommonKeywords],
+) -> SpecResult: ...  # fmt: skip
+
+
+def tlc(  # type: ignore[misc]  # mypy does not match Unpack with the keywords below
+    model: AnyModel | Path,
     *,
     processes: int | None = None,
     sends: int | None = None,
@@ -129,18 +273,40 @@ def tlc(
     time_limit: float | None = None,
     memory_limit: int | None = None,
     trace: str | Path | None = None,
-) -> CrossCheck:
-    """Explore a model, let TLC check its TLA+ specification, and compare verdicts and counts. Needs Java.
+    jar: str | Path | None = None,
+    config: str | Path | None = None,
+    constant: Mapping[str, Any] | Iterable[str] | str = (),
+    invariant: Iterable[str] | str = (),
+    deadlock: bool | None = None,
+    library: Iterable[str | Path] | str | Path = (),
+    messages: str | None = None,
+    sender: str | None = None,
+    receiver: str | None = None,
+) -> CrossCheck | SpecResult:
+    """Let TLC check a specification; or explore a model, let TLC check its specification, and compare. Needs Java.
 
-    `model` is a built-in name, "path/to/file.py:Class", a class or an instance; unless it is a name with a module in
-    tla/, the specification is generated from its code. The options are those of `precede tlc`, without faults, which no
-    specification has. `time_limit` is in seconds, `memory_limit` in bytes, and `trace` names a file for TLC's
-    counterexample. A mistake raises a `PrecedeError`. Calls from several threads take turns.
+    For a file that ends in .tla the result is a `SpecResult`. `constant` maps names to values, of which a string is
+    TLA+ text, and `invariant` and `property` replace those of the configuration.
+
+    Otherwise `model` is a built-in name, "path/to/file.py:Class", a class or an instance; unless it is a name with a
+    module in tla/, the specification is generated from its code. The options are those of `precede tlc`, without
+    faults, which no specification has. `time_limit` is in seconds, `memory_limit` in bytes, and `trace` names a file
+    for TLC's counterexample. A mistake raises a `PrecedeError`. Cross-checks from several threads take turns.
     """
-    options = build_options(TlcOptions, locals())
+    constant, invariant = _format_constants(constant), several(invariant)
+    library = (library,) if isinstance(library, str | Path) else tuple(library)
+    arguments = {name: value for name, value in locals().items() if name != "model"}
+    options = select_options(
+        model, convert_arguments(TlcOptions, arguments) | convert_arguments(SpecOptions, arguments)
+    )
+    result: CrossCheck | SpecResult
     with library_call():
-        result = run_cross_check(options)
-        raise_if_interrupted(result.states_left_out)
+        if isinstance(options, SpecOptions):
+            result = run_spec_check(options)
+            raise_if_interrupted(result.stopped)
+        else:
+            result = run_cross_check(options)
+            raise_if_interrupted(result.states_left_out)
         if trace is not None:
             save_trace(result.trace, trace)
     return result

@@ -91,6 +91,11 @@ _CONVERTERS: dict[str, Callable[[Any], Any]] = {
 
 def build_options(options_type: type[Options], arguments: Mapping[str, Any]) -> Options:
     """Return the options that the `arguments` of a Python function give. A field without one keeps its default."""
+    return options_type(**convert_arguments(options_type, arguments))
+
+
+def convert_arguments(options_type: type[Options], arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of those fields that the `arguments` of a Python function give."""
     keywords = {field.name: KEYWORDS.get(field.name, field.name) for field in fields(options_type)}
     values = {name: arguments[keyword] for name, keyword in keywords.items() if keyword in arguments}
-    return options_type(**values | {name: _CONVERTERS[name](values[name]) for name in values if name in _CONVERTERS})
+    return values | {name: _CONVERTERS[name](values[name]) for name in values if name in _CONVERTERS}

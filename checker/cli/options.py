@@ -98,6 +98,13 @@ limit_options = apply_options(
 
 trace_file = click.argument("file", type=click.Path(path_type=Path))
 model_option = click.option("--model", metavar="FILE:CLASS", help="Your own model, if the trace was made with one.")
+message_options = apply_options(
+    click.option("--messages", metavar="VARIABLE",
+                 help="In a TLA+ run: the variables that hold the messages, with commas, or none.  [default: a guess]"),
+    click.option("--sender", metavar="FIELD",
+                 help="The field or tuple position of a message's sender; or index1 or index2 of its queue."),
+    click.option("--receiver", metavar="FIELD", help="The same for its receiver."),
+)  # fmt: skip
 
 system_options = apply_options(
     click.option("--processes", type=int, metavar="N",

@@ -15,11 +15,12 @@ from .options import OPEN
 
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
+    from precede.checker.tlc.tla_trace import TlaTrace
 
 COMMAND_WIDTH = 78
 
 
-def open_run(trace: Trace) -> str:
+def open_run(trace: Trace | TlaTrace) -> str:
     """Write the page of a run that the current command found, open it, and return a line that says where it is."""
     from precede.checker.output.viewer import render_page
     from precede.checker.output.viewer.comparison import build_view

@@ -1,4 +1,4 @@
-"""`precede tlc`: cross-check a model with TLC, or with --all every run of tla/manifest.toml."""
+"""`precede tlc`: check any specification, cross-check a model, or with --all do every run of tla/manifest.toml."""
 
 from __future__ import annotations
 
@@ -8,14 +8,22 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from precede.checker.api.tlc_check import DEFAULT_DEPTH, TlcOptions, run_cross_check
-from precede.checker.support.errors import UsageError
+from precede.checker.api.tlc_check import (
+    DEFAULT_DEPTH,
+    SpecOptions,
+    TlcOptions,
+    run_cross_check,
+    run_spec_check,
+    select_options,
+)
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
 from .options import (
     Size,
     apply_options,
     console_for,
     json_option,
+    message_options,
     probe_targets,
     problem_options,
     time_limit_option,
@@ -27,7 +35,24 @@ from .result_output import run_and_report
 if TYPE_CHECKING:
     from precede.checker.tlc.manifest_runs import EntryResult
 
+jar_option = click.option("--jar", type=click.Path(path_type=Path), metavar="FILE",
+                          help="The tla2tools.jar.  [default: TLA2TOOLS_JAR, that of VS Code or the Toolbox, or the "
+                               "bundled one]")  # fmt: skip
 tlc_options = apply_options(
+    click.option("--config", type=click.Path(path_type=Path), metavar="FILE.cfg",
+                 help="The configuration of FILE.tla.  [default: the one beside it]"),
+    click.option("--constant", multiple=True, metavar="NAME=VALUE",
+                 help="Set a constant of FILE.tla, in place of the configuration's value; may be repeated."),
+    click.option("--invariant", multiple=True, metavar="NAME",
+                 help="A definition or expression to check in place of the configuration's invariants; may be "
+                      "repeated. --property does the same for temporal properties."),
+    click.option("--deadlock/--no-deadlock", default=None,
+                 help="Whether a deadlock of FILE.tla is a violation.  [default: as in the configuration]"),
+    click.option("--library", multiple=True, type=click.Path(path_type=Path), metavar="DIR",
+                 help="A folder or jar with more modules; may be repeated."),
+    message_options,
+    jar_option,
+    click.option("--which", is_flag=True, expose_value=False, help="Only print the path and the version of TLC."),
     problem_options,
     click.option("--generate", is_flag=True,
                  help="Generate the module from the Python model, as for every model that has none in tla/."),
@@ -59,40 +84,65 @@ tlc_options = apply_options(
 
 
 class TlcCommand(click.Command):
-    """The command `tlc`, which hands its arguments to `tlc_all` if they include --all."""
+    """The command `tlc`, which hands its arguments to `tlc_which` or `tlc_all` if they ask for it."""
+
+    def collect_usage_pieces(self, ctx: click.Context) -> list[str]:
+        """Name both kinds of argument in the usage line."""
+        return ["[OPTIONS]", "FILE.tla|MODEL"]
 
     def make_context(
         self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
     ) -> click.Context:
         """Parse the arguments for the command that they select."""
-        if "--all" in args:
-            rest = [argument for argument in args if argument != "--all"]
-            return tlc_all.make_context(info_name, rest, parent, **extra)
+        for flag, command in (("--which", tlc_which), ("--all", tlc_all)):
+            if flag in args:
+                rest = [argument for argument in args if argument != flag]
+                return command.make_context(info_name, rest, parent, **extra)
         return super().make_context(info_name, args, parent, **extra)
 
 
 @click.command(cls=TlcCommand)
 @tlc_options
-def tlc(trace_target: str | None, json_target: str | None, **values: Any) -> int:
-    """Explore MODEL, let TLC check its TLA+ specification, and compare: verdict, states, transitions, depth.
+def tlc(model: str, trace_target: str | None, json_target: str | None, **values: Any) -> int:
+    """Let TLC check any TLA+ specification, or that of a model.
 
+    For FILE.tla, print the verdict, the counts and the counterexample. The exit code is 0 if all holds, 3 if the search
+    is incomplete, 11 for a deadlock, 12 for a violation of safety, and 13 for one of liveness.
+
+    For MODEL, explore it as well, and compare verdict, states, transitions and depth.
     For a model of your own, path/to/file.py:Class, the specification is generated from its code. Then, and with --spec,
     the states are compared one by one, and --sends is 3 unless you give it.
 
     The exit code is that of `precede check`; 1 when the two disagree. Random walks (--simulate) are compared with
     nothing; a violation that one finds is executed by the Python model.
     """
-    options = TlcOptions(trace=trace_target, **values)
+    options = select_options(model, {"trace": trace_target, **values})
+    if isinstance(options, SpecOptions):
+        return run_and_report(run_spec_check, options, trace_target, json_target)
     if options.write_spec is not None and json_target:
         raise UsageError("--write-spec runs nothing, so there is no result for --json")
     return run_and_report(run_cross_check, options, trace_target, json_target)
 
 
 @click.command(name="tlc")
+@jar_option
+def tlc_which(jar: Path | None) -> None:
+    """Print the path of the tla2tools.jar that precede uses, and on a second line its version."""
+    from precede.checker.support.java import HOW_TO_UPDATE, select_jar
+
+    found = select_jar(jar)
+    if not found.has_tlc:
+        raise EnvironmentProblem(f"{found.origin} names {found.path}, which is no jar with TLC in it")
+    advice = f"\nit is old: {HOW_TO_UPDATE}" if found.is_old else ""
+    click.echo(f"{found.path}\n{found.version}, from {found.origin}{advice}")
+
+
+@click.command(name="tlc")
 @click.argument("wanted", nargs=-1, metavar="[RUN|MODEL|SIZE]...")
+@jar_option
 @time_limit_option
 @json_option
-def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str | None) -> int:
+def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None, json_target: str | None) -> int:
     """Let TLC do the runs of tla/manifest.toml, and compare verdict, states, transitions, depth and the length of
     counterexamples with the manifest and with precede.
 
@@ -107,7 +157,7 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
     from precede.checker.tlc.manifest import read_manifest
 
     runs = manifest_runs.select_runs(read_manifest(), wanted)
-    find_java(), find_jar()
+    find_java(), find_jar(jar)
     outcomes: list[EntryResult] = []
     interrupted = ""
     out = console_for(json_target)
@@ -122,7 +172,7 @@ def tlc_all(wanted: tuple[str, ...], time_limit: float | None, json_target: str 
         for number, run in enumerate(runs, 1):
             with ProgressLine() as progress:
                 progress.update(f"{number} of {len(runs)}: {run.name}")
-                outcomes.append(manifest_runs.run_entry(run, time_limit))
+                outcomes.append(manifest_runs.run_entry(run, time_limit, jar=jar))
             print_row(manifest_runs.format_row(outcomes[-1]))
     except KeyboardInterrupt:
         interrupted = f"; interrupted in {run.name}"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -9,17 +10,19 @@ import click
 
 from precede.checker.api.shrinking import ShrinkOptions, run_shrink
 from precede.checker.core.loading import LoadedModel, load_model
-from precede.checker.core.problem import Problem, build_problem
+from precede.checker.core.problem import build_problem
 from precede.checker.core.programs import Program
+from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import require_writable, write_text
-from precede.checker.support.progress import ProgressLine
+from precede.checker.support.progress import ProgressLine, counted
 from .options import (
     STDOUT,
     Seconds,
     ascii_option,
     console_for,
     json_option,
+    message_options,
     model_option,
     probe_targets,
     system_options,
@@ -36,42 +39,70 @@ from .result_output import run_and_report
 if TYPE_CHECKING:
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.replay import ModelSource
+    from precede.checker.tlc.tla_trace import TlaTrace
 
 
 @click.group()
 def trace() -> None:
-    """Show, draw, replay, validate or shrink a trace that `precede check --trace FILE` wrote."""
+    """Show, draw, replay, validate or shrink a trace that `precede check` or `precede tlc` wrote with --trace."""
+
+
+def _apply_hints(trace: Trace | TlaTrace, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
+    """Return the trace with the values of `message_options`. Raises UsageError if they do not fit it."""
+    from precede.checker.tlc.messages import require_usable_hints
+    from precede.checker.tlc.tla_trace import MessageHints, TlaTrace
+
+    given = MessageHints(hints["messages"], hints["sender"], hints["receiver"])
+    if not any(given):
+        return trace
+    if not isinstance(trace, TlaTrace):
+        raise UsageError("--messages, --sender and --receiver are for the run of a TLA+ specification, not of a model")
+    require_usable_hints(hinted := trace.with_hints(given))
+    return hinted
+
+
+def _read_any(file: Path, hints: Mapping[str, str | None]) -> Trace | TlaTrace:
+    from precede.checker.tlc.tla_trace import read_any_trace
+
+    return _apply_hints(read_any_trace(file), hints)
 
 
 @trace.command()
 @trace_file
 @click.option("-v", "--verbose", is_flag=True, help="Show whole states, the initial ones too, and default readings.")
 @click.option("--differences", is_flag=True, help="With --verbose: still show only what each step changed.")
-@click.option("--process", type=int, metavar="P", help="Only the steps and states of one process.")
+@click.option("--process", metavar="P", help="Only the steps and states of one process.")
+@message_options
 @ascii_option
-def show(file: Path, verbose: bool, differences: bool, process: int | None) -> None:
+def show(file: Path, verbose: bool, differences: bool, process: str | None, **hints: str | None) -> None:
     """Print a trace: its diagram, and what each step changed."""
     from precede.checker.core.run_report import trace_lines
-    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace import Trace
+    from precede.checker.tlc import trace_text
 
-    out = console_for(None)
-    for line in trace_lines(read_trace(file), verbose, differences, process):
+    trace, out = _read_any(file, hints), console_for(None)
+    if isinstance(trace, Trace):
+        number = None if process is None else click.INT.convert(process, None, click.get_current_context())
+        lines = trace_lines(trace, verbose, differences, number)
+    else:
+        lines = trace_text.trace_lines(trace, verbose, differences, process)
+    for line in lines:
         out.print(line)
 
 
 @trace.command()
 @trace_file
 @click.option("-o", "--output", required=True, metavar="x.svg", help="The SVG file to write; - is standard output.")
-def draw(file: Path, output: str) -> None:
+@message_options
+def draw(file: Path, output: str, **hints: str | None) -> None:
     """Draw a trace as a space-time diagram: one line per process, messages as arrows, waits as bars."""
     if output != STDOUT:
         if Path(output).suffix.lower() not in ("", ".svg"):
             raise UsageError(f"-o {output}: the diagram is SVG; name a file that ends in .svg")
         require_writable(Path(output), "-o")
-    from precede.checker.core.diagram import draw_diagram
-    from precede.checker.core.trace import read_trace
+    from precede.checker.output.interchange import export
 
-    svg = draw_diagram(read_trace(file))
+    (svg,) = export(_read_any(file, hints), "svg").values()
     write_output(output, f"{svg}\n" if output == STDOUT else svg)
 
 
@@ -181,7 +212,8 @@ FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "python", "tla")
 @click.option("--to", "format", type=click.Choice(FORMATS), required=True, help="The format.")
 @click.option("-o", "--output", required=True, metavar="FILE", help="The file to write; - is standard output.")
 @click.option("--model", metavar="FILE:CLASS", help="With --to python: your own model, if the trace has one.")
-def export(file: Path, format: str, output: str, model: str | None) -> None:
+@message_options
+def export(file: Path, format: str, output: str, model: str | None, **hints: str | None) -> None:
     """Write a trace in the format of another tool.
 
     \b
@@ -195,11 +227,10 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
     """
     if output != STDOUT:
         require_writable(Path(output), "-o")
-    from precede.checker.core.trace import read_trace
     from precede.checker.output.interchange import export
 
     name = "Trace" if output == STDOUT else Path(output).stem
-    (main, text), *others = export(read_trace(file), format, name, model).items()
+    (main, text), *others = export(_read_any(file, hints), format, name, model).items()
     if output == STDOUT:
         click.echo(text, nl=False)
         return
@@ -213,28 +244,28 @@ def export(file: Path, format: str, output: str, model: str | None) -> None:
 @trace.command("import")
 @trace_file
 @click.option("-o", "--output", required=True, metavar="x.json", help="The trace to write.")
-@click.option("--model", metavar="NAME", help="The model that the file's states belong to: built in, or your own.")
+@click.option("--model", metavar="NAME", help="Replay the states as a run of this model: built in, or your own.")
+@message_options
 @variant_options
 @system_options
 def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
     """Make a trace out of an ITF file, or of what TLC printed (saved in a file) or wrote with -dumpTrace json.
 
-    An ITF file of `precede trace export` needs nothing more. States of one of our specifications (from TLC, Apalache or
-    Quint) need --model and the bounds of the run. In both cases the Python model replays the run, and must
-    reach the states in the file.
+    The run may be of any specification. If it is of one in tla/, --model and the bounds let the Python model replay it,
+    which must then reach the states in the file. An ITF file of `precede trace export` names its model itself.
     """
     require_writable(Path(output), "-o")
-    from precede.checker.core.trace import write_trace
+    from precede.checker.api.results import save_trace
+    from precede.checker.core.trace import Trace
     from precede.checker.output.interchange.trace_import import import_trace
 
-    def build_import_problem() -> Problem:
-        if model is None:
-            raise UsageError(f"{file}: give --model to say which model these states belong to, and the run's bounds")
-        return build_problem(model, **values)
-
-    trace = import_trace(file, model, build_import_problem)
-    write_trace(trace, Path(output))
-    click.echo(f"{len(trace.steps)} steps of {trace.model}, written to {output}")
+    hints = {name: values.pop(name) for name in ("messages", "sender", "receiver")}
+    trace = _apply_hints(import_trace(file, model, lambda: build_problem(model or "", **values)), hints)
+    if not isinstance(trace, Trace) and any(value not in (None, (), "forbidden") for value in values.values()):
+        raise UsageError(f"{file}: bounds and readings describe a model; name it with --model, or leave them out")
+    save_trace(trace, output)
+    count, name = (len(trace.steps), trace.model) if isinstance(trace, Trace) else (len(trace.actions), trace.module)
+    click.echo(f"{counted(count, 'step')} of {printable(name)}, written to {output}")
 
 
 @takes_program()
@@ -248,9 +279,10 @@ def import_(file: Path, output: str, model: str | None, **values: Any) -> None:
 @click.option("--set", "settings", multiple=True, metavar="NAME=VALUE", help="A parameter of the --beside model.")
 @click.option("--max-states", type=click.IntRange(min=0), metavar="N", help="States to branch into; fewer make the "
               "page quicker to write.  [default: as many as fit in 1 MB; without -o, 300]")  # fmt: skip
+@message_options
 def html(
     files: tuple[Path, ...], output: str | None, opens: bool, model: ModelSource, beside: str | None,
-    readings: tuple[str, ...], settings: tuple[str, ...], max_states: int | None,
+    readings: tuple[str, ...], settings: tuple[str, ...], max_states: int | None, **hints: str | None,
 ) -> None:  # fmt: skip
     """Make one page out of traces: play a run, see why a message waits, and try other steps.
 
@@ -263,28 +295,32 @@ def html(
         raise UsageError("name the page with -o x.html, or give --open")
     if output is not None and (opens or output != STDOUT):
         probe_page(output, "-o")
-    from precede.checker.core.trace import read_trace
+    from precede.checker.core.trace import Trace
     from precede.checker.output.viewer import notebook, render_page
     from precede.checker.output.viewer.comparison import Side, build_view, display_name, rerun, side_by_side
     from precede.checker.output.viewer.document import MAX_BRANCH_STATES, MAX_DATA_BYTES
 
     if output is None and max_states is None:
         max_states = notebook.MAX_BRANCH_STATES
-    traces = [read_trace(file) for file in files]
+    traces = [_read_any(file, hints) for file in files]
     second = None if beside is None else load_model(beside, readings, settings)
     share = MAX_BRANCH_STATES // len(files) if max_states is None else max_states, MAX_DATA_BYTES // len(files)
     documents = []
     with ProgressLine() as progress:
         for file, trace in zip(files, traces, strict=True):
             progress.update(f"{file.name}: exploring the states around the run")
-            if second is None:
+            if not isinstance(trace, Trace):
+                if second is not None or (model is not None and len(files) == 1):
+                    raise UsageError(f"{file} is a run of a TLA+ specification, which no model can follow")
+                documents.append(build_view(trace))
+            elif second is None:
                 documents.append(build_view(trace, "", model, *share))
             else:
                 documents.append(side_by_side(Side(display_name(trace), trace, model), rerun(trace, second), *share))
             if len(files) > 1:
                 documents[-1]["called"] = f"{file.stem}: {documents[-1]['called']}"
     for document in documents:
-        if model is not None and document["notExecuted"]:
+        if model is not None and document.get("notExecuted"):
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
     page = render_page(documents, documents[0]["called"])
     if output is not None:

@@ -35,6 +35,8 @@ if TYPE_CHECKING:
     from precede.checker.simulation.local_runs import SimulationResult
     from precede.checker.spark.explore.queries import QueryResult
     from precede.checker.support.stop_reason import StopReason
+    from precede.checker.tlc.spec_result import SpecResult
+    from precede.checker.tlc.tla_trace import TlaTrace, read_tla_trace
 
 __all__ = [
     "AuditResult",
@@ -43,14 +45,17 @@ __all__ = [
     "CrossCheck",
     "QueryResult",
     "SimulationResult",
+    "SpecResult",
     "StopReason",
     "Theorem",
+    "TlaTrace",
     "__version__",
     "audit",
     "check",
     "explore",
     "prove",
     "query",
+    "read_tla_trace",
     "read_trace",
     "simulate",
     "tlc",
@@ -63,13 +68,16 @@ _MODULES = {
     "CrossCheck": "analyses.cross_check",
     "QueryResult": "spark.explore.queries",
     "SimulationResult": "simulation.local_runs",
+    "SpecResult": "tlc.spec_result",
     "StopReason": "support.stop_reason",
     "Theorem": "api.proof",
+    "TlaTrace": "tlc.tla_trace",
     "audit": "api.log_audit",
     "check": "api.model_check",
     "explore": "api.exploration",
     "prove": "api.proof",
     "query": "api.sql_query",
+    "read_tla_trace": "tlc.tla_trace",
     "read_trace": "core.trace",
     "simulate": "api.simulation",
     "tlc": "api.tlc_check",
@@ -95,8 +103,9 @@ def __dir__() -> list[str]:
 def _render_html(value: Any) -> str:
     from precede.checker.core.trace import Trace
     from precede.checker.output.viewer.notebook import result_html, trace_html
+    from precede.checker.tlc.tla_trace import TlaTrace
 
-    return trace_html(value) if isinstance(value, Trace) else result_html(value)
+    return trace_html(value) if isinstance(value, Trace | TlaTrace) else result_html(value)
 
 
 sys.meta_path.insert(0, AliasFinder())

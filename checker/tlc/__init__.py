@@ -4,6 +4,8 @@
 - Reading its output: `output`, `values`, `result`, `report`.
 - Mapping precede's states to TLA+ values: `mapping` for global states, `state_mappings` for those of one process.
 - Cross-checks: `comparison`, `transitions`, `replay`, `trace_validation`, `trace_encoding`.
+- Any specification: `spec_runner`, `workspace`, `config_file`, `spec_errors`, `spec_result`.
+- Its counterexample: `tla_trace`, `changes`, `messages`, `trace_text`.
 - The runs that ship with the specifications: `manifest`, `manifest_runs`.
 """
 

@@ -27,6 +27,9 @@ INVARIANTS = {
 }
 """The TLA+ invariants that check each property. TypeOK is always checked too. The claim C-KS-L1 becomes C_KS_L1."""
 
+NO_DEADLOCK_CHECK = "CHECK_DEADLOCK FALSE\n"
+"""The last line of a configuration for people: every bounded run ends, and NotStuck says that none ends too early."""
+
 TEMPORAL_FORMULAS = ("ImplementsCausalMulticast", "EveryMessageIsDelivered")
 """The temporal formulas that TLC can check: the refinement, and liveness under the fairness of Spec."""
 

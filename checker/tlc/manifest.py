@@ -19,7 +19,7 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.support.errors import SpecificationError
-from .configuration import format_configuration, select_invariants
+from .configuration import NO_DEADLOCK_CHECK, format_configuration, select_invariants
 
 SIZES = ("small", "large", "fails")
 """The categories of runs: one of a few seconds for each specification, larger ones, and those that must fail."""
@@ -75,8 +75,8 @@ class ManifestEntry:
         text = format_configuration(
             self.model, loaded.readings, self.bounds, invariants, settings=loaded.settings, temporal=self.temporal
         )
-        lines = [f"Expected: {self.expectation}.", f"tlc2.TLC -deadlock -config {self.path} {self.module}.tla"]
-        return "".join(f"\\* {line}\n" for line in lines) + text
+        lines = [f"Expected: {self.expectation}.", f"precede tlc {self.module}.tla --config {self.path}"]
+        return "".join(f"\\* {line}\n" for line in lines) + text + NO_DEADLOCK_CHECK
 
     @property
     def expectation(self) -> str:
@@ -125,14 +125,22 @@ def _parse_entry(entry: Mapping[str, Any]) -> ManifestEntry:
     )
 
 
+def list_configurations() -> dict[str, str]:
+    """Return the text of each configuration file by its path: those of the runs, and one for a TLC of any age."""
+    files = {run.path: run.configuration for run in read_manifest()}
+    expected, _, rest = files["KS.cfg"].removesuffix(NO_DEADLOCK_CHECK).split("\n", 2)
+    comment = "\\* KS.cfg for a TLC that is too old for the keyword in its last line; give TLC -deadlock instead."
+    return files | {"configurations/KS-old-TLC.cfg": f"{expected}\n{comment}\n{rest}"}
+
+
 def main() -> None:
     """Write the configurations that the manifest lists into the folder of the specifications."""
     folder = Path(str(resources.files("precede.tla")))
     (folder / "configurations").mkdir(exist_ok=True)
     for old in (*folder.glob("*.cfg"), *folder.glob("configurations/*.cfg")):
         old.unlink()
-    for run in read_manifest():
-        (folder / run.path).write_text(run.configuration, encoding="utf-8")
+    for path, text in list_configurations().items():
+        (folder / path).write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":

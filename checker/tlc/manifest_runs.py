@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from precede.checker.core.model_calls import ModelCalls
@@ -70,7 +71,7 @@ def select_runs(runs: Sequence[ManifestEntry], wanted: Sequence[str]) -> list[Ma
 
 
 def run_entry(
-    run: ManifestEntry, time_limit: float | None = None, on_progress: OnProgress | None = None
+    run: ManifestEntry, time_limit: float | None = None, on_progress: OnProgress | None = None, jar: Path | None = None
 ) -> EntryResult:
     """Run one entry with TLC (one worker) and with precede, and compare the results.
 
@@ -79,7 +80,7 @@ def run_entry(
     loaded = run.loaded
     tlc_result = run_tlc(
         run.model, loaded.readings, run.bounds, run.properties, settings=loaded.settings, temporal=run.temporal,
-        time_limit=time_limit, on_progress=on_progress,
+        time_limit=time_limit, on_progress=on_progress, jar=jar,
     )  # fmt: skip
     raise_if_interrupted(tlc_result.stopped)
     calls = ModelCalls(loaded, run.bounds)

@@ -1,7 +1,7 @@
-"""Parses TLC's output in -tool mode: numbered messages between @!@!@STARTMSG and @!@!@ENDMSG lines, among free text.
+"""Parses TLC's output. With -tool it has numbered messages between @!@!@STARTMSG and @!@!@ENDMSG, among free text.
 
-The message codes are those of TLC's class tlc2.output.EC; they are the same in versions 2.15 to 2.19. If a newer
-version also names the violated temporal formulas, the parser uses these names.
+The message codes are those of TLC's class tlc2.output.EC; they are the same from version 2.15 to the builds of 2026.
+Saved output without -tool is first split into the same messages.
 The messages of -coverage say how often each action of the specification was taken.
 """
 
@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import takewhile
 from typing import NamedTuple
@@ -18,11 +18,12 @@ from precede.checker.core.tla_specs import read_module
 from .values import TlaParseError, Value, parse_state
 
 COVERAGE_LINE = re.compile(
-    r"<(?P<name>\w+) line (?P<line>\d+), col \d+ to line \d+, col \d+ of module (?P<module>\w+)"
+    r"<(?P<name>[\w!]+)(?:\(.*\))? line (?P<line>\d+), col \d+ to line \d+, col \d+ of module (?P<module>\w+)"
     r"(?: \((?P<place>\d+ \d+ \d+ \d+)\))?>: (?P<distinct>\d+):(?P<taken>\d+)"
 )
 QUANTIFIER = re.compile(r"\\E [^:]*:(?![:>])")
 APPLICATION = re.compile(r"(\w+)(\([^()]*(\([^()]*\)[^()]*)*\))?")
+NO_ACTIONS = ("TRUE", "FALSE", "UNCHANGED", "ENABLED", "Assert", "Print", "PrintT")
 
 
 class ActionCount(NamedTuple):
@@ -46,17 +47,21 @@ class CoverageEntry(NamedTuple):
     taken: int
 
 
-def parse_coverage_entry(text: str) -> CoverageEntry | None:
-    """Parse TLC's coverage message for one action or the initial predicate; None for any other message."""
+def parse_coverage_entry(text: str, read_source: Callable[[str], str] | None = None) -> CoverageEntry | None:
+    """Parse TLC's coverage message for one action or the initial predicate; None for any other message.
+
+    `read_source` returns the text of a module, from which a disjunct of Next gets the name of its action.
+    By default the module is one of tla/.
+    """
     found = COVERAGE_LINE.search(text)
     if found is None:
         return None
-    lines = read_module(found["module"]).splitlines()
+    lines = (read_source or read_module)(found["module"]).split("\n")
     if found["place"]:
-        body = _source_span(lines, *map(int, found["place"].split()))
+        body = source_span(lines, *map(int, found["place"].split()))
     else:
         body = _definition_body(lines[int(found["line"]) - 1 :])
-    return CoverageEntry(_applied_operator(body) or found["name"], int(found["distinct"]), int(found["taken"]))
+    return CoverageEntry(applied_operator(body) or found["name"], int(found["distinct"]), int(found["taken"]))
 
 
 def sum_action_counts(
@@ -77,7 +82,7 @@ def sum_action_counts(
     )
 
 
-def _source_span(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
+def source_span(lines: Sequence[str], line: int, column: int, last_line: int, last_column: int) -> str:
     """Return the text between two source locations of a module, the last one included."""
     part = list(lines[line - 1 : last_line])
     if part:
@@ -92,43 +97,60 @@ def _definition_body(lines: Sequence[str]) -> str:
     return body.partition("==")[2]
 
 
-def _applied_operator(text: str) -> str | None:
+def applied_operator(text: str) -> str | None:
     """Return the operator if the text is one application under existential quantifiers; else None."""
     text = " ".join(text.split()).removeprefix("\\/ ")
     while quantifier := QUANTIFIER.match(text):
         text = text[quantifier.end() :].strip()
     applied = APPLICATION.fullmatch(text)
-    return applied[1] if applied else None
+    return applied[1] if applied and applied[1] not in NO_ACTIONS else None
 
 
-MESSAGE_START = re.compile(r"@!@!@STARTMSG (\d+):(\d+) @!@!@")
-MESSAGE_END = re.compile(r"@!@!@ENDMSG (\d+) @!@!@")
+MESSAGE_START = re.compile(r"@!@!@STARTMSG (\d{1,9}):(\d) @!@!@")
+MARKER = re.compile(r"@!@!@(?:STARTMSG (\d{1,9}):(\d)|ENDMSG \d+) @!@!@\r?\n?")
 ERROR_SEVERITIES = (1, 2)
+WARNING_SEVERITY = 3
+MAX_KEPT_LINES = 1000
 
-OUT_OF_MEMORY = (1001, 1002)
+GENERAL_ERROR = 1000
+OUT_OF_MEMORY = (1001, 1002, 1003)
+CALL_STACK = 2103
+ASSUMPTION_FALSE = 2104
 INVARIANT_VIOLATED_INITIALLY = 2107
 FORMULA_VIOLATED_INITIALLY = 2108
 INVARIANT_VIOLATED = 2110
 STEP_VIOLATED = 2112
+DEADLOCK = 2114
 LIVENESS_VIOLATED = 2116
-BEHAVIOUR_FOLLOWS = (2121, 2264)
+BEHAVIOUR_FOLLOWS = (2120, 2121, 2264)
 BACK_TO_STATE = 2122
+ASSERTION_FAILED = 2132
 FINISHED = 2186
 SIMULATION_STARTS = 2188
+INITIAL_STATES = (2190, 2191)
 FINISHED_WITHOUT_ERROR = 2193
 DEPTH = 2194
 TOTALS = 2199
 PROGRESS = (2200, 2209)
 COVERAGE_STARTS = 2201
+UNLABELLED_STATE = 2216
 STATE = 2217
 STUTTERING = 2218
+PARSER_ENDS = 2219
 VERSION = 2262
+POSTCONDITION_FALSE = 2404
 COVERAGE = (2772, 2773)
 
 VIOLATIONS = {
-    INVARIANT_VIOLATED_INITIALLY: ("invariant", re.compile(r"Invariant (\w+)")),
-    FORMULA_VIOLATED_INITIALLY: ("step", re.compile(r"Property (\w+)")),
-    INVARIANT_VIOLATED: ("invariant", re.compile(r"Invariant (\w+)")),
+    INVARIANT_VIOLATED_INITIALLY: ("invariant", re.compile(r"Invariant (.+?) is violated by the initial")),
+    FORMULA_VIOLATED_INITIALLY: ("step", re.compile(r"Property (.+?) is violated by the initial")),
+    INVARIANT_VIOLATED: ("invariant", re.compile(r"Invariant (.+?) is violated")),
+    DEADLOCK: ("deadlock", re.compile(r"()Deadlock reached")),
+    ASSERTION_FAILED: (
+        "assertion",
+        re.compile(r"Assert evaluated to FALSE; the second argument was:\s*(.*)", re.DOTALL),
+    ),
+    POSTCONDITION_FALSE: ("postcondition", re.compile(r"Postcondition (\w+) .*is false")),
     STEP_VIOLATED: ("step", re.compile(r"Action property (.+) is violated")),
     LIVENESS_VIOLATED: ("liveness", re.compile(r"Temporal propert(?:y|ies) ?(.*) w(?:as|ere) violated")),
 }
@@ -138,7 +160,8 @@ COUNTS = re.compile(
     r"([\d,]+) states generated.*?(-?[\d,]+) distinct states found.*?(-?[\d,]+) states left on queue", re.DOTALL
 )
 LEVEL = re.compile(r"Progress\((\d+)\)")
-STATE_HEAD = re.compile(r"\s*\d+: .*\n?")
+STATE_HEAD = re.compile(r"\s*(\d*):(.*)\n?")
+BACK_HEAD = re.compile(r"\s*(\d{1,9}): Back to state:?(.*)")
 
 
 @dataclass
@@ -147,9 +170,12 @@ class TlcOutput:
 
     `generated` counts states with repetitions, initial ones included; `depth` counts states, the initial one included:
     both are TLC's own numbers. `violated` is TLC's name for the violated formula (empty if it has none), and `kind` is
-    invariant, step (an action property) or liveness. `trace` holds the states of the counterexample; `back_to` is the
-    number, from 1, of the state that its last step returns to, and `stutters` says that it stays in its last state for
-    ever. `coverage` is from the last report. `ended` says that TLC ended, and `finished` that it did so without error.
+    that of `VIOLATIONS`; for an assertion, `violated` is its message. `trace` holds the states of the last
+    counterexample, and `actions` TLC's label for each, followed by that of the step that closes a lasso. `back_to` is
+    the number, from 1, of the state that this step returns to, and `stutters` says that the run stays in its last state
+    for ever. `coverage` is from the last report. `ended` says that TLC ended, and `finished` that it did so without
+    error. `free_text` is what the parser SANY wrote, and `printed` the first of the `printed_lines` lines after it,
+    which come from Print. `codes` has the numbers of all error messages.
     """
 
     version: str | None = None
@@ -171,46 +197,76 @@ class TlcOutput:
     coverage: list[CoverageEntry] = field(default_factory=list)
     unreadable: str | None = None
     free_text: list[str] = field(default_factory=list)
-    _number: int | None = None
-    _severity: int = 0
-    _lines: list[str] = field(default_factory=list)
+    actions: list[str] = field(default_factory=list)
+    initial_states: int | None = None
+    codes: set[int] = field(default_factory=set)
+    call_stack: str = ""
+    warnings: dict[int, str] = field(default_factory=dict)
+    printed: list[str] = field(default_factory=list)
+    printed_lines: int = 0
+    read_source: Callable[[str], str] = read_module
+    _is_parsed: bool = False
+    _open: list[tuple[int, int, list[str]]] = field(default_factory=list)
 
     def feed(self, line: str) -> None:
-        """Parse one line of output."""
-        if start := MESSAGE_START.fullmatch(line.strip()):
-            self._number, self._severity, self._lines = int(start[1]), int(start[2]), []
-        elif MESSAGE_END.fullmatch(line.strip()):
-            number, self._number = self._number, None
-            if number is not None:
-                self._parse_message(number, self._severity, "\n".join(self._lines))
-        elif self._number is None:
-            if line.strip():
-                self.free_text.append(line.strip())
-        else:
-            self._lines.append(line.rstrip("\n"))
+        """Parse one line of output. A message may begin in the middle of a line, and inside another message."""
+        position = 0
+        for marker in MARKER.finditer(line):
+            self._add_text(line[position : marker.start()])
+            position = marker.end()
+            if marker[1]:
+                self._open.append((int(marker[1]), int(marker[2]), []))
+            elif self._open:
+                number, severity, parts = self._open.pop()
+                text = "".join(parts).removesuffix("\n")
+                if self._open:  # the cause of an error
+                    self._open[-1][2].append(text)
+                    self.codes.add(number)
+                else:
+                    self.parse_message(number, severity, text)
+        self._add_text(line[position:])
 
-    def _parse_message(self, number: int, severity: int, text: str) -> None:
-        if number == VERSION:
+    def _add_text(self, text: str) -> None:
+        if self._open:
+            self._open[-1][2].append(text)
+        elif text.strip():
+            kept = self.printed if self._is_parsed else self.free_text
+            self.printed_lines += self._is_parsed
+            if len(kept) < MAX_KEPT_LINES:
+                kept.append(text.rstrip() if self._is_parsed else text.strip())
+
+    def parse_message(self, number: int, severity: int, text: str) -> None:
+        """Take in one message."""
+        if severity in ERROR_SEVERITIES and VIOLATIONS[ASSERTION_FAILED][1].search(text):
+            self._parse_violation(ASSERTION_FAILED, text)  # often wrapped in another error
+        elif number == VERSION:
             self.version = text.strip()
         elif number in (TOTALS, *PROGRESS):
             self._parse_counts(number, text)
         elif number == DEPTH:
             self.depth = _last_number(text, self.depth)
-        elif number in (FINISHED, SIMULATION_STARTS, FINISHED_WITHOUT_ERROR):
+        elif number in INITIAL_STATES:
+            self.initial_states = _last_number(text.partition(" state")[2].partition(" state")[0], None)
+        elif number in (FINISHED, SIMULATION_STARTS, FINISHED_WITHOUT_ERROR, PARSER_ENDS):
             self.ended |= number == FINISHED
             self.simulates |= number == SIMULATION_STARTS
             self.finished |= number == FINISHED_WITHOUT_ERROR
+            self._is_parsed |= number == PARSER_ENDS
         elif number in VIOLATIONS:
             self._parse_violation(number, text)
-        elif number in (STATE, STUTTERING, BACK_TO_STATE):
+        elif number in (STATE, UNLABELLED_STATE, STUTTERING, BACK_TO_STATE):
             self._parse_trace_step(number, text)
         elif number == COVERAGE_STARTS:
             self.coverage.clear()
         elif number in COVERAGE:
-            self.coverage.extend(filter(None, [parse_coverage_entry(text)]))
+            self.coverage.extend(filter(None, [parse_coverage_entry(text, self.read_source)]))
+        elif severity == WARNING_SEVERITY:
+            self.warnings.setdefault(number, " ".join(text.split()))
         elif severity in ERROR_SEVERITIES and number not in BEHAVIOUR_FOLLOWS:
             self.out_of_memory |= number in OUT_OF_MEMORY or "OutOfMemoryError" in text
             self.errors.append(" ".join(text.split()))
+            self.codes.add(number)
+            self.call_stack = text if number == CALL_STACK else self.call_stack
 
     def _parse_counts(self, number: int, text: str) -> None:
         counts = COUNTS.search(text)
@@ -227,25 +283,68 @@ class TlcOutput:
         if named is None:
             self.unreadable = text
             return
-        self.kind, self.violated = kind, named[1]
+        self.kind, self.violated = kind, " ".join(named[1].split())
         if number in (INVARIANT_VIOLATED_INITIALLY, FORMULA_VIOLATED_INITIALLY):
-            self._append_state(text.partition(":")[2])
+            self._append_state(text.partition(":")[2], "", is_first=True)
 
     def _parse_trace_step(self, number: int, text: str) -> None:
-        if number == STATE:
-            self._append_state(STATE_HEAD.sub("", text, count=1))
-        elif number == STUTTERING:
+        if number == STUTTERING:
             self.stutters = True
-        elif place := re.match(r"\s*(\d+): Back to state", text):
+        elif number != BACK_TO_STATE and (head := STATE_HEAD.match(text)):
+            self._append_state(text[head.end() :], head[2].strip(), is_first=head[1] == "1")
+        elif (place := BACK_HEAD.match(text)) and 1 <= int(place[1]) <= len(self.trace):
             self.back_to = int(place[1])
+            self.actions[len(self.trace) :] = [place[2].strip()]
         else:
             self.unreadable = self.unreadable or text
 
-    def _append_state(self, text: str) -> None:
+    def _append_state(self, text: str, action: str, is_first: bool) -> None:
+        if is_first:
+            self.trace, self.actions, self.back_to, self.stutters = [], [], None, False
         try:
             self.trace.append(parse_state(text))
+            self.actions.append(action)
         except TlaParseError as error:
             self.unreadable = self.unreadable or str(error)
+
+
+PLAIN_HEAD = re.compile(r"(?:State|STATE) (\d+):(.*)|Back to state (\d+)(.*)|Error: (.*)|(TLC2 Version.*)")
+PLAIN_CONTINUATION = re.compile(r"/\\ |[ \t]+\S|\w+ = ")
+
+
+def parse_saved_output(text: str) -> TlcOutput:
+    """Parse all that TLC printed, with or without -tool."""
+    output = TlcOutput(read_source=lambda module: "")
+    if MESSAGE_START.search(text):
+        for line in text.split("\n"):
+            output.feed(line + "\n")
+    else:
+        for message in _split_plain_output(text.split("\n")):
+            output.parse_message(*message)
+    return output
+
+
+def _split_plain_output(lines: Sequence[str]) -> Iterator[tuple[int, int, str]]:
+    """Yield the code, severity and text of the messages that make up a counterexample."""
+    for index, line in enumerate(lines):
+        if not (head := PLAIN_HEAD.match(line)):
+            continue
+        state, action, back_to, back_action, error, version = head.groups()
+        rest = (lines[later] for later in range(index + 1, len(lines)))
+        if version:
+            yield VERSION, 0, version
+        elif back_to:
+            yield BACK_TO_STATE, 0, f"{back_to}: Back to state{back_action}"
+        elif state and action.strip().startswith("Stuttering"):
+            yield STUTTERING, 0, ""
+        elif state:
+            yield STATE, 0, "\n".join([f"{state}:{action}", *takewhile(PLAIN_CONTINUATION.match, rest)])
+        elif not error.startswith(("The behavior up to", "The following behavior", "The error state")):
+            code = next((code for code, (_, pattern) in VIOLATIONS.items() if pattern.search(error)), GENERAL_ERROR)
+            body = takewhile(lambda line: line.strip() and not PLAIN_HEAD.match(line), rest)
+            if code != GENERAL_ERROR and code != ASSERTION_FAILED:
+                body = takewhile(PLAIN_CONTINUATION.match, rest)
+            yield CALL_STACK if "evaluating the nested" in error else code, 1, "\n".join([error, *body])
 
 
 def _parse_count(text: str) -> int | None:

@@ -70,7 +70,7 @@ class TlcProcess:
         if self.stopped or output.unreadable or not (output.ended if output.simulates else output.has_totals):
             return False
         if output.kind is not None:
-            return bool(output.trace) and self.exit_status.code in VIOLATION_CODES
+            return bool(output.trace) and output.kind != "assertion" and self.exit_status.code in VIOLATION_CODES
         if self.exit_status.code != SUCCESS_CODE or output.errors:
             return False
         return output.simulates or (output.finished and output.distinct is not None and output.queue == 0)
@@ -162,18 +162,22 @@ def diagnose_incomplete(run: TlcProcess) -> str:
         raise SpecificationError(f"TLC cannot parse the specification: {_extract_parse_error(output.free_text)}")
     if code in (CONFIGURATION_ERROR, FALSE_ASSUMPTION):
         raise ConfigurationError(f"TLC refuses the configuration: {_first_message(output.errors)}")
-    if code in EVALUATION_ERRORS:
-        raise ModelError(f"TLC could not evaluate the specification: {_first_message(output.errors)}")
-    _raise_crash_error(run)
+    if code in EVALUATION_ERRORS or output.kind == "assertion":
+        cause = (
+            f"the assertion {output.violated} failed" if output.kind == "assertion" else _first_message(output.errors)
+        )
+        raise ModelError(f"TLC could not evaluate the specification: {cause}")
+    raise_crash_error(run)
 
 
-def _raise_crash_error(run: TlcProcess) -> NoReturn:
+def raise_crash_error(run: TlcProcess) -> NoReturn:
+    """Raise EnvironmentProblem for a TLC that did not start, died, or printed something unreadable."""
     output, code = run.output, run.exit_status.code
     if OLD_JAVA_ERROR in run.exit_status.error_text:
         raise EnvironmentProblem("this Java is too old for this tla2tools.jar: install Java 17 or newer")
     if output.version is None:
         ended = f"killed by signal {-code}" if code < 0 else f"exit code {code}"
-        texts = [*_stderr_lines(run.exit_status.error_text), " ".join(output.free_text[:2])]
+        texts = [*_stderr_lines(run.exit_status.error_text), *output.errors, " ".join(output.free_text[:2])]
         raise EnvironmentProblem(f"TLC did not start ({ended}): {_first_message([text for text in texts if text])}")
     if code in NORMAL_EXIT_CODES:
         detail = output.unreadable or next(iter(output.errors), "its closing figures are missing")

@@ -30,8 +30,12 @@ def format_remarks(tlc: TlcResult) -> list[Text]:
 
 def format_coverage(tlc: TlcResult) -> list[Text]:
     """Format how often each action was taken, and list the actions that never were."""
-    counts: tuple[ActionCount, ...] = tlc.coverage or ()
-    so_far = "" if tlc.verdict == "holds" else " so far"
+    return format_action_counts(tlc.coverage or (), f"{SPEC_MODULES[tlc.model]}.tla", tlc.verdict == "holds")
+
+
+def format_action_counts(counts: tuple[ActionCount, ...], file: str, is_complete: bool) -> list[Text]:
+    """Format the coverage of the specification in `file`."""
+    so_far = "" if is_complete else " so far"
     if not counts:
         return [Text("TLC reported no coverage before it ended")]
     columns = [name for name in ("taken", "states") if any(getattr(count, name) is not None for count in counts)]
@@ -40,7 +44,7 @@ def format_coverage(tlc: TlcResult) -> list[Text]:
     rows += [[count.action, *(_format_action_count(count, name) for name in columns)] for count in counts]
     unused = [count.action for count in counts if count.never]
     return [
-        Text(f"actions of {SPEC_MODULES[tlc.model]}.tla, counted by TLC"),
+        Text(f"actions of {file}, counted by TLC"),
         *format_table(rows, right=range(1, len(columns) + 1)),
         Text(f"  never taken{so_far}: {', '.join(unused)}" if unused else "  every action was taken"),
     ]

@@ -5,6 +5,7 @@ TLC is the model checker for TLA+. A *reading* is one interpretation, named by a
 
 from __future__ import annotations
 
+import os
 import shutil
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -53,6 +54,7 @@ def run_tlc(
     coverage: bool = False,
     simulate: Simulation | None = None,
     judge: bool = True,
+    jar: str | Path | None = None,
 ) -> TlcResult:
     """Check the specification of a built-in model with TLC.
 
@@ -62,7 +64,7 @@ def run_tlc(
     formulas of CausalWorkload to check; old versions of TLC, like the bundled one, then use one worker, because they
     can miss violations with more. `symmetry` switches on symmetry reduction, and `coverage` counts the steps of each
     action. `simulate` takes random walks, whose result is incomplete unless they find a violation. With `judge` false,
-    TLC checks no invariant, not even TypeOK, and so explores the whole bound.
+    TLC checks no invariant, not even TypeOK, and so explores the whole bound. `jar` selects the TLC.
 
     Raises UsageError (no specification for this model, readings and bounds), EnvironmentProblem (Java or the jar is
     missing, TLC crashed, unreadable output), and SpecificationError, ConfigurationError or ModelError (TLC rejected the
@@ -72,7 +74,7 @@ def run_tlc(
     require_expressible(model, readings, bounds, settings)
     if symmetry:
         require_symmetry(model, readings, bounds, settings, temporal)
-    java, jar = find_java(), find_jar()
+    java, jar = find_java(), find_jar(jar)
     if temporal and not supports_parallel_liveness(jar):
         workers = 1
     invariants = select_invariants(model, properties) if judge else ()
@@ -165,11 +167,24 @@ def build_tlc_command(
     memory: int | None,
     dump: bool,
     options: Sequence[str] = (),
+    *,
+    checks_deadlock: bool = False,
+    java_options: Sequence[str] = (),
+    more_jars: Sequence[Path] = (),
 ) -> list[str]:
     """Build TLC's command line: English, so that its numbers can be parsed; temporary files in `folder`, so that
-    concurrent runs do not collide; no checkpoints; no deadlock check, since every bounded run ends."""
+    concurrent runs do not collide; no checkpoints; by default no deadlock check, since every bounded run ends."""
     heap = [] if memory is None else [f"-Xmx{max(16, memory // MEGABYTE)}m"]
     properties = ["-Duser.language=en", "-Duser.country=US", f"-Djava.io.tmpdir={folder}"]
-    jvm = [java, *heap, "-XX:+UseParallelGC", *properties, "-cp", str(jar)]
-    tlc = ["tlc2.TLC", "-tool", "-deadlock", "-checkpoint", "0", "-workers", str(workers)]
+    jvm = [java, *heap, "-XX:+UseParallelGC", *properties, *java_options]
+    jvm += ["-cp", os.pathsep.join(map(str, (jar, *more_jars)))]
+    tlc = [
+        "tlc2.TLC",
+        "-tool",
+        *(() if checks_deadlock else ("-deadlock",)),
+        "-checkpoint",
+        "0",
+        "-workers",
+        str(workers),
+    ]
     return [*jvm, *tlc, *(("-dump", "states.dump") if dump else ()), *options, f"{module}.tla"]

@@ -3,10 +3,11 @@
 TLC's syntax and the Python types:
     integer, TRUE/FALSE, "string"     int, bool, str
     <<a, b>>                          tuple: a function on 1..n
-    {a, b}                            frozenset
+    {a, b}, 1..3                      frozenset
     [f |-> a, g |-> b]                Function: a record is a function on strings
     (x :> a @@ y :> b)                Function; a tuple if its domain is 1..n
     p1                                Process: a model value, used under symmetry reduction
+    ann, Nat, SUBSET Nat              Symbol: any other model value, or what TLC prints without enumerating it
 """
 
 from __future__ import annotations
@@ -14,16 +15,27 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from functools import lru_cache
+from itertools import accumulate
 from typing import Any
 
 Value = Any
-"""int, bool, str, Process, tuple, frozenset or Function, nested."""
+"""int, bool, str, Process, Symbol, tuple, frozenset or Function, nested."""
 
-TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|-?\d+|\w+|\|->|<<|>>|:>|@@|\S')
+TOKEN = re.compile(r'"(?:[^"\\]|\\.)*"|-?\d+\b|\w+|\|->|<<|>>|:>|@@|\.\.|\S')
 END = ""
 """The token after the last one."""
-PROCESS = re.compile(r"p([1-9]\d*)")
+PROCESS = re.compile(r"p([1-9][0-9]{0,8})")
+NAME = re.compile(r"[0-9_]*[A-Za-z]\w*", re.ASCII)
+CONJUNCT = re.compile(r"^/\\ (\w+) = ", re.MULTILINE)
+BRACKETS = {"(": ")", "[": "]", "{": "}", "<<": ">>"}
+COMPOUND = re.compile(r"[(\[{\\]|<<|SUBSET |UNION ")
+MAX_DEPTH = 60
+MAX_INTERVAL = 256
+"""A longer interval stays a `Symbol`, so that a few characters cannot fill the memory."""
 ESCAPES = {"n": "\n", "t": "\t", "r": "\r", "f": "\f"}
+_ESCAPED = str.maketrans({"\\": "\\\\", '"': '\\"'} | {char: f"\\{letter}" for letter, char in ESCAPES.items()})
+_DIGITS = re.compile(r"[0-9]+")
 
 
 @dataclass(frozen=True)
@@ -47,8 +59,15 @@ class Process:
     number: int
 
 
+@dataclass(frozen=True)
+class Symbol:
+    """A value that is known only by its text: a model value, or a set or function that TLC did not enumerate."""
+
+    text: str
+
+
 class TlaParseError(ValueError):
-    """The text is not a TLA+ value of a type that this project's specifications use."""
+    """The text is not a TLA+ value."""
 
 
 def record(**fields: Value) -> Function:
@@ -69,6 +88,8 @@ def function(pairs: Iterable[tuple[Value, Value]]) -> Value:
 def parse_value(text: str) -> Value:
     """Parse the text of one value. Raises `TlaParseError`."""
     tokens = [*TOKEN.findall(text), END]
+    if max(accumulate((token in BRACKETS) - (token in (")", "]", "}", ">>")) for token in tokens)) > MAX_DEPTH:
+        raise TlaParseError(f"the value is nested deeper than {MAX_DEPTH} levels")
     try:
         value, index = _parse_at(tokens, 0)
     except IndexError:
@@ -78,15 +99,35 @@ def parse_value(text: str) -> Value:
     return value
 
 
+@lru_cache(maxsize=64)
+def parse_variable(text: str) -> Value:
+    """Parse the value of a variable; an expression with balanced brackets that `parse_value` refuses becomes a `Symbol`.
+
+    The cache lets successive states share the variables that did not change. Raises `TlaParseError`.
+    """
+    try:
+        return parse_value(text)
+    except TlaParseError:
+        expected: list[str] = []
+        for token in TOKEN.findall(text):
+            if token in BRACKETS:
+                expected.append(BRACKETS[token])
+            elif token == '"' or (token in BRACKETS.values() and (not expected or expected.pop() != token)):
+                raise
+        if expected or not COMPOUND.search(text):
+            raise
+        return Symbol(" ".join(text.split()))
+
+
 def parse_state(text: str) -> dict[str, Value]:
     """Parse a printed state, a conjunction of "name = value", into its variables. Raises `TlaParseError`."""
-    parts = re.split(r"^/\\ (\w+) = ", text.strip(), flags=re.MULTILINE)
+    parts = CONJUNCT.split(text.strip())
     if parts[0].strip():
         name, equals, value = text.strip().partition(" = ")
-        if not equals or not name.isidentifier():
+        if not equals or not NAME.fullmatch(name):
             raise TlaParseError(f"{parts[0][:40]!r} is no variable of a state")
-        return {name: parse_value(value)}
-    return {name: parse_value(value) for name, value in zip(parts[1::2], parts[2::2], strict=True)}
+        return {name: parse_variable(value)}
+    return {name: parse_variable(value.strip()) for name, value in zip(parts[1::2], parts[2::2], strict=True)}
 
 
 def format_value(value: Value) -> str:
@@ -94,18 +135,41 @@ def format_value(value: Value) -> str:
     if isinstance(value, bool):
         return "TRUE" if value else "FALSE"
     if isinstance(value, str):
-        return '"' + value.replace("\\", "\\\\").replace('"', '\\"') + '"'
+        return '"' + value.translate(_ESCAPED) + '"'
     if isinstance(value, tuple):
         return f"<<{', '.join(map(format_value, value))}>>"
     if isinstance(value, Process):
         return f"p{value.number}"
     if isinstance(value, frozenset):
-        return f"{{{', '.join(sorted(map(format_value, value)))}}}"
+        return f"{{{', '.join(format_members(value))}}}"
+    if is_record(value):
+        return f"[{', '.join(f'{name} |-> {format_value(part)}' for name, part in list_pairs(value))}]"
     if isinstance(value, Function):
-        if value.pairs and all(isinstance(argument, str) for argument, _ in value.pairs):
-            return f"[{', '.join(sorted(f'{argument} |-> {format_value(v)}' for argument, v in value.pairs))}]"
-        return f"({' @@ '.join(sorted(f'{format_value(key)} :> {format_value(v)}' for key, v in value.pairs))})"
-    return str(value)
+        return f"({' @@ '.join(f'{format_value(key)} :> {format_value(part)}' for key, part in list_pairs(value))})"
+    return value.text if isinstance(value, Symbol) else str(value)
+
+
+def format_members(values: Iterable[Value]) -> list[str]:
+    """Format each value, and sort the texts."""
+    return sorted(map(format_value, values), key=natural_order)
+
+
+def natural_order(text: str) -> str:
+    """Return a sort key under which 2 precedes 10."""
+    return _DIGITS.sub(lambda digits: digits[0].rjust(10, "0"), text)
+
+
+def is_record(value: Value) -> bool:
+    """Return whether the value is a function whose arguments are all field names."""
+    pairs = value.pairs if isinstance(value, Function) else ()
+    return bool(pairs) and all(isinstance(name, str) and NAME.fullmatch(name) for name, _ in pairs)
+
+
+def list_pairs(value: Value) -> list[tuple[Value, Value]]:
+    """Return the arguments and values of a function, record or sequence in a fixed order; none for other values."""
+    if isinstance(value, Function):
+        return sorted(value.pairs, key=lambda pair: natural_order(format_value(pair[0])))
+    return list(enumerate(value, 1)) if isinstance(value, tuple) else []
 
 
 def _parse_at(tokens: list[str], index: int) -> tuple[Value, int]:
@@ -129,8 +193,13 @@ def _parse_at(tokens: list[str], index: int) -> tuple[Value, int]:
         return re.sub(r"\\(.)", lambda escape: ESCAPES.get(escape[1], escape[1]), token[1:-1]), index + 1
     if process := PROCESS.fullmatch(token):
         return Process(int(process[1])), index + 1
+    if NAME.fullmatch(token):
+        return Symbol(token), index + 1
     try:
-        return int(token), index + 1
+        if tokens[index + 1] != "..":
+            return int(token), index + 1
+        low, high = int(token), int(tokens[index + 2])
+        return frozenset(range(low, high + 1)) if high - low < MAX_INTERVAL else Symbol(f"{low}..{high}"), index + 3
     except ValueError:
         what = f"{token!r} is no value that precede knows" if token else "the value ends too early"
         raise TlaParseError(what) from None

@@ -12,7 +12,7 @@ from precede.checker.api.problem_options import PROBLEM_FIELDS
 from precede.checker.api.proof import ProveOptions, prove
 from precede.checker.api.simulation import SimulateOptions, simulate
 from precede.checker.api.sql_query import QueryOptions, query
-from precede.checker.api.tlc_check import TlcOptions, tlc
+from precede.checker.api.tlc_check import SpecOptions, TlcOptions, tlc
 from precede.checker.api.validation import KEYWORDS
 from precede.checker.core.problem import build_problem
 
@@ -32,6 +32,7 @@ from precede.checker.core.problem import build_problem
 def test_every_keyword_has_a_field(function, options_type):
     """`build_options` would ignore a keyword without one. The functions handle `trace` and `on_line` themselves."""
     keywords = {KEYWORDS.get(field.name, field.name) for field in fields(options_type)}
+    keywords |= {field.name for field in fields(SpecOptions)} if function is tlc else set()
     assert set(signature(function).parameters) - keywords <= {"trace", "on_line"}
 
 

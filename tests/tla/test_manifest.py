@@ -21,7 +21,7 @@ from precede.checker.core.properties import select_properties
 from precede.checker.core.tla_specs import SPEC_MODULES
 from precede.checker.search.explicit import explore, iter_full_states
 from precede.checker.tlc import compare_states, run_tlc
-from precede.checker.tlc.manifest import read_manifest
+from precede.checker.tlc.manifest import list_configurations, read_manifest
 from precede.checker.tlc.manifest_runs import run_entry
 from slow_cases import sweep_except
 from tla_runs import needs_java
@@ -45,7 +45,8 @@ def test_run_names_are_unique_and_each_specification_has_a_small_and_a_large_run
 
 def test_the_configurations_in_the_folder_are_those_of_the_manifest():
     found = {str(path.relative_to(FOLDER)): path.read_text() for path in FOLDER.rglob("*.cfg")}
-    assert found == {run.path: run.configuration for run in read_manifest()}
+    assert found == list_configurations()
+    assert all(found[run.path].endswith("\nCHECK_DEADLOCK FALSE\n") for run in read_manifest())
 
 
 def test_the_folder_has_exactly_the_expected_modules():

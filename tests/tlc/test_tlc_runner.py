@@ -234,7 +234,7 @@ def test_a_violation_with_a_truncated_trace_has_no_trace(java, tmp_path, run_out
 def test_a_parser_failure_does_not_block_java_on_its_pipe(java, monkeypatch):
     """The output after the failure is larger than the buffer of a pipe."""
 
-    def broken(text: str) -> None:
+    def broken(text, read_source) -> None:
         raise IndexError(text[:9])
 
     monkeypatch.setattr("precede.checker.tlc.output.parse_coverage_entry", broken)

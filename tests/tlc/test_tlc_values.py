@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 from precede.checker.tlc.values import (
     Function,
     Process,
+    Symbol,
     TlaParseError,
     format_value,
     function,
@@ -44,6 +45,9 @@ VALUES = st.recursive(
         ("(2 :> 5 @@ 3 :> {})", Function(frozenset({(2, 5), (3, frozenset())}))),
         ("(1 :> 5 @@ 2 :> 6)", (5, 6)),
         ('("a" :> 1)', record(a=1)),
+        ("{p0, ann, 1st}", frozenset(map(Symbol, ["p0", "ann", "1st"]))),
+        ("-1..1", frozenset({-1, 0, 1})),
+        ("1..1000000000", Symbol("1..1000000000")),
         ("{p1, p12}", frozenset({Process(1), Process(12)})),
         ("(p1 :> 0 @@ p2 :> 1)", Function(frozenset({(Process(1), 0), (Process(2), 1)}))),
     ],
@@ -64,7 +68,7 @@ def test_parsing_inverts_formatting(value):
 
 @pytest.mark.parametrize(
     "text",
-    ["", "<<1", "{1 2}", "[a 1]", "[a |-> ]", "(1 :> 2 @@", "1 2", "p0", "q1", "/\\", '"open', "(1 -> 2)", "[a |-> 1"],
+    ["", "<<1", "{1 2}", "[a 1]", "[a |-> ]", "(1 :> 2 @@", "1 2", "1..", "/\\", '"open', "(1 -> 2)", "[a |-> 1"],
 )
 def test_a_malformed_value_is_refused(text):
     with pytest.raises(TlaParseError):

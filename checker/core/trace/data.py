@@ -32,6 +32,8 @@ MAX_STEPS = 5000
 
 LOG_SOURCE = "precede audit"
 """The `source` of a trace that is an excerpt of an audited log."""
+TLA_SOURCE = "a TLA+ model checker"
+"""The `source` of a trace that has just the messages of a TLA+ run, for diagrams."""
 
 Delivery = tuple[MessageId, int]
 """(message, process)."""
@@ -171,8 +173,8 @@ class Trace:
 
     @property
     def is_of_log(self) -> bool:
-        """Whether the run is an excerpt of a log: it has no model, no states and no bounds of its own."""
-        return self.source == LOG_SOURCE
+        """Whether the run is an excerpt of a log or a TLA+ run: it has no model, states or bounds of its own."""
+        return self.source in (LOG_SOURCE, TLA_SOURCE)
 
     def stored_classes(self) -> frozenset[str]:
         """Return the class names that the values of the trace carry. A replay encodes its values with these."""

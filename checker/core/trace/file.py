@@ -6,8 +6,9 @@ import json
 from pathlib import Path
 from typing import Any
 
-from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.files import detect_encoding, read_bytes, write_text
+from precede.checker.support.formats.tlc import TLA_TRACE
 from precede.checker.support.formats.traces import TRACE
 from ..causal_past import MessageId
 from ..programs.recording import Recording
@@ -94,10 +95,26 @@ def serialize_trace(trace: Trace) -> str:
 
 
 def read_trace(path: Path | str) -> Trace:
-    """Read a trace file of this format version or an older one. Raises EnvironmentProblem for anything else."""
-    data = read_bytes(Path(path), "trace", MAX_FILE_BYTES)
+    """Read the trace of a model, of this format version or an older one.
+
+    Raises UsageError for the trace of a TLA+ specification, and EnvironmentProblem for anything else.
+    """
+    document = read_document(path)
+    if isinstance(document, dict) and document.get("format") == TLA_TRACE.name:
+        raise UsageError(
+            f"{path} is a run of a TLA+ specification, and this needs the run of a model; `precede trace` show, html, "
+            "draw and export take it, and in Python read_tla_trace"
+        )
     try:
-        return parse_trace(_parse_json(data))
+        return parse_trace(document)
+    except TraceFormatError as error:
+        raise EnvironmentProblem(f"{path}: {error}") from None
+
+
+def read_document(path: Path | str) -> object:
+    """Return the JSON in a trace file. Raises EnvironmentProblem."""
+    try:
+        return _parse_json(read_bytes(Path(path), "trace", MAX_FILE_BYTES))
     except TraceFormatError as error:
         raise EnvironmentProblem(f"{path}: {error}") from None
 

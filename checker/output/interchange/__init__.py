@@ -2,16 +2,20 @@
 
 Exporters: `itf` (the Informal Trace Format of Apalache and Quint), `shiviz`, `mermaid`, `dot`, `python` (a replay
 script) and `tla` (a module for TLC). `trace_import` detects and imports a file of ITF (with `from_itf`) or of TLC.
+`from_tlc` and `tla_traces` import and export the runs of specifications that have no Python model.
 """
 
 from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.trace.data import Trace
+from precede.checker.support.errors import UsageError
+from precede.checker.tlc.tla_trace import TlaTrace
 from .dot import to_dot
 from .itf import to_itf
 from .mermaid import to_mermaid
 from .python import to_python
 from .shiviz import to_shiviz
 from .tla import to_tla
+from .tla_traces import states_to_itf, to_message_trace
 
 __all__ = ["FORMATS", "export"]
 
@@ -27,11 +31,17 @@ FORMATS = {
 """The file suffix of each export format."""
 
 
-def export(trace: Trace, format: str, name: str = "Trace", model: str | None = None) -> dict[str, str]:
+def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str | None = None) -> dict[str, str]:
     """Return the exported files' contents by suffix: one file, or for TLA+ also a TLC configuration.
 
     `name` is the TLA+ module's name, and `model` names the user's own model. Raises UsageError.
     """
+    if isinstance(trace, TlaTrace):
+        if format in ("python", "tla"):
+            raise UsageError(f"--to {format} needs a Python model, and this is a run of the TLA+ module {trace.module}")
+        if format == "itf":
+            return {FORMATS[format]: states_to_itf(trace)}
+        trace = to_message_trace(trace, global_steps=format != "shiviz")
     if format == "tla":
         module, configuration = to_tla(trace, name)
         return {".tla": module} | ({} if configuration is None else {".cfg": configuration})

@@ -30,7 +30,7 @@ from precede.checker.core.trace.parser import parse_trace
 from precede.checker.core.trace.replay import load_trace_model, replay
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import EnvironmentProblem
-from precede.checker.support.files import read_bytes
+from precede.checker.support.files import read_text
 from precede.checker.support.formats import TRACE
 from precede.checker.tlc.mapping import TlaState
 from precede.checker.tlc.values import Function, Value, function
@@ -44,7 +44,7 @@ MAX_DEPTH = 200
 
 def read_json(path: Path) -> object:
     """Return the parsed contents of a JSON file. Raises EnvironmentProblem."""
-    data = read_bytes(path, "trace", MAX_FILE_BYTES)
+    data = read_text(path, "trace", MAX_FILE_BYTES)
     try:
         return json.loads(data)
     except (ValueError, RecursionError) as error:

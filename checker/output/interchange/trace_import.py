@@ -1,5 +1,6 @@
 """Import another tool's counterexample to one of our TLA+ specifications as a run of the Python model.
 
+Without a model, `from_tlc` imports it as the run of any specification.
 The file is ITF (see `from_itf`), TLC's saved output with or without `-tool`, or TLC's JSON dump (`-dumpTrace json`).
 A dump writes both sets and sequences as lists, so its states cannot be parsed as values. Instead the importer tries
 each enabled step of the model, and keeps the one whose result matches the dump's next state.
@@ -11,7 +12,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.model_calls import ModelCalls
@@ -25,30 +26,38 @@ from precede.checker.support.errors import EnvironmentProblem, SpecificationErro
 from precede.checker.support.files import read_text
 from precede.checker.tlc.configuration import formula_to_property, require_specification
 from precede.checker.tlc.mapping import TlaState
-from precede.checker.tlc.output import MESSAGE_START, TlcOutput
 from precede.checker.tlc.replay import map_run_state, trace_to_schedule
-from precede.checker.tlc.values import Function, TlaParseError, Value, parse_state
+from precede.checker.tlc.tla_trace import TlaTrace
+from precede.checker.tlc.values import Function, Value
 from .from_itf import MAX_FILE_BYTES, is_precede_itf, parse_spec_states, read_itf, read_json, trace_from_precede_itf
+from .from_tlc import read_output, trace_from_itf, trace_from_json_dump, trace_from_text
 
 
-def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace:
-    """Read an ITF file, TLC's output or TLC's JSON dump, and replay it with the Python model.
+def import_trace(file: Path, model: str | None, build_problem: Callable[[], Problem]) -> Trace | TlaTrace:
+    """Read an ITF file, TLC's output or TLC's JSON dump. With a `model`, the Python model replays the run.
 
     `build_problem` gives the model and the bounds; it is not called for an ITF file that precede exported.
     """
-    if read_text(file, "trace", MAX_FILE_BYTES).lstrip()[:1] not in ("{", "["):
+    name = file.name.partition(".")[0]
+    if not re.match(r'\s*(?:\{\s*["}]|\[\s*[\[\]{"])', read_text(file, "trace", MAX_FILE_BYTES)):
+        if model is None:
+            return trace_from_text(file)
         output = read_tlc(file)
         states, loop, source, violated = output.states, output.loop, "TLC", output.violated
-    elif (dumped := parse_dump(read_json(file))) is not None:
+    elif (dumped := parse_dump(dump := read_json(file))) is not None:
+        if model is None:
+            return trace_from_json_dump(cast(dict[str, Any], dump), dumped, name)
         problem = build_problem()
         return trace_from_dump(problem.calls, problem.bounds, dumped)
     elif is_precede_itf(document := read_itf(file)):
         return trace_from_precede_itf(document, model)
+    elif model is None:
+        return trace_from_itf(document, name)
     else:
         (states, loop), source, violated = parse_spec_states(document), "ITF", None
     problem = build_problem()
-    name = None if violated is None else formula_to_property(violated)
-    return trace_from_states(problem.calls, problem.bounds, states, loop=loop, property=name, source=source)
+    property = None if violated is None else formula_to_property(violated)
+    return trace_from_states(problem.calls, problem.bounds, states, loop=loop, property=property, source=source)
 
 
 def trace_from_states(
@@ -81,12 +90,6 @@ def trace_from_states(
     return trace
 
 
-_STATE = re.compile(r"^State (\d+):[^\n]*\n((?:[^\n]+\n?)*)", re.MULTILINE)
-_STUTTERING = re.compile(r"^State \d+: Stuttering", re.MULTILINE)
-_BACK = re.compile(r"^Back to state (\d+)", re.MULTILINE)
-_VIOLATED = re.compile(r"^Error: (?:Invariant|Action property|Temporal property|Property) (\w+)", re.MULTILINE)
-
-
 @dataclass(frozen=True)
 class TlcTrace:
     """A TLC counterexample: its states, TLC's name for the violated formula (None if not given), and the zero-based
@@ -99,38 +102,11 @@ class TlcTrace:
 
 def read_tlc(path: Path) -> TlcTrace:
     """Return the counterexample in a file of TLC's output. Raises EnvironmentProblem."""
-    text = read_text(path, "TLC output", MAX_FILE_BYTES)
-    found = _parse_tool_output(text) if MESSAGE_START.search(text) else _parse_plain_output(text, path)
-    if not found.states:
-        raise EnvironmentProblem(f"{path}: neither an ITF trace nor TLC output with a counterexample")
-    if len(found.states) > MAX_STEPS + 1:
-        raise EnvironmentProblem(f"{path}: {len(found.states)} states are too many for a trace")
-    return found
-
-
-def _parse_tool_output(text: str) -> TlcTrace:
-    output = TlcOutput()
-    for line in text.splitlines(keepends=True):
-        output.feed(line)
+    output, _ = read_output(path)
+    if len(output.trace) > MAX_STEPS + 1:
+        raise EnvironmentProblem(f"{path}: {len(output.trace)} states are too many for a trace")
     loop = len(output.trace) - 1 if output.stutters else None if output.back_to is None else output.back_to - 1
     return TlcTrace(output.trace, output.violated or None, loop)
-
-
-def _parse_plain_output(text: str, path: Path) -> TlcTrace:
-    states: list[TlaState] = []
-    try:
-        for number, state in _STATE.findall(text):
-            if not state.strip():
-                continue
-            if int(number) == 1:
-                states = []
-            states.append(parse_state(state))
-    except TlaParseError as error:
-        raise EnvironmentProblem(f"{path}: a state of TLC cannot be read: {error}") from None
-    violated = _VIOLATED.search(text)
-    back = _BACK.search(text)
-    loop = len(states) - 1 if _STUTTERING.search(text) else int(back[1]) - 1 if back else None
-    return TlcTrace(states, violated[1] if violated else None, loop)
 
 
 def parse_dump(dump: object) -> list[dict[str, Any]] | None:

@@ -22,11 +22,13 @@ from precede.checker.core.trace.data import Trace, TraceState, TraceStep, Waitin
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value, diff_values, is_same_value
 from precede.checker.support.errors import PrecedeError
+from precede.checker.tlc.tla_trace import TlaTrace
 from precede.models.catalog import CATALOG
 from .descriptions import non_default_readings
 from .document import MAX_BRANCH_STATES, MAX_DATA_BYTES, Document, build_document
 from .html_builder import embed_json
 from .replay import ModelSource
+from .tla_document import build_tla_document
 
 COMPARE_SOURCE = "precede compare"
 Difference = tuple[int, str]
@@ -43,7 +45,7 @@ class Side(NamedTuple):
 
 
 def build_view(
-    trace: Trace,
+    trace: Trace | TlaTrace,
     called: str = "",
     model: ModelSource = None,
     ahead: int = MAX_BRANCH_STATES,
@@ -54,6 +56,8 @@ def build_view(
     A trace of `precede compare` shows both algorithms. A run with a non-default reading or a removed step offers the
     same schedule under the unchanged algorithm.
     """
+    if isinstance(trace, TlaTrace):
+        return build_tla_document(trace, called)
     if sides := _split_joint_trace(trace):
         last = len(trace.steps), "Here precede compare found that their control information differs."
         document = side_by_side(*sides, found=None if sides[1].stop or not trace.steps else last)

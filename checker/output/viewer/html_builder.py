@@ -28,6 +28,8 @@ def render_page(
 ) -> str:
     """Return the HTML of the viewer for these documents. `asks` is the policy's connect-src value."""
     script, style = bundle_script(main), "".join(map(read_asset, STYLES))
+    if any(document.get("tla") for document in documents):
+        script, style = bundle_script("tla.js"), style + read_asset("tla.css")
     policy = build_policy(script, style, f"img-src data: blob:; connect-src {asks}")
     return render_html(title, policy, style, [
         "<noscript>This page steps through a recorded run and needs JavaScript; nothing is loaded from elsewhere. "

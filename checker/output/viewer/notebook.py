@@ -12,6 +12,7 @@ from precede.checker.core.trace import record_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.values import printable
 from precede.checker.support.errors import PrecedeError
+from precede.checker.tlc.tla_trace import TlaTrace
 from precede.models.catalog import CATALOG
 from .comparison import build_view
 from .html_builder import escape_html, render_page
@@ -23,9 +24,10 @@ MAX_BRANCH_STATES = 300
 _CELL = 'style="text-align:left;padding:2px 12px 2px 0"'
 
 
-def trace_html(trace: Trace) -> str:
+def trace_html(trace: Trace | TlaTrace) -> str:
     """Return an iframe that shows the viewer for a trace."""
-    page = render_page([build_view(trace, ahead=MAX_BRANCH_STATES)], printable(trace.title or trace.model))
+    document = build_view(trace, ahead=MAX_BRANCH_STATES)
+    page = render_page([document], printable(document["called"]))
     return (
         f'<iframe srcdoc="{html.escape(page)}" sandbox="allow-scripts allow-downloads allow-modals" width="100%" '
         f'height="{HEIGHT}" style="border:0" title="a recorded run"></iframe>'

@@ -27,7 +27,7 @@ from .proofs import BOUNDED, MINIMAL, PROOFS, THEOREM
 from .spark_exploration import EXPLORATION, LEVEL, QUERY
 from .starvation import SILENCE
 from .study import SIMULATION, STUDY, STUDY_CLAIMS, STUDY_COMPARISON, THROUGHPUT
-from .tlc import RUNS, TLC, VALIDATION
+from .tlc import RUNS, TLA_TRACE, TLC, TLC_SPEC, VALIDATION
 from .traces import REPLAY, TRACE
 from .verdicts import VERDICTS
 
@@ -59,7 +59,9 @@ __all__ = [
     "STUDY_COMPARISON",
     "THEOREM",
     "THROUGHPUT",
+    "TLA_TRACE",
     "TLC",
+    "TLC_SPEC",
     "TRACE",
     "VALIDATION",
     "VERDICTS",

@@ -65,6 +65,72 @@ TLC = Format(
     },
 )
 
+VIOLATION_FIELDS = {
+    "violation": "what TLC found, or null",
+    "violation.kind": "invariant, deadlock, assertion, step, liveness, postcondition, assumption or error",
+    "violation.name": "the violated formula, or the message of an assertion or error; may be empty",
+    "violation.location": "the file and line of an assertion, assumption or error; may be empty",
+    "loop": "null, or the number of steps before those that repeat for ever; if none follows, the run stutters",
+}
+
+TLC_SPEC = Format(
+    "precede-tlc-spec",
+    1,
+    {
+        "spec": "the file of the specification",
+        "config": "the file of the configuration, or null",
+        "jar": "the tla2tools.jar that ran",
+        "tlc": "its version and the day of its build",
+        "workers": "TLC's worker threads",
+        "invariants": "the invariants that were checked",
+        "properties": "the temporal properties that were checked",
+        "constraints": "the state and action constraints that bound the search",
+        "checks_deadlock": "whether a state without a successor is a violation",
+        "simulation": "the random walks instead of a search of everything, or null",
+        "simulation.walks": "how many",
+        "simulation.depth": "the most states of one walk",
+        "simulation.seed": "the seed that selects them",
+        "verdict": "holds, violated, incomplete, or error if TLC could not evaluate an expression",
+        "exit_code": "the exit code of the command",
+        "complete": "whether all states were explored",
+        "stopped": "why the verdict is incomplete, or null",
+        **VIOLATION_FIELDS,
+        "trace_length": "steps of the counterexample, or null",
+        "distinct_states": "as TLC last reported them, or null",
+        "generated_states": "states with repetitions, the initial ones included, or null",
+        "transitions": "generated states less the initial ones, or null",
+        "depth": "TLC's depth: the states of a shortest run to the farthest one, or null",
+        "queue": "states that were left unexpanded, or null",
+        "coverage": "the actions of the specification, or null if they were not counted",
+        "coverage[].action": "its name",
+        "coverage[].taken": "how often it was taken, or evaluated for a fairness condition",
+        "coverage[].states": "how many states it was the first to reach; null with a simulation",
+        "coverage[].never": "whether it was never taken",
+        "printed": "the first 1,000 lines from Print and PrintT",
+        "warnings": "the notes under the result, a string for each",
+        "seconds": "time of the whole Java process",
+    },
+)
+
+TLA_TRACE = Format(
+    "precede-tla-trace",
+    1,
+    {
+        "module": "the name of the specification",
+        "source": "the tool that found the run",
+        **VIOLATION_FIELDS,
+        "messages": "where the messages are",
+        "messages.variable": "as --messages gave it, or null to guess",
+        "messages.sender": "as --sender gave it, or null to guess",
+        "messages.receiver": "as --receiver gave it, or null to guess",
+        "initial": "the value of each variable, as a string in TLA+ notation",
+        "steps": "the steps; a lasso ends with the one that closes it",
+        "steps[].action": "the name of the action, with its arguments if TLC gave them; may be empty",
+        "steps[].location": "its file and line; may be empty",
+        "steps[].changed": "the new value of each variable that changed, as a string in TLA+ notation",
+    },
+)
+
 VALIDATION = Format(
     "precede-validation",
     1,

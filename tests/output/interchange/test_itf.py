@@ -154,7 +154,7 @@ def test_the_export_and_import_commands_preserve_the_steps(tmp_path, capsys):
     ("text", "code", "said"),
     [
         ("{}", 153, "no list of states"),
-        ('{"states": [{}]}', 2, "--model"),
+        ('{"states": [{}]}', 153, "no variable"),
         ("hello", 153, "nor TLC output"),
         ("[" * 100_000, 153, "not an ITF trace"),
     ],

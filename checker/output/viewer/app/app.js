@@ -22,7 +22,7 @@ let parts, sources, extension, player, view, run, other, drawn;
 // Show the runs of these documents. An extension (stepping.js, lesson.js) may have:
 //   panels(run, view)  panels by name, in place of the usual ones     address()  more to keep in the address
 //   limit(run, view)   the last step that may be shown now            inWords(run, state)  what a state means
-//   onRun(run)         called before another run is shown
+//   onRun(run)         called before another run is shown           makeRun(source)  a run with its own panels and legend
 export function open(documents, extended = {}) {
   [sources, extension] = [documents, extended];
   player = new Player(
@@ -86,7 +86,7 @@ function update(next) {
 }
 
 function showRun(source) {
-  run = new Run(source, view.branch);
+  run = extension.makeRun?.(source) || new Run(source, view.branch);
   other = source.beside && (view.beside ?? source.beside.shown) && !view.branch.length ? new Run(source.beside.run) : null;
   if (other) other.hues = run.hues;
   run.firstDifference = other && source.beside.differences[0]?.[0];
@@ -100,7 +100,7 @@ function showRun(source) {
 }
 
 function showPanels() {
-  const panels = {
+  const panels = run.panels?.(view) ?? {
     heading: heading(run),
     banner: banner(),
     narration: narration(run, view),
@@ -209,7 +209,7 @@ function seen(what) {
 function look(what) {
   const lit = seen(what ?? view.selected);
   drawn.diagram.light(lit);
-  replace(parts.legend, legend(run, view.step, lit !== null));
+  replace(parts.legend, run.legend ? run.legend(view.step) : legend(run, view.step, lit !== null));
 }
 
 function zoomBy(factor) {

@@ -14,6 +14,7 @@ export class Causality {
       last.set(happening.process, event);
       const step = run.steps[happening.step - 1];
       if (step.kind === "send" && happening.process === step.process) this.sends.set(step.message, event);
+      for (const message of happening.sent ?? []) this.sends.set(message, event);
     }
     for (const happening of run.happenings) {
       const event = eventOf(happening.step, happening.process);

@@ -57,7 +57,7 @@ export class Layout {
   }
 
   start(packet) {
-    if (packet.copiedFrom === null) return [this.x(packet.sent), this.y(packet.sender)];
+    if (packet.copiedFrom === null) return [this.x(packet.sent || 0.4), this.y(packet.sender)];
     return this.onWay(this.packet(packet.copiedFrom), packet.sent);
   }
 

@@ -48,11 +48,14 @@ export function legend(run, step, isLit) {
     ] : []),
     ...(isLit ? LIGHTS.map(([kind, text]) => [arrow("plain", kind), text]) : []),
   ];
-  return entries.filter(Boolean).map(([marks, text]) =>
-    html("span", { class: "entry" }, svg("svg", { width: 35, height: 18, viewBox: "0 -1 44 22", class: "diagram over violated", "aria-hidden": "true" }, marks), text));
+  return entries.filter(Boolean).map(entry);
 }
 
-function arrow(ink, kind, hollow = false) {
+export function entry([marks, text]) {
+  return html("span", { class: "entry" }, svg("svg", { width: 35, height: 18, viewBox: "0 -1 44 22", class: "diagram over violated", "aria-hidden": "true" }, marks), text);
+}
+
+export function arrow(ink, kind, hollow = false) {
   const d = "M3 10L36 10";
   return svg("g", { class: kind }, svg("path", { d, class: "halo" }), svg("path", { d, class: `shaft ink-${ink}` }), head(3, 10, 41, 10, ink, 0, hollow));
 }

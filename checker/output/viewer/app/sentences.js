@@ -41,6 +41,7 @@ function some(run, messages) {
 }
 
 export function aboutStep(run, step) {
+  if (step.sentence) return [step.sentence];
   const [who, message] = [subject(run, step.process), named(run, step.message)];
   const here = step.delivered.filter(([, at]) => at === step.process).map(([one]) => one);
   const there = step.delivered.filter(([, at]) => at !== step.process).map(([one, at]) => words`; ${run.who(at)} delivers ${named(run, one)} at once`);

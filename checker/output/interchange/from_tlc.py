@@ -1,0 +1,99 @@
+"""Import the counterexample of any TLA+ specification: TLC's saved output, its JSON dump, or an ITF file."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+from precede.checker.support.errors import EnvironmentProblem
+from precede.checker.support.files import read_text
+from precede.checker.tlc.output import TlcOutput, parse_saved_output
+from precede.checker.tlc.tla_trace import SPAN, Action, State, TlaTrace, build_trace, trace_from_output
+from precede.checker.tlc.values import MAX_DEPTH, TlaParseError, Value, function, parse_value
+from .from_itf import MAX_FILE_BYTES, parse_spec_states
+
+ROOT_MODULE = re.compile(r"^Parsing file (?:.*[/\\])?(\w+)\.tla", re.MULTILINE)
+QUINT_ACTION = "mbt::actionTaken"
+
+
+def read_output(path: Path) -> tuple[TlcOutput, str]:
+    """Return TLC's saved output, which must have a counterexample, and the name of the specification.
+
+    Raises EnvironmentProblem.
+    """
+    text = read_text(path, "TLC output", MAX_FILE_BYTES)
+    output = parse_saved_output(text)
+    if output.unreadable:
+        raise EnvironmentProblem(f"{path}: a state of TLC cannot be read: {output.unreadable[:200]}")
+    if output.kind == "assertion" and not output.trace:
+        raise EnvironmentProblem(f"{path}: TLC printed no states for the failed assertion; `precede tlc` gets them")
+    if not output.trace:
+        raise EnvironmentProblem(f"{path}: neither an ITF trace nor TLC output with a counterexample")
+    root, span = ROOT_MODULE.search(text), SPAN.search(text)
+    return output, root[1] if root else span[5] if span else path.stem
+
+
+def trace_from_text(path: Path) -> TlaTrace:
+    """Return the counterexample in TLC's saved output. Raises EnvironmentProblem."""
+    return trace_from_output(*read_output(path))
+
+
+def trace_from_json_dump(dump: dict[str, Any], states: list[dict[str, Any]], name: str) -> TlaTrace:
+    """Return the run in a file of `-dumpTrace json`, whose `states` are known.
+
+    The dump names no violation, and writes sets as sequences and model values as strings.
+    """
+    actions: dict[int, Action] = {}
+    back_to = None
+    edges = dump["counterexample"].get("action")
+    for edge in edges if isinstance(edges, list) else ():
+        match edge:
+            case [[int(source), _], {"name": str(action), **more}, [int(target), _]] if 1 <= target <= len(states):
+                location = ""
+                match more:
+                    case {"location": {"module": str(module), "beginLine": int(line)}}:
+                        location = f"{module}.tla:{line}"
+                actions[source] = Action(action, location)
+                back_to = target - 1 if target <= source == len(states) else back_to
+    parsed: list[State] = [{variable: _parse_json(raw, 0) for variable, raw in state.items()} for state in states]
+    steps = [actions.get(number, Action()) for number in range(1, len(states) + 1)]
+    stutters = back_to == len(states) - 1
+    return build_trace(name, "TLC", parsed, steps, None, None if stutters else back_to, stutters)
+
+
+def _parse_json(raw: object, depth: int) -> Value:
+    if depth > MAX_DEPTH:
+        raise EnvironmentProblem("a value of TLC's counterexample is nested too deeply")
+    if isinstance(raw, list):
+        return tuple(_parse_json(part, depth + 1) for part in raw)
+    if isinstance(raw, dict):
+        return function((_parse_key(key), _parse_json(part, depth + 1)) for key, part in raw.items())
+    if not isinstance(raw, int | str):
+        raise EnvironmentProblem(f"{raw!r} in TLC's counterexample is no TLA+ value")
+    return raw
+
+
+def _parse_key(key: str) -> Value:
+    """Return the argument of a function, which the dump writes in TLA+ notation unless it is a string."""
+    try:
+        return parse_value(key) if re.match(r"-?\d+$|<<|[\[{(]", key) else key
+    except TlaParseError:
+        return key
+
+
+def trace_from_itf(itf: dict[str, Any], name: str) -> TlaTrace:
+    """Return the run in an ITF file of Apalache, Quint or precede. Raises EnvironmentProblem."""
+    states, loop = parse_spec_states(itf)
+    if not states[0]:
+        raise EnvironmentProblem("the first state of the ITF trace has no variable")
+    actions = []
+    for state, raw in zip(states, itf["states"], strict=True):
+        meta = raw.get("#meta")
+        action = state.pop(QUINT_ACTION, meta.get("action") if isinstance(meta, dict) else None)
+        actions.append(Action(action if isinstance(action, str) else ""))
+    trace = build_trace(name, "an ITF file", states, actions[1:])
+    if loop is not None and trace.states[loop] != trace.states[-1]:
+        return build_trace(name, trace.source, states, actions[1:], None, loop)
+    return replace(trace, loop=loop)

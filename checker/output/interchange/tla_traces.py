@@ -1,0 +1,132 @@
+"""Export the run of a TLA+ specification: its states as ITF, or its messages as any of the diagrams."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from dataclasses import replace
+from typing import Any
+
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.causal_past import MessageId
+from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
+from precede.checker.core.semantics.event_text import DisplayNames
+from precede.checker.core.trace.data import TLA_SOURCE, Trace, TracePacket, TraceState, TraceStep, Violation
+from precede.checker.support.errors import UsageError
+from precede.checker.support.version import TOOL
+from precede.checker.tlc.messages import Copy, Messages, find_messages
+from precede.checker.tlc.tla_trace import TlaTrace
+from precede.checker.tlc.trace_text import summarize
+from precede.checker.tlc.values import Function, Value, format_value, is_record, list_pairs, natural_order
+from precede.models import Message
+
+
+def states_to_itf(trace: TlaTrace) -> str:
+    """Return the run as an ITF file without types. A model value becomes a string."""
+    names = ["", *(action.name for action in trace.actions)]
+    states = [
+        {"#meta": {"index": index, "action": names[index]}} | {name: _to_itf(value) for name, value in state.items()}
+        for index, state in enumerate(trace.states)
+    ]
+    meta = {"source": f"{trace.module}.tla", "description": trace.explanation}
+    loop = {} if trace.loop is None else {"loop": trace.loop}
+    return json.dumps({"#meta": meta, "vars": list(trace.states[0]), "states": states, **loop}, indent=1) + "\n"
+
+
+def _to_itf(value: Value) -> Any:
+    if isinstance(value, bool | str):
+        return value
+    if isinstance(value, int):
+        return {"#bigint": str(value)}
+    if isinstance(value, tuple):
+        return [_to_itf(part) for part in value]
+    if isinstance(value, frozenset):
+        return {"#set": [_to_itf(part) for part in sorted(value, key=lambda part: natural_order(format_value(part)))]}
+    if is_record(value):
+        return {name: _to_itf(part) for name, part in list_pairs(value)}
+    if isinstance(value, Function):
+        return {"#map": [[_to_itf(key), _to_itf(part)] for key, part in list_pairs(value)]}
+    return format_value(value)
+
+
+def to_message_trace(trace: TlaTrace, global_steps: bool = True) -> Trace:
+    """Return the messages of a run as a `Trace` without states, from which the diagrams are made.
+
+    A step with several events becomes several steps. With `global_steps`, one that belongs to no process becomes a step
+    of all. Raises UsageError if no messages are recognised.
+    """
+    messages = find_messages(trace)
+    if messages is None:
+        raise UsageError(
+            f"no messages are recognised in this run of {trace.module}, so it has no diagram: name them with "
+            "--messages, --sender and --receiver, or see the states with `precede trace show` or `html`"
+        )
+    builder, loop, is_renumbered = _StepBuilder(messages), None, False
+    for step in range(len(trace.states)):
+        builder.add_events(step, trace.actions[step - 1].name if step else "", global_steps)
+        loop = len(builder.steps) if step == trace.loop else loop
+        is_renumbered |= len(builder.steps) != step
+    violation = None
+    if trace.failure is not None:
+        early, late = (
+            (builder.ids[copy.message] for copy in messages.overtaking) if messages.overtaking else (None, None)
+        )
+        sentence, loop = summarize(trace, messages), None if loop == len(builder.steps) else loop
+        violation = Violation(trace.failure.title, sentence, None, early, late, loop)
+    count = len(messages.processes)
+    names = DisplayNames(tuple(messages.processes), {builder.ids[c.message]: c.label for c in messages.copies})
+    return Trace(
+        tool=TOOL, source=TLA_SOURCE, model="numbered by events, not by steps" if is_renumbered else "TLA+",
+        title=trace.module, readings={}, bounds=Bounds(count, len(builder.ids), dests="multicast"), scenario=None,
+        violation=violation, initial=(None,) * count, steps=tuple(builder.steps), names=names,
+    )  # fmt: skip
+
+
+class _StepBuilder:
+    """Turns the events of TLA+ steps into the steps of a `Trace`."""
+
+    def __init__(self, messages: Messages) -> None:
+        self.messages, self.steps = messages, list[TraceStep]()
+        self.numbers = {name: number for number, name in enumerate(messages.processes, 1)}
+        self.packets: dict[Copy, TracePacket] = {}
+        self.ids: dict[int, MessageId] = {}
+        self.dests: dict[int, set[int]] = {}
+        counts = Counter[str]()
+        for copy in messages.copies:
+            if copy.message not in self.ids:
+                counts[copy.sender] += 1
+                self.ids[copy.message] = self.numbers[copy.sender], counts[copy.sender]
+            self.dests.setdefault(copy.message, set()).add(self.numbers[copy.receiver])
+
+    def add_events(self, step: int, action: str, global_steps: bool) -> None:
+        """Add the receipts of a step, then its sends. A receipt and the receiver's replies stay one step."""
+        first = len(self.steps)
+        for copy in self.messages.ended_in[step]:
+            packet, message = self.packets[copy], self._message(copy)
+            if copy.lost:
+                self.steps.append(TraceStep(FaultEvent("lose", packet.to, packet.sender, 0), message, packet.number))
+            else:
+                id, here = self.ids[copy.message], (TraceState(packet.to, None),)
+                event = ReceiveEvent(packet.to, id)
+                self.steps.append(TraceStep(event, message, packet.number, delivered=((id, packet.to),), states=here))
+        for copy in self.messages.sent_in[step]:
+            sender, to, message = self.numbers[copy.sender], self.numbers[copy.receiver], self._message(copy)
+            packet = self.packets[copy] = TracePacket(len(self.packets) + 1, sender, to, self.ids[copy.message], None)
+            last = self.steps[-1] if len(self.steps) > first else None
+            if copy.original:
+                taken = self.packets[copy.original].number
+                self.steps.append(TraceStep(FaultEvent("duplicate", to, sender, 0), message, taken, packets=(packet,)))
+            elif last and last.process == sender and (last.kind == "receive" or last.message == message):
+                self.steps[-1] = replace(last, packets=(*last.packets, packet))
+            else:
+                here = (TraceState(sender, None),)
+                self.steps.append(TraceStep(SendEvent(sender, message.dests), message, packets=(packet,), states=here))
+        if step and len(self.steps) == first:
+            actors = [self.numbers[name] for name in self.messages.actors[step - 1]]
+            states = tuple(TraceState(process, None) for process in actors or self.numbers.values())
+            if actors or global_steps:
+                own = InternalEvent(actors[0], 0) if actors else JointEvent(0)
+                self.steps.append(TraceStep(own, called=action, states=states))
+
+    def _message(self, copy: Copy) -> Message:
+        return Message(*self.ids[copy.message], frozenset(self.dests[copy.message]))

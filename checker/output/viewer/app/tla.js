@@ -1,0 +1,94 @@
+// The page of runs among which is one of a TLA+ specification: the usual player and diagram, with panels of its own.
+
+import { goTo, open } from "./app.js";
+import { classes, html, svg } from "./dom.js";
+import { isLeft } from "./layout.js";
+import { arrow, entry } from "./legend.js";
+import { cross, envelope, rings, shape, square } from "./marks.js";
+import { aboutPacket } from "./sentences.js";
+import { TlaRun } from "./tla_run.js";
+import { render } from "./values.js";
+import { chip, fold, link, note } from "./widgets.js";
+
+// The table of a longer run shows this many steps before and after the current one.
+const NEARBY = 40;
+
+class TlaPage extends TlaRun {
+  panels(view) {
+    const { step } = view;
+    const packet = view.selected?.startsWith("p") && this.packets[Number(view.selected.slice(1)) - 1];
+    return {
+      heading: [
+        html("h1", {}, this.called),
+        (this.verdict || this.explanation) && html("p", { class: "verdict" }, this.verdict && chip("bad", this.verdict), " ", this.explanation),
+        fold("about", "About this run", this.about.map((line) => note(line))),
+      ],
+      narration: html("p", { class: "lead" }, step ? this.at(step).sentence : "The initial state", step === this.steps.length && this.ending()),
+      selection: packet && [html("h2", {}, "Selected ", link("clear", () => goTo({ selected: null }), "clear")),
+        html("p", { class: "lead" }, aboutPacket(this, packet, step)), html("code", {}, packet.content)],
+      step: [html("h2", {}, "What each step changes"), this.table(step)],
+      states: [html("h2", {}, step ? `The state after step ${step}` : "The initial state"), this.state(step)],
+    };
+  }
+
+  ending() {
+    const state = this.loop ? `the state after step ${this.loop}` : "the initial state";
+    return this.stutters ? "; then the run stutters for ever" : this.loop !== null && `; this is ${state} again, and so on for ever`;
+  }
+
+  table(current) {
+    const [first, last] = [Math.max(0, current - NEARBY), Math.min(this.steps.length, current + NEARBY)];
+    const rows = this.steps.slice(first, last).map(({ number, action, location, changes, unlisted }) =>
+      html("tr", { class: classes(number === current && "current", this.loop !== null && number > this.loop && "looping") },
+        html("th", { scope: "row" }, link(`${number} ${action || "a step"}`, () => goTo({ step: number })), note(location)),
+        html("td", { class: "value" }, changes.map(change), !changes.length && note("no change"), unlisted > 0 && note(`and ${unlisted} more`))));
+    return [
+      first > 0 && html("p", {}, link(`${first} earlier steps`, () => goTo({ step: first }))),
+      rows.length ? html("table", { class: "changes" }, html("tbody", {}, rows)) : note("The run has no step."),
+      last < this.steps.length && html("p", {}, link(`${this.steps.length - last} later steps`, () => goTo({ step: last }))),
+      this.loop !== null && note(`The steps from ${this.loop + 1} on, marked at the left, repeat for ever.`),
+    ];
+  }
+
+  state(step) {
+    const before = this.valuesAt(Math.max(0, step - 1));
+    return [...this.valuesAt(step)].map(([name, index]) => {
+      const isChanged = before.get(name) !== index;
+      return html("section", { class: classes("state", isChanged && "acted"), "aria-label": name },
+        html("h3", {}, name, " ", isChanged && chip("now", "changed")),
+        html("div", { class: "value" }, render(this.values[index], { before: this.values[before.get(name)] })));
+    });
+  }
+
+  legend(step) {
+    const { violation, packets } = this;
+    const isOver = step === this.steps.length;
+    return packets.length > 0 && [
+      [shape("send", 22, 10, "plain"), "send"],
+      [square(22, 10, "plain"), "receipt"],
+      this.happenings.some((one) => one.shape === "internal") && [shape("internal", 22, 10, "plain"), "another step of the process"],
+      !isOver && [envelope(22, 10, "plain"), "on its way"],
+      packets.some(({ lost }) => lost) && [cross(22, 10, 4.5, "fault"), "dropped"],
+      isOver && packets.some(isLeft) && [arrow("plain", "left", true), "still in the network"],
+      isOver && violation?.message && [arrow(this.ink(violation.message), "role-offender"), `${this.name(violation.message)}: overtakes`],
+      isOver && violation?.before && [arrow(this.ink(violation.before), "role-earlier"), `${this.name(violation.before)}: is overtaken`],
+      isOver && violation?.ring && [svg("g", {}, rings(22, 10)[0]), "the last step"],
+    ].filter(Boolean).map(entry);
+  }
+}
+
+function change([path, removed, added]) {
+  const [gone, fresh] = [removed !== null && html("span", { class: "gone" }, removed), added !== null && html("span", { class: "new" }, added)];
+  return html("div", {}, html("b", {}, path), gone && fresh ? [" ", gone, " → ", fresh] : gone ? [" − ", gone] : [" + ", fresh]);
+}
+
+const documents = JSON.parse(document.getElementById("data").textContent);
+const startsAtTheEnd = documents[0].tla && !location.hash;
+open(documents, {
+  makeRun: (source) => source.tla && new TlaPage(source),
+  onRun(run) {
+    document.body.classList.toggle("tla", Boolean(run.tla));
+    document.body.classList.toggle("no-diagram", Boolean(run.tla) && !run.packets.length);
+  },
+});
+if (startsAtTheEnd) goTo({ step: Infinity });

@@ -1,0 +1,71 @@
+// The run of a TLA+ specification (tla_document.py), with the members of Run that the diagram and the player need.
+
+import { placeInSlots } from "./parts.js";
+import { HUES } from "./run.js";
+
+export class TlaRun {
+  constructor(source) {
+    Object.assign(this, source, { source, branch: [], bars: [], names: { processes: source.processNames } });
+    this.initial = source.processNames;
+    this.atStart = {};
+    this.stutters = source.loop === source.steps.length;
+    this.loop = this.stutters ? null : source.loop;
+    this.labels = new Map(source.copies.map(({ message, label }) => [message, label]));
+    const [early, late] = (source.overtaking ?? []).map((number) => source.copies[number - 1]);
+    this.hues = new Map(early ? [[late.message, 0], [early.message, 1]] : []);
+    for (const message of this.labels.keys()) if (!this.hues.has(message)) this.hues.set(message, 2 + (this.hues.size % (HUES - 2)));
+    this.packets = source.copies.map((copy, i) =>
+      ({ ...copy, number: i + 1, waitsAfter: null, ink: this.ink(copy.message), role: copy === early ? "offender" : copy === late ? "earlier" : "plain" }));
+    placeInSlots(this.packets);
+    this.steps = source.steps.map((step, i) => ({
+      ...step, number: i + 1, kind: "tla", process: step.processes[0], sends: [], receipts: [],
+      sentence: [step.action || "A step", step.events].filter(Boolean).join(": "),
+    }));
+    for (const packet of this.packets) {
+      if (packet.copiedFrom === null) this.steps[packet.sent - 1]?.sends.push(packet);
+      this.steps[packet.received - 1]?.receipts.push(packet);
+    }
+    this.happenings = this.steps.flatMap((step) => step.processes.map((process) => this.happening(step, process)));
+    const last = this.steps.at(-1);
+    const ring = last?.process && source.loop === null ? [last.number, last.process] : null;
+    this.violation = source.verdict ? { step: this.steps.length, ring, chain: [], message: early?.message, before: late?.message } : null;
+  }
+
+  happening(step, process) {
+    const delivered = step.receipts.filter(({ to }) => to === process).map(({ message }) => message);
+    const sent = [...new Set(step.sends.filter(({ sender }) => sender === process).map(({ message }) => message))];
+    const named = sent.length ? sent : delivered;
+    const text = named.length ? shortened(this.name(named[0])) + (named.length > 1 ? ",…" : "") : "";
+    const shape = sent.length ? "send" : delivered.length ? "delivery" : "internal";
+    return { step: step.number, process, shape, delivered, sent, text, caption: named.length ? "" : step.action, ink: this.ink(named[0]) };
+  }
+
+  at(step) {
+    return step === 0 ? this.atStart : this.steps[step - 1];
+  }
+
+  name(message) {
+    return this.labels.get(message);
+  }
+
+  who(process) {
+    return this.names.processes[process - 1];
+  }
+
+  ink(message) {
+    return message ? String(this.hues.get(message)) : "plain";
+  }
+
+  isViolated(step) {
+    return Boolean(this.violation) && step >= this.violation.step;
+  }
+
+  // The index of each variable's value after so many steps.
+  valuesAt(step) {
+    return new Map([...this.variables, ...this.steps.slice(0, step).flatMap(({ changed }) => changed)]);
+  }
+}
+
+function shortened(name) {
+  return name.length > 16 ? `${name.slice(0, 15)}…` : name;
+}

@@ -1,0 +1,97 @@
+"""Build the JSON document for the run of a TLA+ specification. app/tla.js reads it.
+
+Each step lists its changes as text, and the new values of its variables as indices into "values". A value is nested
+objects by index or field, as far as that helps to read it; a set is {"set": [members]}, and anything else TLA+ text.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from precede.checker.support.progress import counted
+from precede.checker.tlc.changes import format_index, list_changes
+from precede.checker.tlc.messages import Messages, find_messages
+from precede.checker.tlc.tla_trace import TlaTrace, changed_variables
+from precede.checker.tlc.trace_text import summarize, verdict_of
+from precede.checker.tlc.values import Function, Value, format_members, format_value, is_record, list_pairs
+from .records import Pool
+
+MAX_ENTRIES = 300
+MAX_CHANGES = 100
+MAX_TEXT = 2000
+MAX_DEPTH = 3
+MAX_ON_A_LINE = 40
+
+
+def build_tla_document(trace: TlaTrace, called: str = "") -> dict[str, Any]:
+    """Return the document for a run. `called` is its display name."""
+    pool, messages = Pool(), find_messages(trace)
+    numbers = {name: number for number, name in enumerate(messages.processes if messages else (), 1)}
+    steps = []
+    for number, action in enumerate(trace.actions, 1):
+        before, after = trace.states[number - 1 : number + 1]
+        changes = list_changes(before, after)
+        steps.append({
+            "action": action.name,
+            "location": action.location,
+            "events": messages.describe_step(number) if messages else "",
+            "processes": [numbers[name] for name in messages.actors[number - 1]] if messages else [],
+            "changes": [[text and _clip(text) for text in change] for change in changes[:MAX_CHANGES]],
+            "unlisted": max(0, len(changes) - MAX_CHANGES),
+            "changed": [[name, pool.intern(_encode(after[name]))] for name in changed_variables(before, after)],
+        })  # fmt: skip
+    about = [f"{counted(len(steps), 'step')} of {trace.module}, found by {trace.source}"]
+    about += [f"The arrows are the messages in {', '.join(messages.variables)}.", *messages.notes] if messages else []
+    about += [] if messages else ["No messages are recognised; --messages, --sender and --receiver can name them."]
+    return {
+        "tla": True,
+        "called": called or trace.module,
+        "about": about,
+        "verdict": trace.failure and verdict_of(trace),
+        "explanation": summarize(trace, messages),
+        "loop": trace.loop,
+        "processes": len(numbers),
+        "processNames": list(numbers),
+        "variables": [[name, pool.intern(_encode(value))] for name, value in trace.states[0].items()],
+        "steps": steps,
+        **(_message_fields(messages, numbers) if messages else {"copies": [], "overtaking": None}),
+        "values": pool.values,
+    }
+
+
+def _message_fields(messages: Messages, numbers: dict[str, int]) -> dict[str, Any]:
+    """Return the copies, numbered from 1, and the numbers of the overtaking and the overtaken one."""
+    index = {copy: number for number, copy in enumerate(messages.copies, 1)}
+    copies = [
+        {
+            "message": f"m{copy.message}",
+            "label": copy.label,
+            "content": _clip(format_value(copy.content)) if copy.content != Function(frozenset()) else "",
+            "sender": numbers[copy.sender],
+            "to": numbers[copy.receiver],
+            "sent": copy.sent,
+            "received": None if copy.lost else copy.ended,
+            "lost": copy.ended if copy.lost else None,
+            "copiedFrom": index[copy.original] if copy.original else None,
+        }
+        for copy in messages.copies
+    ]
+    return {"copies": copies, "overtaking": messages.overtaking and [index[copy] for copy in messages.overtaking]}
+
+
+def _encode(value: Value, depth: int = 0) -> Any:
+    if isinstance(value, frozenset):
+        members = format_members(value)
+        rest = [f"and {len(members) - MAX_ENTRIES:,} more"] if len(members) > MAX_ENTRIES else []
+        return {"set": [*map(_clip, members[:MAX_ENTRIES]), *rest]}
+    text, pairs = format_value(value), list_pairs(value)
+    is_table = not depth and isinstance(value, Function)
+    if not pairs or depth >= MAX_DEPTH or (len(text) <= MAX_ON_A_LINE and not is_table):
+        return _clip(text)
+    is_field = is_record(value)
+    entries = {_clip(format_index(key, is_field)): _encode(part, depth + 1) for key, part in pairs[:MAX_ENTRIES]}
+    return entries | ({"…": f"and {len(pairs) - MAX_ENTRIES:,} more"} if len(pairs) > MAX_ENTRIES else {})
+
+
+def _clip(text: str) -> str:
+    return text if len(text) <= MAX_TEXT else f"{text[:MAX_TEXT]}… ({len(text) - MAX_TEXT:,} more characters)"

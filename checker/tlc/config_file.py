@@ -1,0 +1,115 @@
+"""Reads and edits a TLC configuration file. Edits keep the line numbers, so that TLC's errors fit the user's file."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from typing import NamedTuple
+
+KEYWORDS = {
+    **{f"{word}{s}": word for word in ("CONSTANT", "CONSTRAINT", "ACTION_CONSTRAINT", "INVARIANT") for s in ("", "S")},
+    **{word: word for word in ("INIT", "NEXT", "VIEW", "SYMMETRY", "SPECIFICATION", "PROPERTY", "CHECK_DEADLOCK")},
+    **{word: word for word in ("ALIAS", "POSTCONDITION", "_PERIODIC", "_RL_REWARD", "_POSSIBLE")},
+    "PROPERTIES": "PROPERTY",
+    "POSTCONDITIONS": "POSTCONDITION",
+}
+"""Each keyword and its singular."""
+TOKEN = re.compile(r'"(?:[^"\\\n]|\\.)*"|\w+|<-|\S')
+COMMENT_OR_STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"|\\\*.*|\(\*')
+COMMENT_BRACKET = re.compile(r"\(\*|\*\)")
+
+
+def blank(text: str) -> str:
+    """Replace every character but the line breaks by a space."""
+    return "\n".join(" " * len(line) for line in text.split("\n"))
+
+
+def blank_spans(text: str, spans: Iterable[tuple[int, int]]) -> str:
+    """Blank the text from each start to its end. The spans are in order and do not overlap."""
+    parts, position = [], 0
+    for start, end in spans:
+        parts += [text[position:start], blank(text[start:end])]
+        position = end
+    return "".join([*parts, text[position:]])
+
+
+def blank_comments(text: str) -> str:
+    """Blank the comments of a module or a configuration, nested ones included."""
+    return blank_spans(text, _find_comments(text))
+
+
+def _find_comments(text: str) -> Iterator[tuple[int, int]]:
+    position = 0
+    while found := COMMENT_OR_STRING.search(text, position):
+        position = found.end()
+        if found[0] == "(*":
+            depth = 1
+            while depth and (bracket := COMMENT_BRACKET.search(text, position)):
+                depth, position = depth + (1 if bracket[0] == "(*" else -1), bracket.end()
+            position = len(text) if depth else position
+        if not found[0].startswith('"'):
+            yield found.start(), position
+
+
+class Section(NamedTuple):
+    """A keyword, in the singular, and the tokens up to the next one. It spans the offsets from `start` to `end`."""
+
+    keyword: str
+    start: int
+    end: int
+    tokens: list[re.Match[str]]
+
+
+class ConfigFile:
+    """The text of a configuration. A malformed one is left as it is, for TLC to report."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    def sections(self, keyword: str) -> list[Section]:
+        """Return the sections of a keyword in the singular."""
+        tokens = list(TOKEN.finditer(blank_comments(self.text)))
+        starts = [index for index, token in enumerate(tokens) if token[0] in KEYWORDS]
+        return [
+            Section(keyword, tokens[first].start(), tokens[after - 1].end(), tokens[first + 1 : after])
+            for first, after in zip(starts, [*starts[1:], len(tokens)], strict=False)
+            if KEYWORDS[tokens[first][0]] == keyword
+        ]
+
+    def names(self, keyword: str) -> tuple[str, ...]:
+        """Return the words that follow a keyword."""
+        return tuple(token[0] for section in self.sections(keyword) for token in section.tokens)
+
+    def line_of(self, offset: int) -> int:
+        """Return the number of the line, from 1, that contains an offset."""
+        return self.text.count("\n", 0, offset) + 1
+
+    def find_line(self, word: str) -> int | None:
+        """Return the number of the first line that has this word outside comments, or None."""
+        found = re.search(rf"\b{re.escape(word)}\b", blank_comments(self.text))
+        return self.line_of(found.start()) if found else None
+
+    def replace(self, keyword: str, names: Iterable[str] = ()) -> None:
+        """Remove the sections of a keyword, and add one with these names, if there are any."""
+        self.text = blank_spans(self.text, [(section.start, section.end) for section in self.sections(keyword)])
+        self.text += "".join(f"\n{keyword} {name}\n" for name in names)
+
+    def assign(self, name: str, right_side: str) -> None:
+        """Set a constant, in place of what the file says about it. `right_side` begins with = or <-."""
+        spans = []
+        for section in self.sections("CONSTANT"):
+            words = [token[0] for token in section.tokens]
+            for index, word in enumerate(words[:-2]):
+                if word == name and words[index + 1] in ("=", "<-"):
+                    spans.append((section.tokens[index].start(), section.tokens[_find_end(words, index + 2)].end()))
+        self.text = blank_spans(self.text, spans) + f"\nCONSTANT {name} {right_side}\n"
+
+
+def _find_end(words: list[str], first: int) -> int:
+    """Return the index of the last token of the value, or `[Module] Name`, that begins at `first`."""
+    depth = 0
+    for index in range(first, len(words)):
+        depth += (words[index] in "{[") - (words[index] in "}]")
+        if depth <= 0 and words[index] not in "]-":
+            return index
+    return len(words) - 1

@@ -1,0 +1,163 @@
+"""The result of TLC on a user's specification: the verdict, the counts and the counterexample."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.report import STYLES, fit_lines
+from precede.checker.core.result import JobResult
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import HOLDS, INCOMPLETE, STUCK, UNFAIR_CYCLE, VIOLATED, ModelError
+from precede.checker.support.formats import TLC_SPEC
+from precede.checker.support.progress import counted, join_with_and
+from .output import ActionCount
+from .report import format_action_counts
+from .result import Simulation
+from .tla_trace import Failure, TlaTrace
+from .trace_text import counterexample_lines
+
+MAX_PRINTED_LINES = 20
+
+
+@dataclass(frozen=True, repr=False, eq=False, kw_only=True)
+class SpecResult(JobResult):
+    """What TLC found in a specification. It is true if it `holds`; as a string it is the output of the command.
+
+    `generated_states` and `depth` are TLC's own numbers, which count the initial states. A count that TLC did not
+    report is None, and a stopped run has the last reported ones. `printed` holds the first lines from Print and PrintT.
+    """
+
+    spec: Path
+    config: Path | None
+    jar: Path
+    version: str
+    workers: int
+    invariants: tuple[str, ...]
+    properties: tuple[str, ...]
+    constraints: tuple[str, ...]
+    checks_deadlock: bool
+    has_behaviours: bool
+    """False for a module that has only assumptions."""
+    simulation: Simulation | None
+    failure: Failure | None
+    stopped: str | None
+    trace: TlaTrace | None
+    distinct_states: int | None
+    generated_states: int | None
+    initial_states: int | None
+    depth: int | None
+    queue: int | None
+    coverage: tuple[ActionCount, ...] | None
+    printed: tuple[str, ...]
+    printed_lines: int
+    warnings: tuple[str, ...]
+    seconds: float
+    error_code: int = ModelError.exit_code
+
+    @property
+    def verdict(self) -> str:
+        """`holds`, `violated`, `incomplete`, or `error` if TLC could not evaluate an expression."""
+        if self.failure is not None:
+            return "error" if self.failure.kind == "error" else "violated"
+        return "incomplete" if self.stopped else "holds"
+
+    @property
+    def holds(self) -> bool:
+        """Whether TLC explored all states and found no violation."""
+        return self.verdict == "holds"
+
+    def __bool__(self) -> bool:
+        return self.holds
+
+    @property
+    def transitions(self) -> int | None:
+        """The generated states without the initial ones."""
+        return None if self.generated_states is None else max(0, self.generated_states - (self.initial_states or 1))
+
+    @property
+    def exit_code(self) -> int:
+        """0 holds, 3 incomplete, 11 deadlock, 12 safety, 13 liveness, 75 or 76 an evaluation error."""
+        if self.failure is None:
+            return INCOMPLETE if self.stopped else HOLDS
+        return {"deadlock": STUCK, "liveness": UNFAIR_CYCLE, "error": self.error_code}.get(self.failure.kind, VIOLATED)
+
+    def lines(self) -> list[Text]:
+        """Return the verdict and the counts, then the counterexample, coverage, printed values and warnings."""
+        verdict = Text.assemble((self.verdict, STYLES.get(self.verdict, "bold red")), f": {printable(self._summary())}")
+        lines = [verdict] if self.verdict == "error" else fit_lines([verdict])
+        lines += fit_lines([printable(self._describe_search())])
+        if self.trace is not None:
+            lines += counterexample_lines(self.trace)
+        if self.coverage is not None:
+            lines += [Text(), *format_action_counts(self.coverage, self.spec.name, self.holds)]
+        if self.printed:
+            shown = self.printed[:MAX_PRINTED_LINES]
+            lines += [Text(), Text("printed by the specification"), *(Text(f"  {printable(s)}") for s in shown)]
+            if self.printed_lines > len(shown):
+                lines.append(Text(f"  and {self.printed_lines - len(shown):,} more lines; --json has more of them"))
+        notes = [Text(f"note: {printable(warning)}") for warning in self.warnings]
+        return [*lines, Text(), *notes] if notes else lines
+
+    def _summary(self) -> str:
+        if self.failure is not None:
+            kind, name, location = self.failure
+            if kind == "error":
+                return f"{location}: {name}"
+            details = [] if self.trace else [location, name if kind == "assertion" else ""]
+            return ", ".join(filter(None, [self.failure.title, *details]))
+        if self.stopped:
+            return f"{self.stopped}; no violation was found so far"
+        if not self.has_behaviours:
+            return "the assumptions; the configuration names no behaviour to explore"
+        checked = [*self.invariants, *self.properties, *["no deadlock"] * self.checks_deadlock]
+        within = f", within the constraint {join_with_and(self.constraints)}" if self.constraints else ""
+        return (join_with_and(checked) if checked else "no assertion fails; no property was given") + within
+
+    def _describe_search(self) -> str:
+        figures = []
+        if self.simulation is not None:
+            walks, depth, seed = self.simulation
+            figures.append(f"up to {counted(walks, 'random walk')} of at most {depth:,} states, seed {seed}")
+        elif self.distinct_states is not None and self.has_behaviours:
+            figures.append(("at least " if self.stopped else "") + counted(self.distinct_states, "distinct state"))
+        if self.generated_states is not None and self.has_behaviours:
+            figures.append(f"{self.generated_states:,} generated")
+        if self.depth and self.has_behaviours:
+            figures.append(f"depth {self.depth:,}")
+        files = f"{self.spec.name} with {self.config.name}" if self.config else self.spec.name
+        return f"{files}: {', '.join([*figures, f'{self.seconds:.1f} s'])}"
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of `--json`."""
+        return TLC_SPEC.document(
+            spec=str(self.spec),
+            config=self.config and str(self.config),
+            jar=str(self.jar),
+            tlc=self.version,
+            workers=self.workers,
+            invariants=list(self.invariants),
+            properties=list(self.properties),
+            constraints=list(self.constraints),
+            checks_deadlock=self.checks_deadlock,
+            simulation=self.simulation and self.simulation._asdict(),
+            verdict=self.verdict,
+            exit_code=self.exit_code,
+            complete=self.holds,
+            stopped=self.stopped,
+            violation=self.failure and self.failure._asdict(),
+            trace_length=self.trace and len(self.trace.actions),
+            loop=self.trace and self.trace.loop,
+            distinct_states=self.distinct_states,
+            generated_states=self.generated_states,
+            transitions=self.transitions,
+            depth=self.depth,
+            queue=self.queue,
+            coverage=None if self.coverage is None else [count._asdict() for count in self.coverage],
+            printed=list(self.printed),
+            warnings=list(self.warnings),
+            seconds=round(self.seconds, 3),
+        )

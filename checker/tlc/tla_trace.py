@@ -1,0 +1,269 @@
+"""A counterexample of any TLA+ specification, and its file. Unlike a `Trace`, it has no Python model behind it."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from precede.checker.core.trace import Trace
+from precede.checker.core.trace.fields import JsonFields, TraceFormatError
+from precede.checker.core.trace.file import MAX_FILE_BYTES, read_document
+from precede.checker.core.trace.parser import parse_trace
+from precede.checker.support.errors import EnvironmentProblem, UsageError
+from precede.checker.support.files import write_text
+from precede.checker.support.formats import TLA_TRACE
+from precede.checker.support.hooks import html_renderers
+from precede.checker.support.progress import format_bytes
+from .output import TlcOutput, applied_operator, source_span
+from .values import TlaParseError, Value, format_value, parse_variable
+
+MAX_STEPS = 65_536
+"""TLC itself takes no longer runs."""
+MAX_CELLS = 10_000_000
+"""The most values in a trace: its states times its variables."""
+MAX_TEXT = 2000
+KINDS = ("invariant", "deadlock", "assertion", "step", "liveness", "postcondition", "assumption", "error")
+SPAN = re.compile(r"line (\d{1,9}), col (\d{1,9}) to line (\d{1,9}), col (\d{1,9}) of module (\w+)")
+CALL = re.compile(r"Line (\d{1,9}), column \d+ to line \d+, column \d+ in (\w+)")
+
+State = Mapping[str, Value]
+Locate = Callable[[str, int], str]
+"""Returns the place in the user's files for a module and a line."""
+
+
+class Action(NamedTuple):
+    """The name of a step's action, with its arguments if TLC gave them, and its place as file:line. Both may be ""."""
+
+    name: str = ""
+    location: str = ""
+
+
+class Failure(NamedTuple):
+    """What TLC found. `kind` is one of `KINDS`; "step" is an action property or the initial predicate of a property.
+
+    `name` is the violated formula, or the message of an assertion or error. `name` and `location` may be "".
+    """
+
+    kind: str
+    name: str = ""
+    location: str = ""
+
+    @property
+    def title(self) -> str:
+        """A few words for the verdict: "invariant TypeOK", "deadlock"."""
+        if self.kind in ("deadlock", "assertion", "assumption", "error"):
+            return self.kind
+        noun = {"step": "property", "liveness": "temporal property"}.get(self.kind, self.kind)
+        return f"{noun} {self.name}" if self.name else f"a {noun}"
+
+
+class MessageHints(NamedTuple):
+    """Where the messages are: the `variable` ("none": nowhere), and their `sender` and `receiver`. None: guess."""
+
+    variable: str | None = None
+    sender: str | None = None
+    receiver: str | None = None
+
+
+NO_HINTS = MessageHints()
+
+
+@dataclass(frozen=True, repr=False)
+class TlaTrace:
+    """A run of a TLA+ specification: `states`, the initial one first, and the action of each step between them.
+
+    If `loop` is given, the steps after that many repeat for ever, and the last state equals `states[loop]`. If no step
+    follows the first `loop`, the run stutters in its last state. `source` names the tool that found the run.
+    """
+
+    module: str
+    source: str
+    states: tuple[State, ...]
+    actions: tuple[Action, ...]
+    failure: Failure | None = None
+    loop: int | None = None
+    hints: MessageHints = NO_HINTS
+
+    @property
+    def stutters(self) -> bool:
+        """Whether the run stays in its last state for ever."""
+        return self.loop == len(self.actions)
+
+    @property
+    def explanation(self) -> str:
+        """One sentence that says what goes wrong; "" if nothing is recorded."""
+        steps = len(self.actions)
+        when = f"after step {steps}" if steps else "in the initial state"
+        kind, name, location = self.failure or ("", "", "")
+        place = f" at {location}" if location else ""
+        if self.loop is not None:
+            repeat = f"steps {self.loop + 1} to {steps} repeat" if self.loop + 1 < steps else f"step {steps} repeats"
+            return f"the run stops {when} and stutters for ever" if self.stutters else f"{repeat} for ever"
+        return {
+            "invariant": f"{name or 'the invariant'} is false {when}",
+            "deadlock": f"no action is enabled {when}",
+            "assertion": f"the assertion{place} fails {when}" + (f": {name}" if name else ""),
+            "step": f"{name or 'the property'} does not allow {f'step {steps}' if steps else 'the initial state'}",
+            "error": f"TLC cannot evaluate the specification {when}",
+        }.get(kind, "")
+
+    def with_hints(self, hints: MessageHints) -> TlaTrace:
+        """Return the trace with the given hints in place of its own."""
+        return replace(self, hints=MessageHints(*(new or old for new, old in zip(hints, self.hints, strict=True))))
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the document of the trace file. A step holds only the variables that it changed."""
+        steps = [
+            {
+                "action": action.name,
+                "location": action.location,
+                "changed": {name: format_value(after[name]) for name in changed_variables(before, after)},
+            }
+            for action, before, after in zip(self.actions, self.states, self.states[1:], strict=False)
+        ]
+        return TLA_TRACE.document(
+            module=self.module,
+            source=self.source,
+            violation=self.failure and self.failure._asdict(),
+            loop=self.loop,
+            messages=self.hints._asdict(),
+            initial={name: format_value(value) for name, value in self.states[0].items()},
+            steps=steps,
+        )
+
+    def write(self, path: str | Path) -> None:
+        """Write the trace file. Raises EnvironmentProblem, also for a file that would be too large to read again."""
+        text = json.dumps(self.as_json(), indent=1) + "\n"
+        if len(text) > MAX_FILE_BYTES:
+            raise EnvironmentProblem(f"{path}: the trace is larger than {format_bytes(MAX_FILE_BYTES)}, the limit")
+        write_text(Path(path), text)
+
+    def __repr__(self) -> str:
+        return f"<TlaTrace of {self.module}, {len(self.actions)} steps: {self.explanation}>"
+
+    def _repr_html_(self) -> str:
+        return html_renderers[-1](self)
+
+
+def changed_variables(before: State, after: State) -> list[str]:
+    """Return the variables of `after` that differ in `before`."""
+    return [
+        name
+        for name, new in after.items()
+        if (old := before.get(name)) is not new and (type(old) is not type(new) or old != new)
+    ]
+
+
+def build_trace(
+    module: str,
+    source: str,
+    states: Sequence[State],
+    actions: Sequence[Action],
+    failure: Failure | None = None,
+    back_to: int | None = None,
+    stutters: bool = False,
+) -> TlaTrace:
+    """Return the trace through `states`, closing a lasso with a step to the state with index `back_to`.
+
+    A variable that a state omits keeps its value, as with TLC's -difftrace. Raises EnvironmentProblem past the limits.
+    """
+    variables = {name for state in states for name in state}
+    if len(states) > MAX_STEPS or len(states) * len(variables) > MAX_CELLS:
+        raise EnvironmentProblem(f"a trace has at most {MAX_STEPS:,} states, and {MAX_CELLS:,} values of variables")
+    whole: list[State] = [dict(sorted(states[0].items()))]
+    for state in states[1:]:
+        whole.append({**whole[-1], **state})
+    whole += [] if back_to is None else [whole[back_to]]
+    padded = [*actions, *[Action()] * len(whole)][: len(whole) - 1]
+    clipped = tuple(Action(name[:MAX_TEXT], location[:MAX_TEXT]) for name, location in padded)
+    failure = failure and Failure(*(text[:MAX_TEXT] for text in failure))
+    loop = len(whole) - 1 if stutters and back_to is None else back_to
+    return TlaTrace(module[:MAX_TEXT], source[:MAX_TEXT], tuple(whole), clipped, failure, loop)
+
+
+def _locate_in_module(module: str, line: int) -> str:
+    return f"{module}.tla:{line}"
+
+
+def locate_error(output: TlcOutput, locate: Locate, is_own: Callable[[str], bool] = bool) -> str:
+    """Return the place of the innermost expression of TLC's call stack, preferring the user's modules; or ""."""
+    calls = CALL.findall(output.call_stack)
+    line, module = ([call for call in calls if is_own(call[1])] or calls or [("", "")])[-1]
+    return locate(module, int(line)) if line else ""
+
+
+def trace_from_output(
+    output: TlcOutput, module: str, failure: Failure | None = None, locate: Locate = _locate_in_module
+) -> TlaTrace:
+    """Return TLC's counterexample, which must have a state. `failure` replaces what the output says went wrong."""
+    if failure is None and output.kind is not None:
+        failure = Failure(output.kind, output.violated or "", locate_error(output, locate))
+    elif failure is None and output.errors:
+        failure = Failure("error", output.errors[0], locate_error(output, locate))
+    known = {label: _parse_action(label, output.read_source, locate) for label in set(output.actions)}
+    actions = [known[label] for label in output.actions[1:]]
+    back_to = None if output.back_to is None else output.back_to - 1
+    return build_trace(module, output.version or "TLC", output.trace, actions, failure, back_to, output.stutters)
+
+
+def _parse_action(label: str, read_source: Callable[[str], str], locate: Locate) -> Action:
+    r"""Parse a label such as <Send(1) line 5, col 3 to line 7, col 9 of module M>.
+
+    TLC calls a disjunct such as `\E m \in net : Read(m)` after the enclosing Next; the source gives the name Read.
+    """
+    span = SPAN.search(label)
+    if span is None:
+        return Action(label.removeprefix("<").removesuffix(">"))
+    name = label[: span.start()].removeprefix("<").strip()
+    body = source_span(read_source(span[5]).split("\n"), *map(int, span.groups()[:4]))
+    inner = applied_operator(body) if "\\E" in body else None
+    return Action(inner or name, locate(span[5], int(span[1])))
+
+
+def read_any_trace(path: str | Path) -> Trace | TlaTrace:
+    """Read the trace of a model or of a TLA+ specification. Raises EnvironmentProblem for anything else."""
+    document = read_document(path)
+    try:
+        is_tla = isinstance(document, dict) and document.get("format") == TLA_TRACE.name
+        return _parse_document(JsonFields(document, "")) if is_tla else parse_trace(document)
+    except (TraceFormatError, TlaParseError) as error:
+        raise EnvironmentProblem(f"{path}: {error}") from None
+
+
+def read_tla_trace(path: str | Path) -> TlaTrace:
+    """Read a trace of a TLA+ specification. Raises UsageError for that of a model, and else EnvironmentProblem."""
+    trace = read_any_trace(path)
+    if not isinstance(trace, TlaTrace):
+        raise UsageError(f"{path} is the trace of a model: read it with read_trace")
+    return trace
+
+
+def _parse_document(top: JsonFields) -> TlaTrace:
+    if (version := top.integer("version", 1, 2**31)) > TLA_TRACE.version:
+        raise TraceFormatError(f"trace version {version} is newer than this precede reads; install a newer one")
+    steps = top.objects("steps", MAX_STEPS - 1)
+    states = [_parse_state(fields) for fields in (top.object("initial"), *(step.object("changed") for step in steps))]
+    actions = [Action(step.string("action"), step.string("location")) for step in steps]
+    failure = None
+    if violation := top.optional_object("violation"):
+        failure = Failure(*map(violation.string, Failure._fields))
+        if failure.kind not in KINDS:
+            raise TraceFormatError(f"violation.kind: must be one of {', '.join(KINDS)}")
+    messages = top.object("messages")
+    hints = MessageHints(*(messages.string(name) if messages.value(name) else None for name in MessageHints._fields))
+    trace = build_trace(top.string("module"), top.string("source"), states, actions, failure)
+    loop = top.optional_integer("loop", 0, len(steps))
+    if loop is not None and changed_variables(trace.states[loop], trace.states[-1]):
+        raise TraceFormatError("loop: the last state must be the one in which the loop begins")
+    return replace(trace, loop=loop, hints=hints)
+
+
+def _parse_state(fields: JsonFields) -> State:
+    texts = {name: fields.value(name) for name in fields.names()}
+    if not all(isinstance(text, str) for text in texts.values()):
+        raise TraceFormatError(f"{fields.where}: each value must be a string in TLA+ notation")
+    return {name: parse_variable(text) for name, text in texts.items()}
