@@ -1,16 +1,20 @@
-"""What an algorithm is: pure functions over immutable values.
+"""What an algorithm is: functions from a state and an event to a step.
 
 A model says what one process does when its application sends and when a packet is offered to it. It knows
 nothing of channels, of other processes' states, of the causal past or of the checker.
+
+States and control information are ordinary Python values: numbers, strings, tuples, lists, dicts, sets and objects.
+Each call gets its own copy of the state and may change it in place; only a returned step takes effect. A packet is a
+snapshot taken when the step is returned.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Iterable
 from dataclasses import Field, dataclass, field, fields
-from typing import Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-State = Hashable
+State = Any
 Fact = tuple[tuple[int, int], int]
 """((sender, number), destination): the destination must still get that message."""
 
@@ -33,25 +37,27 @@ class Packet(NamedTuple):
     to: int
     message: Message
     control: Any
-    """Any immutable, hashable value."""
+    """Any value. The packet also carries every Message inside it, which the receiver may deliver or pass on."""
 
 
 class Signal(NamedTuple):
-    """A packet of the protocol itself, such as an acknowledgement, a token or a null: it carries no message, and its
-    receipt does not order messages (SA-12a)."""
+    """A packet of the protocol itself, such as an acknowledgement, a token or a batch. Its receipt does not order
+    messages (SA-12a)."""
 
     sender: int
     to: int
     control: Any
-    """Any immutable, hashable value."""
+    """Any value. The signal carries every Message inside it, which the receiver may deliver or pass on."""
 
 
 class Step(NamedTuple):
-    """What a process does in one atomic step: its new state, what it transmits, the messages it delivers, in order."""
+    """What a process does in one atomic step: its new state, what it transmits, and the messages it delivers."""
 
     state: State
-    packets: tuple[Packet | Signal, ...] = ()
-    delivered: tuple[Message, ...] = ()
+    packets: tuple[Packet | Signal, ...] | Any = ()
+    """A tuple or a list. (With `Any`, type checkers accept a list, and still let code treat the field as a tuple.)"""
+    delivered: tuple[Message, ...] | Any = ()
+    """A tuple or a list: the messages are delivered in that order. A set: they are delivered atomically."""
     depends_on: int | None = None
     """Only for `Model.semantic`: the latest earlier event of this process on which this event depends, counted from 1,
     or 0 for none. The application chooses it, so give one alternative for each choice."""
@@ -63,7 +69,7 @@ class Joint(NamedTuple):
     """A step of all processes at once, such as a change of the view: its name and every process's new state."""
 
     name: str
-    states: tuple[State, ...]
+    states: tuple[State, ...] | Any
 
 
 Steps = Step | Iterable[Step] | None
@@ -104,8 +110,11 @@ def reading(id: str, question: str, default: str, **variants: str) -> Any:
 class Model:
     """Base of all models: a frozen, hashable description of one algorithm.
 
-    A subclass defines `start`, `send` and `receive`. All are pure, and every state and control value is immutable and
-    hashable. Minimality is judged on `state_facts` and `packet_facts`; without them it is "not applicable".
+    A subclass defines `start`, `send` and `receive`. Their results depend only on their arguments. Minimality is judged
+    on `state_facts` and `packet_facts`; without them it is "not applicable".
+
+    It may also define the hooks `optional`, `recover` and `peer_crashed`. A method of such a name that the model uses
+    itself is taken for a helper, unless the class lists its hooks: `hooks = ("recover",)`.
     """
 
     title: ClassVar[str] = ""
@@ -168,6 +177,17 @@ class Model:
     def joint(self, states: tuple[Any, ...]) -> Iterable[Joint]:
         """The steps that all processes may take together now; process 1 first in `states`."""
         return ()
+
+    if TYPE_CHECKING:  # the hooks have no defaults, which could hide the helpers of a model's other base classes
+
+        def optional(self, state: Any) -> Steps:
+            """Like `internal`, but fairness does not force these steps: a link may come up, a timeout may fire."""
+
+        def recover(self, state: Any) -> State:
+            """The state in which the process restarts if it crashes in `state`. Its message numbers then go on."""
+
+        def peer_crashed(self, state: Any, process: int) -> Steps:
+            """The step in which a perfect failure detector reports the crash of `process`; None to be told later."""
 
     def state_facts(self, state: Any) -> frozenset[Fact]:
         """All facts "d must still get message m" that `state` holds, explicitly or implicitly."""

@@ -85,6 +85,8 @@ class TransitionSystem:
     """Enumerates the transitions of a model. States and packets are interned, and model calls are cached."""
 
     def __init__(self, calls: ModelCalls) -> None:
+        if "optional" in calls.hooks:
+            raise UsageError("--silence does not apply to a model with optional steps: use --property SendProgress")
         self.calls = calls
         self.processes = range(1, calls.bounds.processes + 1)
         self.states: list[State] = []

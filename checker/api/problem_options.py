@@ -39,6 +39,7 @@ class ProblemOptions:
     losses: int = 0
     crashes: int = 0
     restarts: int = 0
+    partial_sends: bool = False
     settings: tuple[str, ...] = ()
     readings: tuple[str, ...] = ()
     properties: tuple[Property, ...] = ()

@@ -136,7 +136,8 @@ model_options = apply_options(
     click.option("--lose", "losses", type=int, default=0, metavar="N", help="Lose up to N packets."),
     click.option("--crash", "crashes", type=int, default=0, metavar="N", help="Allow up to N crashes."),
     click.option("--restart", "restarts", type=int, default=0, metavar="N",
-                 help="Allow up to N restarts of crashed processes, in their initial state."),
+                 help="Allow up to N restarts of crashed processes, in their initial state or as `recover` says."),
+    click.option("--partial-sends", is_flag=True, help="Let a crash cut a multicast short."),
     variant_options,
 )  # fmt: skip
 

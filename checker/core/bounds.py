@@ -26,8 +26,9 @@ class Bounds:
     """The bounds of one exploration (docs/guides/checking.md). A run may have fewer sends than `sends`.
 
     `sends_per_process` is at most `sends`; None means no separate bound. With `dests="groups"` a message goes to the
-    other members of one of its sender's `groups`. The last four fields bound the faults: how many packets may be
-    duplicated or lost, and how often processes may crash or restart.
+    other members of one of its sender's `groups`. The next four fields bound the faults: how many packets may be
+    duplicated or lost, and how often processes may crash or restart. With `partial_sends`, a crash may cut off any of
+    the packets of the process's last step.
     """
 
     processes: int = 3
@@ -41,6 +42,7 @@ class Bounds:
     losses: int = 0
     crashes: int = 0
     restarts: int = 0
+    partial_sends: bool = False
 
     def __post_init__(self) -> None:
         for value, allowed, option in (
@@ -61,6 +63,8 @@ class Bounds:
             raise ConfigurationError(
                 f"--groups: every group needs at least two members, numbered 1 to {self.processes}"
             )
+        if self.partial_sends and self.channel == "rendezvous":
+            raise UsageError("--partial-sends: a rendezvous is atomic by definition; choose another --channel")
         if self.processes < 2:
             raise ConfigurationError(f"--processes {self.processes}: at least 2 processes are needed to order messages")
         if self.sends < 1:
@@ -76,6 +80,11 @@ class Bounds:
     def faults(self) -> tuple[int, int, int, int]:
         """The maximum numbers of duplicates, losses, crashes and restarts."""
         return self.duplicates, self.losses, self.crashes, self.restarts
+
+    @property
+    def cuts_sends(self) -> bool:
+        """Whether a crash can happen and can cut a multicast short."""
+        return self.partial_sends and self.crashes > 0
 
     @property
     def per_process(self) -> int:
@@ -104,4 +113,14 @@ class Bounds:
 
     def as_json(self) -> dict[str, Any]:
         """Return the bounds in the JSON form of results and traces."""
-        return asdict(self) | {"groups": [sorted(group) for group in self.groups]}
+        fields = asdict(self) | {"groups": [sorted(group) for group in self.groups]}
+        if not self.partial_sends:  # as in the files and folders that are older than this field
+            del fields["partial_sends"]
+        return fields
+
+
+def describe_send_atomicity(bounds: Bounds) -> str:
+    """Return what a crash does to a multicast, to append to a description of the bounds; "" without crashes."""
+    if not bounds.crashes:
+        return ""
+    return ", sends that a crash may cut short" if bounds.partial_sends else ", atomic sends"

@@ -77,9 +77,18 @@ class Problem:
     @property
     def notes(self) -> tuple[str, ...]:
         """Remarks on the options, to show with the result."""
-        if self.bounds.channel != "fifo-arrival" or not self.calls.model.direct:
-            return ()
-        return ("the model has no arrival step of its own, so fifo-arrival is the same as unordered",)
+        calls, bounds = self.calls, self.bounds
+        matters = {"optional": True, "recover": bounds.restarts, "peer_crashed": bounds.crashes}
+        notes = [
+            f"precede does not call the method {name}: {why}" for name, why in calls.helpers.items() if matters[name]
+        ]
+        if bounds.channel == "fifo-arrival" and calls.model.direct:
+            notes.append("the model has no arrival step of its own, so fifo-arrival is the same as unordered")
+        if calls.delivers_atomically:
+            notes.append("some steps deliver a set of messages atomically; the order within a set was not checked")
+        if calls.delivers_stored and self.scenario is not None and self.scenario.arrivals:
+            notes.append("the scenario's order of arrival does not cover messages inside control information")
+        return tuple(notes)
 
 
 def build_problem(
@@ -99,6 +108,7 @@ def build_problem(
     readings: Sequence[str] = (),
     properties: Sequence[str | Callable[..., bool]] = (),
     scenario: Path | None = None,
+    partial_sends: bool = False,
 ) -> Problem:
     """Build the problem that the options of `precede check` describe; omitted options get their defaults.
 
@@ -110,6 +120,8 @@ def build_problem(
     from .programs.model import MAELSTROM_PROPERTIES, MAELSTROM_SENDS, Program
     from .properties import select_properties
 
+    if partial_sends and not crashes:
+        raise UsageError("--partial-sends lets a crash cut a multicast short: add --crash 1")
     loaded = load_model(model, readings, settings)
     script = None
     if scenario is not None:
@@ -139,11 +151,12 @@ def build_problem(
         losses=losses,
         crashes=crashes,
         restarts=restarts,
+        partial_sends=bool(partial_sends),
     )
     if bounds.groups and "groups" in loaded.model.parameters() and "groups" not in loaded.settings:
         return build_problem(
             model, processes, sends, sends_per_process, dests, groups, channel, self_addressed, duplicates, losses,
-            crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario,
+            crashes, restarts, (*settings, f"groups={groups}"), readings, properties, scenario, partial_sends,
         )  # fmt: skip
     if isinstance(loaded.model, Program) and loaded.model.is_maelstrom(bounds.processes):
         selected = selected if properties else MAELSTROM_PROPERTIES

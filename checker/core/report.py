@@ -14,7 +14,7 @@ from rich.text import Text
 
 from precede.checker.support.progress import format_bytes
 from precede.models import Model
-from .bounds import Bounds
+from .bounds import Bounds, describe_send_atomicity
 from .departures import qualify_title
 from .result import Detail, LabelCount, PropertyResult, Result
 
@@ -125,6 +125,7 @@ def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
     for limit, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
         if limit:
             system += f", at most {limit} {fault if limit == 1 else FAULT_PLURALS.get(fault, fault + 's')}"
+    system += describe_send_atomicity(bounds)
     if scenario is not None:
         messages = f"{bounds.sends} message{'s' if bounds.sends != 1 else ''}"
         return f"scenario {scenario}: {bounds.processes} processes, {messages}, {system}"

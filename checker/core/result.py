@@ -59,7 +59,8 @@ class JointEvent(NamedTuple):
 
 class FaultEvent(NamedTuple):
     """A fault: "duplicate" or "lose" a packet, or "crash" or "restart" `process`. The packet has index `place` among
-    those in transit from `sender` to `process`; a duplicate joins the end of the channel."""
+    those in transit from `sender` to `process`; a duplicate joins the end of the channel. For a crash, `place` is a bit
+    mask of the packets of the process's last step that it cuts off (--partial-sends)."""
 
     kind: str
     process: int

@@ -23,7 +23,8 @@ from precede.checker.support.stop_reason import StopReason, is_interrupt
 from .explicit.abstraction_levels import FULL
 from .explicit.explore import explore
 from .explicit.process_symmetry import require_symmetric_problem
-from .histories.applicability import explain_unsupported, needs_transmissions
+from .explicit.state_space import retry_with_forwarding
+from .histories.applicability import explain_hand_over, explain_unsupported, needs_transmissions
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
 from .outcome import CheckOutcome
@@ -94,6 +95,7 @@ def _search_short_runs_first(problem: Problem, on_progress: OnProgress) -> Resul
     return replace(result, seconds=first.seconds + result.seconds)
 
 
+@retry_with_forwarding
 def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Result:
     """Run the requested engine. For `auto`, choose by the kind of problem and, if needed, by small trial searches."""
     search = problem.search
@@ -104,6 +106,9 @@ def _choose_engine_and_search(problem: Problem, on_progress: OnProgress) -> Resu
     if search.symmetry:
         require_symmetric_problem(problem.calls, problem.bounds, problem.properties, problem.scenario)
     engines = _EngineRunner(problem.limits or Limits(), on_progress)
+    if search.engine == "histories" and (reason := explain_hand_over(problem.calls, problem.bounds)):
+        result = engines.run_states(problem)
+        return replace(result, notes=(*result.notes, f"{reason}, so global states were searched instead of histories"))
     if search.engine == "histories":
         return engines.run_histories(problem, MAX_SHORTENING_STATES)
     if search.engine == "states" or not _allows_histories(problem):
@@ -216,7 +221,8 @@ def _run_states_then_faster_engine(problem: Problem, engines: _EngineRunner) -> 
     # Minimality is checked again, since its result also counts all states and packets that violate it
     found = {p.name for p in first.properties if p.verdict == "violated" and p.name != "Minimality"}
     rest = replace(problem, properties=tuple(p for p in problem.properties if property_name(p) not in found))
-    if not needs_transmissions(rest.calls, rest.bounds) or _is_histories_faster(rest, engines):
+    is_plain = not needs_transmissions(rest.calls, rest.bounds)
+    if _allows_histories(rest) and (is_plain or _is_histories_faster(rest, engines)):
         return _merge_violations(first, _run_histories_then_states(rest, engines, SHORTENING_STATES))
     problem.calls.forget_marks()
     return _merge_violations(first, engines.run_states(problem))
@@ -249,6 +255,8 @@ def _is_histories_faster(problem: Problem, engines: _EngineRunner) -> bool:
         for sends in range(2, problem.bounds.sends) if problem.scenario is None else ():
             small = _with_sends(problem, sends)
             states = engines.run_states(small, SMALL_PROBLEM_STATES)
+            if small.calls.forwards:
+                return False
             if (states.distinct_states or 0) >= TRIAL_STATES or sends + 1 == problem.bounds.sends:
                 histories = engines.run_histories(small, shorter_within=0, max_states=states.distinct_states)
                 verdicts = zip(histories.properties, states.properties, strict=True)

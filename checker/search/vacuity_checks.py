@@ -25,7 +25,7 @@ from .explicit.explore import build_counterexample, build_lasso_result
 from .explicit.fair_cycles import find_livelock
 from .explicit.property_monitors import assign_bits
 from .explicit.search import ViolationSite
-from .explicit.state_space import StateSpace
+from .explicit.state_space import StateSpace, retry_with_forwarding
 from .explicit.tables import Array
 
 MAX_STATES = 1_000_000
@@ -101,6 +101,7 @@ class _SendProgressSearch(BreadthFirstSearch):
         return below
 
 
+@retry_with_forwarding
 def check_send_progress(
     calls: ModelCalls, bounds: Bounds, scenario: Scenario | None, allowed: int, watch: LimitMonitor
 ) -> SendingReport:
@@ -142,6 +143,7 @@ class _ScenarioCompletionSearch(DepthFirstSearch):
         self.is_finished |= bool(np.any(deliveries >= self.wanted_deliveries))
 
 
+@retry_with_forwarding
 def explain_unfinished_scenario(
     calls: ModelCalls, bounds: Bounds, scenario: Scenario, watch: LimitMonitor
 ) -> str | None:

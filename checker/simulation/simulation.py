@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import heapq
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Set
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -20,6 +20,7 @@ import numpy as np
 from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.core.model_calls.snapshots import PureModel
 from precede.checker.core.programs.model import Program
+from precede.checker.core.protocols import AtomicDelivery, find_hooks
 from precede.checker.support.errors import ModelError, UsageError
 from precede.models import Message, Model, Packet, Signal, Step
 from precede.models.gk import GK
@@ -162,6 +163,8 @@ class Simulation:
             raise UsageError(f"{model.title}: made for rendezvous, and messages with delays cannot be simulated so")
         if model.channel.startswith("fifo") and channel != "fifo":
             raise UsageError(f"{model.title}: made for fifo channels; give --channel fifo")
+        if "optional" in find_hooks(model)[0]:
+            raise UsageError(f"{type(model).__name__} has optional steps, and a workload does not say when they happen")
         self.model, self.schedule, self.truth, self.fifo = model, schedule, truth, channel == "fifo"
         n = schedule.processes
         self.pure = PureModel(model)
@@ -173,6 +176,7 @@ class Simulation:
         self.extra_packets: dict[int, int] = {}  # per channel: packets that drew their own delay
         self.last_arrival: dict[int, float] = {}  # per channel, to keep FIFO order
         self.copy_of: dict[tuple[int, int, int], int] = {}  # (sender, number, destination) -> copy in the schedule
+        self.sent_as: dict[tuple[int, int], int] = {}  # (sender, number) -> position in the order of sending
         self.signals: list[tuple[int, int, int, int]] = []  # (sender, destination, units, bytes)
         self.signal_times: list[list[float]] = []
         self.pasts = PastTracker(schedule, truth)
@@ -251,6 +255,7 @@ class Simulation:
         self.queued[p - 1].pop(0)
         for c in range(s.first[m], s.first[m + 1]):
             self.copy_of[p, message.number, int(s.dest[c]) + 1] = c
+        self.sent_as[message[:2]] = len(self.sent_as)
         self.pasts.record_send(p, m)
         self.apply_step(now, p, step, m)
         return True
@@ -331,7 +336,10 @@ class Simulation:
     def apply_step(self, now: float, p: int, step: Step, m: int = -1) -> None:
         """Apply a step of p: set its new state, deliver its messages and transmit its packets."""
         self.states[p - 1] = step.state
-        for message in step.delivered:
+        delivered = step.delivered
+        if isinstance(delivered, Set | AtomicDelivery):  # the order of sending is a causal order
+            delivered = sorted(delivered, key=lambda message: self.sent_as.get(message[:2], -1))
+        for message in delivered:
             self.deliver(now, p, message)
         self.set_timer(now, p)
         self.events[p - 1] += 1

@@ -15,6 +15,9 @@ from ..programs import Program
 from . import LoadedModel
 
 MODELS_FOLDER = Path(models.__file__ or "").resolve().parent
+DIGESTED_INTERFACE = Path(__file__).with_name("digested_interface.txt")
+"""The text that stands for models/interface.py in every digest: that of the release which first stored digests. It
+never changes, so a new docstring or hook in the interface does not make stored results look out of date."""
 
 
 def model_result_fields(loaded: LoadedModel) -> dict[str, Any]:
@@ -46,7 +49,8 @@ def model_digest(model: Model) -> str:
         return model.digest
     hasher = hashlib.sha256(_format_configuration(model).encode())
     for file in sorted(_source_files(model), key=lambda path: path.name):
-        hasher.update(file.name.encode() + b"\0" + file.read_bytes() + b"\0")
+        text = (DIGESTED_INTERFACE if file == MODELS_FOLDER / "interface.py" else file).read_bytes()
+        hasher.update(file.name.encode() + b"\0" + text + b"\0")
     return hasher.hexdigest()[:16]
 
 

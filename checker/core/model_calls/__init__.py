@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import inspect
 import traceback
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sized
 from contextlib import contextmanager
 from dataclasses import replace
 from itertools import islice
@@ -30,6 +30,7 @@ from ..loading.user_code import (
     user_code_lock,
 )
 from ..programs import Program
+from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, find_hooks, is_crash_notice
 from ..result import LabelCount
 from .contract import ContractChecker
 from .hidden_state import Call, HiddenStateDetector
@@ -88,6 +89,16 @@ class ModelCalls(ContractChecker):
         if bounds.losses:
             self.model = self._adapt_model_to_losses()
             self._pure = PureModel(self.model)
+        self.hooks, self.helpers = find_hooks(self.model)
+        self.recovers = "recover" in self.hooks and bounds.crashes > 0 and bounds.restarts > 0
+        self.detects_crashes = "peer_crashed" in self.hooks and bounds.crashes > 0
+        self.forwards = self.recovers and not self.model.direct
+        """Whether searches track the messages that processes store and that control information carries. A search sets
+        this when the model first uses such a message."""
+        self.delivers_atomically = self.delivers_stored = False
+        """Whether a search has met an atomic delivery, and the delivery of a stored or carried message."""
+        if self.detects_crashes and self.model.direct:
+            raise self._error("peer_crashed is for a model with packets of its own: set direct = False")
 
     def _adapt_model_to_losses(self) -> Model:
         model = self._evaluate("for_losses", (self.bounds.losses,))
@@ -118,7 +129,7 @@ class ModelCalls(ContractChecker):
         external program sees only message ids, and a direct built-in model delivers only the message that it receives.
         """
         message = Message(sender, number, dests)
-        if not self.bounds.restarts or self.program or (self._is_built_in and self.model.direct):
+        if not self.bounds.restarts or self.recovers or self.program or (self._is_built_in and self.model.direct):
             return message
         return tag_message(message, incarnation)
 
@@ -142,10 +153,12 @@ class ModelCalls(ContractChecker):
                 )
             index = next(index for index, packet in enumerate(step.packets) if packet is own)
             others = step.packets[:index] + step.packets[index + 1 :]
-            composed += [  # its delivery is part of the send event
-                Step(after.state, others + after.packets, step.delivered + after.delivered, step.depends_on, after.name)
-                for after in self.receive(step.state, own)
-            ] or [step]
+            receipts = self.receive(step.state, own)
+            for after in receipts:  # its delivery is part of the send event
+                delivered = step.delivered + after.delivered
+                delivered = atomic(delivered) if type(after.delivered) is AtomicDelivery else delivered
+                composed.append(Step(after.state, others + after.packets, delivered, step.depends_on, after.name))
+            composed += [] if receipts else [step]
         return self._deduplicate_steps("send", tuple(composed))
 
     def receive(self, state: State, packet: Packet) -> tuple[Step, ...]:
@@ -154,13 +167,33 @@ class ModelCalls(ContractChecker):
 
     def signal(self, state: State, signal: Signal) -> tuple[Step, ...]:
         """Return the alternative steps that receive a signal (control message); none if it has to wait."""
+        if is_crash_notice(signal):
+            return self._call_hook("peer_crashed", signal.to, state, signal.sender)
         return self._call("signal", self._validate_signal, state, signal)
 
     def internal(self, process: int, state: State) -> tuple[Step, ...]:
-        """Return the spontaneous steps that `process` may take."""
-        if type(self.model).internal is Model.internal:
-            return ()
-        return self._call("internal", lambda result, _: self._validate_internal(result, process), state)
+        """Return the spontaneous steps that `process` may take: the forced ones, then each `OptionalStep`."""
+        steps: tuple[Step, ...] = ()
+        if type(self.model).internal is not Model.internal:
+            steps = self._call("internal", lambda result, _: self._validate_internal(result, process), state)
+        if "optional" in self.hooks:
+            steps += tuple(OptionalStep(*step) for step in self._call_hook("optional", process, state))
+        return steps
+
+    def _call_hook(self, hook: str, process: int, *arguments: Any) -> tuple[Step, ...]:
+        return self._call(hook, lambda result, *_: self._validate_hook(hook, result, process), *arguments)
+
+    def recover(self, state: State) -> State:
+        """Return the state in which a process restarts if it crashes in `state`. Only for a model that `recovers`."""
+        return self._call("recover", self._validate_recover, state)
+
+    def require_few_packets(self, packets: Sized) -> None:
+        """Raise UsageError if a crash could cut the packets of one step in too many ways."""
+        if self.bounds.cuts_sends and len(packets) > MAX_CUT_PACKETS:
+            raise UsageError(
+                f"--partial-sends: a step transmits {len(packets)} packets, and every subset can be tried for at most "
+                f"{MAX_CUT_PACKETS}; lower --processes or --sends"
+            )
 
     def joint(self, states: tuple[State, ...]) -> tuple[Joint, ...]:
         """Return the steps that all processes may take together."""

@@ -6,6 +6,7 @@ A *direct* model, one without buffers, relays or signals (control messages), mus
 
 from __future__ import annotations
 
+from collections.abc import Set
 from typing import Any
 
 from precede.checker.support.errors import ModelError
@@ -13,6 +14,7 @@ from precede.models import Fact, Joint, Message, Model, Packet, Signal, State, S
 from ..bounds import Bounds
 from ..identity import deduplicate
 from ..loading.user_code import format_exception, raise_if_stop, redirect_stdout_to_stderr
+from ..protocols import atomic, is_well_formed
 from .snapshots import MAX_ALTERNATIVES, is_trusted
 from .values import copy_value, type_with_article
 
@@ -39,7 +41,7 @@ class ContractChecker:
         if result is None:
             return ()
         if isinstance(result, Step):
-            return (result,)
+            return (result if type(result.delivered) is tuple else self._with_atomic_delivery(method, result),)
         if not isinstance(result, tuple):
             raise self._error(f"{method} returns {_describe(result)}: return a Step, several of them, or None")
         if len(result) > MAX_ALTERNATIVES:
@@ -51,6 +53,25 @@ class ContractChecker:
                 raise self._error(
                     f"{method} gives {_describe(step)} where a Step is expected: write Step(state, packets, delivered)"
                 )
+        if any(type(step.delivered) is not tuple for step in result):
+            return tuple(self._with_atomic_delivery(method, step) for step in result)
+        return result
+
+    def _with_atomic_delivery(self, method: str, step: Step) -> Step:
+        """Return the step with a set of delivered messages converted to a tuple that is marked as atomic."""
+        if not isinstance(step.delivered, Set):
+            return step
+        for message in step.delivered:
+            if not is_well_formed(message):
+                raise self._error(f"{method} delivers {_describe(message)}, which is not a message")
+        if self.model.semantic and len(step.delivered) > 1:
+            raise self._error(f"{method} delivers a set, but semantic order numbers the deliveries: give a list")
+        return step._replace(delivered=atomic(step.delivered))
+
+    def _validate_recover(self, result: State, state: State) -> State:
+        if result is None or isinstance(result, Step):
+            what = "None" if result is None else "a Step"
+            raise self._error(f"recover returns {what}: return the state in which the process restarts")
         return result
 
     def _validate_send(self, result: Any, state: State, message: Message) -> tuple[Step, ...]:
@@ -87,6 +108,11 @@ class ContractChecker:
                 raise self._error(f"{method} transmits {_describe(packet)}: give Packets and Signals")
             if packet.sender != me or packet.to not in range(1, self.bounds.processes + 1):
                 raise self._error(f"{method} transmits from {packet.sender!r} to {packet.to!r}: the sender is {me}")
+            if isinstance(packet, Packet) and not isinstance(packet.message, Message):
+                raise self._error(
+                    f"{method} transmits a Packet whose message is {_describe(packet.message)}: give one Message; "
+                    "for a batch, write Signal(sender, to, messages)"
+                )
         for message in step.delivered:
             if not isinstance(message, Message) or not self._may_deliver(message, me):
                 raise self._error(f"{method} delivers {_describe(message)}, which is not a message addressed to {me}")
@@ -162,6 +188,15 @@ class ContractChecker:
                     "order: set direct = False"
                 )
         return self._deduplicate_steps("internal", steps)
+
+    def _validate_hook(self, method: str, result: Any, process: int) -> tuple[Step, ...]:
+        steps = self._as_steps(method, result)
+        for step in steps:
+            if self.model.direct:
+                raise self._error(f"{method} gives a step, which a direct model cannot take: set direct = False")
+            self._check_dependency(method, step)
+            self._check_transmitted(method, step, process)
+        return self._deduplicate_steps(method, steps)
 
     def _validate_joint(self, result: Any, states: tuple[State, ...]) -> tuple[Joint, ...]:
         if not isinstance(result, tuple) or not all(isinstance(joint, Joint) for joint in result):

@@ -21,7 +21,7 @@ from .values import CannotCopy, copy_value, find_defect, is_plain
 
 MAX_ALTERNATIVES = 200
 
-STEP_METHODS = ("send", "receive", "signal", "internal", "joint")
+STEP_METHODS = ("send", "receive", "signal", "internal", "joint", "optional", "peer_crashed")
 """The model methods that return a choice of steps."""
 STATE_METHODS = ("start", "recover")
 """The model methods that return a state."""

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from typing import NamedTuple, TypeVar
 
-from precede.models import Message, State
+from precede.models import Message, Signal, State
 from ..causal_past import MessageId
+from ..protocols import Crashed
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from .event_text import describe, format_message_or_signal
 from .local_steps import Copy, Effect, Transit, after_internal, after_receive, after_send
@@ -27,6 +28,7 @@ class StepTaken(NamedTuple):
     of those received in the same step (a rendezvous). `deliveries` are (message, process) pairs, in order; `states` the
     new states of the participants, None if down. After the step, `waiting` are the packets that their receiver refuses,
     and `held` the buffered messages, both sorted. `wrong` names the violated properties: CausalOrder, Integrity.
+    `cut` are the packets that a crash cuts off, and `is_atomic` says that messages are delivered as a set.
     """
 
     event: Event
@@ -41,6 +43,8 @@ class StepTaken(NamedTuple):
     held: tuple[tuple[MessageId, int], ...] = ()
     down: tuple[int, ...] = ()
     wrong: frozenset[str] = frozenset()
+    cut: tuple[Transit, ...] = ()
+    is_atomic: bool = False
 
     @property
     def delivered(self) -> tuple[Message, ...]:
@@ -81,7 +85,7 @@ class Run(System):
         if self.bounds.channel == "rendezvous" and self.ways_to_send(p, dests):
             return self._send_rendezvous(event, message, label)
         step = _choose_step(self._send_steps(p, dests), event.alternative, label, "the model does not send now")
-        effect = after_send(self.locals[p], step, message, self.takes_own)
+        effect = after_send(self.locals[p], step, message, self.takes_own, self.batches)
         return self._apply_effect(StepTaken(event, message, called=self._name_jump(step.name)), p, effect)
 
     def _send_rendezvous(self, event: SendEvent, message: Message, label: str) -> StepTaken:
@@ -110,7 +114,7 @@ class Run(System):
         )
         del self.in_transit[transit.number]
         message = transit.sent.message if transit.sent else None
-        effect = after_receive(self.locals[p], p, step, transit.sent)
+        effect = after_receive(self.locals[p], step, transit, self.batches)
         return self._apply_effect(StepTaken(event, message, transit, self._name_jump(step.name)), p, effect)
 
     def _name_jump(self, name: str) -> str:
@@ -121,14 +125,15 @@ class Run(System):
         p, label = event.process, describe(event)
         reason = f"process {p} is down" if self.locals[p].down else "the model has no such step now"
         step = _choose_step(self._internal_steps(p), event.alternative, label, reason)
-        return self._apply_effect(StepTaken(event, called=step.name), p, after_internal(self.locals[p], p, step))
+        effect = after_internal(self.locals[p], p, step, self.batches)
+        return self._apply_effect(StepTaken(event, called=step.name), p, effect)
 
     def _joint(self, event: JointEvent) -> StepTaken:
         reason = f"process {self.down[0]} is down" if self.down else "the model has no such step now"
         joint = _choose_step(self._joint_steps(), event.alternative, describe(event), reason)
         states = tuple(zip(self.processes, joint.states, strict=True))
         for p, state in states:
-            self.locals[p] = self.locals[p]._replace(state=state)
+            self.locals[p] = self.locals[p]._replace(state=state, last=())
         return StepTaken(event, called=joint.name, states=states)
 
     def _fault(self, event: FaultEvent) -> StepTaken:
@@ -143,20 +148,34 @@ class Run(System):
         if reason := self._why_not_fault(event):
             raise _impossible(describe(event, step.message), reason)
         self.faults[event.kind] += 1
+        if event.kind == "crash":
+            return self._crash(event)
         if step.taken is None:
-            local = self.locals[p]
-            self.locals[p] = local = local.after_restart(self.calls.start(p)) if local.down else local.after_crash()
+            self.locals[p] = local = self.locals[p].after_restart(self.calls.start(p))
             return step._replace(states=((p, local.state),))
         if event.kind == "duplicate":
             return step._replace(transmitted=(self._transmit(step.taken),))
         del self.in_transit[step.taken.number]
         return step
 
+    def _crash(self, event: FaultEvent) -> StepTaken:
+        p, cut = event.process, self._cut_packets(event) or ()
+        for transit in cut:
+            del self.in_transit[transit.number]
+        local = self.locals[p]
+        self.locals[p] = local.after_crash(self.calls.recover(local.state) if self.calls.recovers else None)
+        told = [to for to in self.processes if to != p and self.calls.detects_crashes]
+        notices = tuple(self._transmit(Transit(Signal(p, to, Crashed(p)), None)) for to in told)
+        return StepTaken(event, transmitted=notices, states=((p, None),), cut=cut)
+
     def _apply_effect(self, step: StepTaken, process: int, effect: Effect) -> StepTaken:
         """Apply `effect` at `process`, and return `step` extended by it."""
         self.locals[process] = effect.local
         if effect.delivered:
             old = self.deliveries
+            if effect.is_atomic:
+                first = len(old[process - 1])
+                self.simultaneous |= {(process, first + index) for index in range(1, len(effect.delivered))}
             self.deliveries = (*old[: process - 1], old[process - 1] + effect.delivered, *old[process:])
         states = dict(step.states) | {process: effect.local.state}
         return step._replace(
@@ -164,6 +183,7 @@ class Run(System):
             deliveries=step.deliveries + tuple((message, process) for message in effect.delivered),
             states=tuple(sorted(states.items(), key=lambda item: item[0])),
             wrong=step.wrong | effect.violated,
+            is_atomic=step.is_atomic or effect.is_atomic,
         )
 
     def _transmit(self, transit: Transit) -> Transit:

@@ -85,7 +85,7 @@ def describe(event: Event, message: Message | None = None, called: str = "", nam
         return f"{names.process(event.process)}: {called or 'internal step'}"
     if isinstance(event, FaultEvent):
         if event.kind in ("crash", "restart"):
-            return f"{event.kind} {names.process(event.process)}"
+            return f"{event.kind} {names.process(event.process)}{' while it transmits' if event.place else ''}"
         packet = _describe_packet(message[:2] if message else None, event.sender, names)
         return f"{event.kind} {packet} to {names.place(event.process)}"
     return f"all processes: {called or 'joint step'}"

@@ -133,7 +133,7 @@ def explain_violation(run: Run, property: str, schedule: Schedule, last: StepTak
     omitted if that step is a receipt that delivers its own message too early."""
     if property == "CausalOrder":
         return _explain_early_delivery(run, schedule, last)
-    if property == "TotalOrder" and (inverted := find_inversion(run.deliveries)):
+    if property == "TotalOrder" and (inverted := find_inversion(run.deliveries, run.simultaneous)):
         p, q, first, second = inverted.one, inverted.other, inverted.first[:2], inverted.second[:2]
         if schedule and getattr(schedule[-1], "process", None) == p:
             p, q, first, second = q, p, second, first

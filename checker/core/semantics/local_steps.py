@@ -6,7 +6,7 @@ step names the earlier local event on which it depends, and only dependent messa
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from precede.checker.support.errors import ModelError
@@ -14,6 +14,7 @@ from precede.models import Message, Packet, Signal, State, Step
 from ..causal_past import MessageId, Past, Sent
 from ..identity import freeze
 from ..incarnations import can_refer_to
+from ..protocols import AtomicDelivery, messages_in
 
 Copy = tuple[MessageId | None, int]
 """(message, destination) of a packet in transit; the message is None for a signal (control message)."""
@@ -22,12 +23,14 @@ Copy = tuple[MessageId | None, int]
 class Transit(NamedTuple):
     """A packet in transit. `sent` is its message with the causal past of its send; None for a signal.
 
-    `number` counts the packets and signals of the run, from 1, in the order of transmission.
+    `number` counts the packets and signals of the run, from 1, in the order of transmission. `carried` are the
+    messages inside its control information.
     """
 
     packet: Packet | Signal
     sent: Sent | None
     number: int = 0
+    carried: frozenset[Sent] = frozenset()
 
     @property
     def message(self) -> MessageId | None:
@@ -52,7 +55,11 @@ class Transit(NamedTuple):
 
 class LocalState(NamedTuple):
     """One process: its model state (None while it is down), its causal past, the messages that it has received but not
-    delivered (`held`), and its number of sends in total (`sent`) and before its last restart (`earlier`)."""
+    delivered (`held`), and its number of sends in total (`sent`) and before its last restart (`earlier`).
+
+    `stored` are the other messages that have reached it and that it may deliver or forward. `last` are the packets of
+    its last step. While it is down, `survivor` is the state in which it recovers, if the model has one.
+    """
 
     state: State
     past: Past = Past()
@@ -60,18 +67,24 @@ class LocalState(NamedTuple):
     sent: int = 0
     earlier: int = 0
     down: bool = False
+    survivor: State = None
+    stored: frozenset[Sent] = frozenset()
+    last: tuple[Transit, ...] = ()
 
     @property
     def key(self) -> tuple[object, ...]:
-        """A hashable value that is equal for identical process states only."""
-        return freeze(self.state), *self[1:]
+        """A hashable value that is equal for identical process states only; `stored` and `last` do not count."""
+        return freeze(self.state), *self[1:6], freeze(self.survivor)
 
-    def after_crash(self) -> LocalState:
-        """Return the process after a crash, which loses its model state and its held messages."""
-        return self._replace(state=None, held=frozenset(), down=True)
+    def after_crash(self, survivor: State = None) -> LocalState:
+        """Return the process after a crash. Without a `survivor` it loses its state and all undelivered messages."""
+        stored = frozenset() if survivor is None else self.stored | self.held
+        return self._replace(state=None, held=frozenset(), down=True, survivor=survivor, stored=stored, last=())
 
     def after_restart(self, state: State) -> LocalState:
-        """Return the process after a restart in `state`. The model numbers its messages from 1 again."""
+        """Return the process after a restart in its `survivor`, or else in `state` with message numbers from 1."""
+        if self.survivor is not None:
+            return self._replace(state=self.survivor, survivor=None, down=False)
         return self._replace(state=state, earlier=self.sent, down=False)
 
 
@@ -82,11 +95,15 @@ class Effect(NamedTuple):
     transmitted: tuple[Transit, ...]
     delivered: tuple[Message, ...]
     violated: frozenset[str]
+    is_atomic: bool = False
 
 
-def after_send(local: LocalState, step: Step, message: Message, takes_own: bool = False) -> Effect:
+def after_send(
+    local: LocalState, step: Step, message: Message, takes_own: bool = False, batches: bool = True
+) -> Effect:
     """Return the effect of sending `message`, which has the checker's numbering. With `takes_own` (--self at-send) the
-    sender's own copy arrives in the same step, unless the step leaves it in transit."""
+    sender's own copy arrives in the same step, unless the step leaves it in transit. `batches` is False for a model
+    that never uses the messages inside control information."""
     _require_valid_dependency(local, message.sender, step)
     sent = Sent(message, local.past, step.depends_on, local.earlier)
     past = local.past.after_send(message, step.depends_on, local.earlier)
@@ -94,23 +111,29 @@ def after_send(local: LocalState, step: Step, message: Message, takes_own: bool 
     own = (p for p in step.packets if isinstance(p, Packet) and p.to == me and can_refer_to(p.message, sent, me))
     if takes_own and me in message.dests and not any(own):
         held |= {sent}
-    return _apply_step(local._replace(past=past, sent=message.number, held=held), me, step, sent, None, is_send=True)
+    local = local._replace(past=past, sent=message.number, held=held)
+    return _apply_step(local, me, step, sent, None, batches, is_send=True)
 
 
-def after_receive(local: LocalState, process: int, step: Step, sent: Sent | None) -> Effect:
-    """Return the effect of receiving a packet with the message `sent`, or a signal if that is None."""
+def after_receive(local: LocalState, step: Step, transit: Transit, batches: bool = True) -> Effect:
+    """Return the effect of receiving a packet or signal."""
+    process, sent = transit.packet.to, transit.sent
     _require_valid_dependency(local, process, step)
+    if transit.carried:
+        local = local._replace(stored=local.stored | transit.carried)
     if sent and process in sent.message.dests:
         local = local._replace(held=local.held | {sent})
-    return _apply_step(local, process, step, sent, step.depends_on)
+    elif sent:
+        local = local._replace(stored=local.stored | {sent})
+    return _apply_step(local, process, step, sent, step.depends_on, batches)
 
 
-def after_internal(local: LocalState, process: int, step: Step) -> Effect:
+def after_internal(local: LocalState, process: int, step: Step, batches: bool = True) -> Effect:
     """Return the effect of an internal step. Under semantic order the step is recorded as an event."""
     _require_valid_dependency(local, process, step)
     if step.depends_on is not None:
         local = local._replace(past=local.past.after_internal(step.depends_on))
-    return _apply_step(local, process, step, None, step.depends_on)
+    return _apply_step(local, process, step, None, step.depends_on, batches)
 
 
 def _require_valid_dependency(local: LocalState, process: int, step: Step) -> None:
@@ -123,38 +146,62 @@ def is_deliverable(sent: Sent, here: Past, process: int) -> bool:
     return sent.must_precede() & sent.past.to(process) <= here.delivered_at(process)
 
 
+def in_causal_order(messages: Iterable[Sent]) -> list[Sent]:
+    """Sort messages so that each comes after those in its causal past."""
+    return sorted(messages, key=lambda sent: (len(sent.past.sent), sent.id))
+
+
 def _apply_step(
-    local: LocalState, process: int, step: Step, sent: Sent | None, depends_on: int | None, is_send: bool = False
-) -> Effect:
-    """Apply `step`: match each delivered or transmitted message with its send, and check the deliveries in order."""
-    known = [sent] if sent else []
-    for group in (local.held, [*local.past.sent, *(sent.past.sent if sent else ())]):
-        known += sorted(group, key=lambda s: s.id, reverse=True)
+    local: LocalState, process: int, step: Step, sent: Sent | None, depends_on: int | None, batches: bool,
+    is_send: bool = False,
+) -> Effect:  # fmt: skip
+    """Apply `step`: match each delivered or transmitted message with its send, and check the deliveries."""
     past, violated, delivered = local.past, set(), []
+    is_atomic = type(step.delivered) is AtomicDelivery
     for message in step.delivered:
-        candidates = _matching_sends(message, known, process, "delivers")
+        candidates = _require_sends(message, local, past, sent, process, "delivers")
         chosen_send = candidates[0] if is_send else _choose_send(candidates, sent, local.held, past, process)
-        delivered.append(chosen_send.message)
+        delivered.append(chosen_send)
         is_stray = process not in chosen_send.message.dests
         if is_stray and chosen_send.message.number > local.earlier:
             raise ModelError(f"process {process} delivers its own message, which is not addressed to it")
         if is_stray or (chosen_send.id, process) in past.delivered:
             violated.add("Integrity")
-        elif not is_deliverable(chosen_send, past, process):
+        elif not is_atomic and not is_deliverable(chosen_send, past, process):
             violated.add("CausalOrder")
         past = past.after_delivery(chosen_send, process, depends_on)
+    if is_atomic:
+        delivered = in_causal_order(delivered)
+        new = (s for s in delivered if process in s.message.dests and (s.id, process) not in local.past.delivered)
+        if not all(is_deliverable(each, past, process) for each in new):
+            violated.add("CausalOrder")
+    transits = []
+    for packet in sorted(step.packets, key=lambda p: p.to):
+        own = None
+        if isinstance(packet, Packet):
+            own = _require_sends(packet.message, local, past, sent, process, "transmits")[0]
+        named = messages_in(packet.control) if batches else ()
+        carried = frozenset(s for message in named for s in _matching_sends(message, local, past, sent, process)[:1])
+        transits.append(Transit(packet, own, 0, carried))
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
-    transmitted = tuple(
-        Transit(p, _matching_sends(p.message, known, process, "transmits")[0] if isinstance(p, Packet) else None)
-        for p in sorted(step.packets, key=lambda p: p.to)
-    )
-    new = local._replace(state=step.state, past=past, held=held)
-    return Effect(new, transmitted, tuple(delivered), frozenset(violated))
+    after = local._replace(state=step.state, past=past, held=held, last=tuple(transits))
+    return Effect(after, after.last, tuple(s.message for s in delivered), frozenset(violated), is_atomic)
 
 
-def _matching_sends(message: Message, known: Sequence[Sent], process: int, verb: str) -> list[Sent]:
-    """Return the sends that `message` can refer to, in the order of `known`. Raises ModelError if there is none."""
-    matches = [sent for sent in known if can_refer_to(message, sent, process)]
+def _matching_sends(message: Message, local: LocalState, past: Past, current: Sent | None, at: int) -> list[Sent]:
+    """Return the sends that `message` can refer to: the `current` one, then held ones, then those in a causal past,
+    each group with the newest first. If there are none, return the oldest stored one, if any."""
+    matches: list[Sent] = []
+    for group in ([current] if current else (), local.held, (*past.sent, *(current.past.sent if current else ()))):
+        matches += sorted((s for s in group if can_refer_to(message, s, at)), key=lambda s: s.id, reverse=True)
+    return matches or sorted((s for s in local.stored if can_refer_to(message, s, at)), key=lambda s: s.id)[:1]
+
+
+def _require_sends(
+    message: Message, local: LocalState, past: Past, current: Sent | None, process: int, verb: str
+) -> list[Sent]:
+    """Like `_matching_sends`, but raises ModelError if there is no such send."""
+    matches = _matching_sends(message, local, past, current, process)
     if not matches:
         raise ModelError(
             f"process {process} {verb} {message.sender}.{message.number}, which it neither sends nor takes in this "

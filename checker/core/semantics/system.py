@@ -20,6 +20,7 @@ from ..bounds import Bounds
 from ..causal_past import MessageId, Past
 from ..model_calls import ModelCalls
 from ..programs.nodes import Node
+from ..protocols import OptionalStep, is_crash_notice
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..scenario import Scenario, required_arrivals, required_deliveries, scripted_dests
 from .event_text import format_message_id, format_message_or_signal
@@ -77,6 +78,10 @@ class System:
         self.faults: dict[str, int] = dict.fromkeys(FAULT_KINDS, 0)
         self.deliveries: tuple[tuple[Message, ...], ...] = ((),) * bounds.processes
         """For each process, the messages that it has delivered, in order. Not part of `global_state`."""
+        self.simultaneous: frozenset[tuple[int, int]] = frozenset()
+        """(process, index) for each of the `deliveries` that was made atomically with the one before it."""
+        self.batches = not calls.model.direct and not calls.loaded.built_in
+        """Whether the model might use the messages inside control information."""
         self.is_short = calls.model.direct and not bounds.duplicates
         """Whether message and receiver identify a packet, so that events can omit its sender and index."""
 
@@ -116,8 +121,10 @@ class System:
         contents = [transit.key for transit in self.in_transit.values()]
         network: frozenset[tuple[object, object]] = frozenset(Counter(contents).items())
         if self._is_fifo():
-            channels = {(t.packet.sender, t.packet.to) for t in self.in_transit.values()}
-            network = frozenset((c, tuple(t.key for t in self.on_channel(*c))) for c in channels)
+            queues = {_queue_of(t) for t in self.in_transit.values()}
+            network = frozenset(
+                (q, tuple(t.key for t in self.in_transit.values() if _queue_of(t) == q)) for q in queues
+            )
         return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
 
     def on_channel(self, sender: int, to: int) -> list[Transit]:
@@ -160,6 +167,11 @@ class System:
         """Return the enabled spontaneous steps of single processes."""
         return tuple(InternalEvent(p, number) for p in self.processes for number in range(len(self._internal_steps(p))))
 
+    def forced_internals(self) -> tuple[InternalEvent, ...]:
+        """Return the `enabled_internals` that are not optional."""
+        steps = ((p, number, step) for p in self.processes for number, step in enumerate(self._internal_steps(p)))
+        return tuple(InternalEvent(p, number) for p, number, step in steps if type(step) is not OptionalStep)
+
     def enabled_joints(self) -> tuple[JointEvent, ...]:
         """Return the enabled steps that all processes take together."""
         return tuple(JointEvent(number) for number in range(len(self._joint_steps())))
@@ -171,7 +183,11 @@ class System:
             for kind, packets in (("duplicate", self._distinct_packets()), ("lose", self._losable_packets()))
             for t in packets
         ]
-        faults += [FaultEvent(kind, p) for kind in FAULT_KINDS[2:] for p in self.processes]
+        for p, local in self.locals.items():
+            self.calls.require_few_packets(local.last)
+            cuts = 2 ** len(local.last) if self.bounds.cuts_sends else 1
+            faults += [FaultEvent("crash", p, None, cut) for cut in range(cuts)]
+        faults += [FaultEvent("restart", p) for p in self.processes]
         return tuple(fault for fault in faults if not self._why_not_fault(fault))
 
     def waiting_packets(self) -> tuple[Transit, ...]:
@@ -188,8 +204,13 @@ class System:
         return tuple(sorted((sent.id, p) for p, local in self.locals.items() for sent in local.held))
 
     def undelivered(self) -> tuple[tuple[MessageId, int], ...]:
-        """Return (message, destination) for each sent message that a live destination has not delivered, sorted."""
+        """Return (message, destination) for each sent message that a live destination has not delivered, sorted.
+
+        With --partial-sends, only the messages in the causal past of a live process count.
+        """
         sent = {s for p, local in self.locals.items() for s in local.past.sent if s.message.sender == p}
+        if self.bounds.cuts_sends:
+            sent = {s for local in self.locals.values() if not local.down for s in local.past.sent}
         copies = {(s.id, d) for s in sent for d in s.message.dests if not self.locals[d].down}
         return tuple(sorted(copy for copy in copies if copy not in self.locals[copy[1]].past.delivered))
 
@@ -212,18 +233,19 @@ class System:
         return bool(self._receive_steps(transit)) and self._blocking_packet(transit) is None
 
     def moves(self) -> bool:
-        """Return whether the system is not quiescent: a receive, internal or joint step is possible (ignoring the
-        scenario), or a scripted send. Other sends are up to the application, so delivery must not depend on them."""
+        """Return whether the system is not quiescent: a receive, forced internal or joint step is possible (ignoring
+        the scenario), or a scripted send. Delivery must not depend on other sends, nor on optional steps."""
         if any(self.receivable(transit) for transit in self.in_transit.values()):
             return True
         if self.scenario is not None and self.enabled_sends():
             return True
-        return bool(self.enabled_internals() or self.enabled_joints() or self.stopped_timers())
+        return bool(self.forced_internals() or self.enabled_joints() or self.stopped_timers())
 
     def stopped_timers(self) -> list[int]:
         """Return the processes of a program whose timers are set, and would fire but for the bound `--timers`."""
         states = self.states.items()
-        return [p for p, state in states if isinstance(state, Node) and state.timer and not self._internal_steps(p)]
+        waiting = [p for p, state in states if isinstance(state, Node) and state.timer]
+        return [p for p in waiting if all(type(step) is OptionalStep for step in self._internal_steps(p))]
 
     def _candidate_dests(self, process: int) -> tuple[frozenset[int], ...]:
         if self.scenario is None:
@@ -279,10 +301,11 @@ class System:
             steps = self._receive_steps_in(local, transit)
             if not steps:
                 refusals.append(f"{to} cannot receive {format_message_or_signal(transit.message)} in the same step")
-            return [[*effects, (to, after_receive(local, to, step, transit.sent))] for step in steps]
+            return [[*effects, (to, after_receive(local, step, transit, self.batches))] for step in steps]
 
         sender, message = self.locals[process], self._next_message(process, dests)
-        sends = [after_send(sender, step, message, self.takes_own) for step in self._send_steps(process, dests)]
+        steps = self._send_steps(process, dests)
+        sends = [after_send(sender, step, message, self.takes_own, self.batches) for step in steps]
         starts = [([(process, send)], [t for t in send.transmitted if t.sent]) for send in sends]
         return combine_receipts(starts, receive), refusals
 
@@ -307,7 +330,33 @@ class System:
         is_down = self.locals[fault.process].down
         if fault.kind == "crash" and is_down:
             return "it is down"
+        if fault.kind == "crash" and self._cut_packets(fault) is None:
+            return "it cannot cut off these packets" if self.bounds.cuts_sends else "sends are atomic"
+        if fault.sender is not None and fault.kind in ("duplicate", "lose"):
+            is_notice = is_crash_notice(self.on_channel(fault.sender, fault.process)[fault.place].packet)
+            return "the failure detector is perfect" if is_notice else None
         return "it is not down" if fault.kind == "restart" and not is_down else None
+
+    def _cut_packets(self, crash: FaultEvent) -> tuple[Transit, ...] | None:
+        """Return the packets that a crash cuts off; None if they are not all in transit, or if a later packet of the
+        same step stays that is equal to one of them or behind it in a queue. Of equal packets the youngest is taken."""
+        if not crash.place:
+            return ()
+        last = self.locals[crash.process].last if self.bounds.cuts_sends else ()
+        if not 0 < crash.place < 2 ** len(last):
+            return None
+        cut: list[Transit] = []
+        for bit, transit in enumerate(last):
+            if not crash.place >> bit & 1:
+                if any(t.key == transit.key or (self._is_fifo() and _queue_of(t) == _queue_of(transit)) for t in cut):
+                    return None
+                continue
+            taken = {t.number for t in cut}
+            equal = [t for t in self.in_transit.values() if t.number not in taken and t.key == transit.key]
+            if not equal:
+                return None
+            cut.append(equal[-1])
+        return tuple(sorted(cut, key=lambda t: t.number))
 
     def _has_arrived(self, message: MessageId, at: int) -> bool:
         if (message, at) in self.locals[at].past.delivered or (message, at) in self.held():
@@ -321,6 +370,8 @@ class System:
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
         older = channel[: channel.index(transit)]
+        if self.calls.detects_crashes:
+            older = [t for t in older if _queue_of(t) == _queue_of(transit)]
         if self.calls.channel_rule == "fifo":
             older = [t for t in older if self._receive_steps(t)]
         return older[0] if older else None
@@ -340,7 +391,7 @@ class System:
         """Like `_distinct_packets`, but on a FIFO channel equal packets count once only if they are adjacent."""
         if not self._is_fifo():
             return self._distinct_packets()
-        queued = sorted(self.in_transit.values(), key=lambda t: (t.packet.to, t.packet.sender, t.number))
+        queued = sorted(self.in_transit.values(), key=lambda t: (_queue_of(t), t.number))
         return (next(equal) for _, equal in groupby(queued, key=lambda t: t.key))
 
     def _receive_steps(self, transit: Transit) -> tuple[Step, ...]:
@@ -359,6 +410,11 @@ class System:
 
     def _joint_steps(self) -> tuple[Joint, ...]:
         return () if self.down else self.calls.joint(tuple(self.states.values()))
+
+
+def _queue_of(transit: Transit) -> tuple[int, int, bool]:
+    """Return the FIFO queue of a packet. Crash notices have their own, so they may overtake packets."""
+    return transit.packet.to, transit.packet.sender, is_crash_notice(transit.packet)
 
 
 def _copy_sort_key(copy: Copy) -> tuple[object, ...]:

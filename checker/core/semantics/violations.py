@@ -7,13 +7,14 @@ message from its receipt to its delivery; the message is *deliverable* once all 
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from itertools import combinations
 from typing import NamedTuple
 
 from precede.models import Message, Packet
 from ..causal_past import MessageId, required_on_copy
 from ..incarnations import can_refer_to
+from ..protocols import OptionalStep
 from ..result import InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from . import Run, StepTaken
 from .local_steps import Transit, is_deliverable
@@ -48,11 +49,20 @@ def common_messages(deliveries: Deliveries) -> Iterator[tuple[int, int, list[Mes
         yield p, q, [m for m in at_p if m in at_q], [m for m in at_q if m in at_p]
 
 
-def find_inversion(deliveries: Deliveries) -> Inversion | None:
-    """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds."""
+def find_inversion(deliveries: Deliveries, simultaneous: Set[tuple[int, int]] = frozenset()) -> Inversion | None:
+    """Find two messages that two processes deliver in opposite orders; return None if TotalOrder holds.
+
+    `simultaneous` is as in `System`. The messages of one atomic delivery have no order.
+    """
+
+    def is_atomic(p: int, first: Message, second: Message) -> bool:
+        begin, end = map(deliveries[p - 1].index, (first, second))
+        return all((p, index) in simultaneous for index in range(begin + 1, end + 1))
+
     for p, q, at_p, at_q in common_messages(deliveries):
-        for first, second in zip(at_p, at_q, strict=True):
-            if first != second:
+        for first, second in zip(at_p, at_q, strict=True) if not simultaneous else combinations(at_p, 2):
+            is_inverted = first != second and at_q.index(second) < at_q.index(first)
+            if is_inverted and not is_atomic(p, first, second) and not is_atomic(q, second, first):
                 return Inversion(p, q, first, second)
     return None
 
@@ -77,7 +87,7 @@ DELIVERY_STEP_PROPERTIES = ("CausalOrder", "Integrity")
 def is_violated_in_state(run: Run, property: str) -> bool | None:
     """Return whether the current state violates a built-in property; None if it is not a state property."""
     if property == "TotalOrder":
-        return find_inversion(run.deliveries) is not None
+        return find_inversion(run.deliveries, run.simultaneous) is not None
     if property == "Agreement":
         return find_disagreement(run.deliveries, run.down) is not None and not run.moves()
     if property == "SendProgress":
@@ -115,12 +125,13 @@ class LoopMonitor:
         self._start_state: tuple[object, ...] | None = None
         self._always_enabled: set[FairAction] = set()
         self._executed: set[FairAction] = set()
+        self._forced: tuple[InternalEvent, ...] = ()
         self.refused: list[tuple[int, frozenset[int]]] = []
         """The sends that every state of the loop refuses."""
 
     def observe(self, run: Run, taken: StepTaken | None) -> None:
         """Record the next state of the loop and the step `taken` to it; pass None for the loop's first state."""
-        enabled = set(_enabled_fair_actions(run))
+        enabled, forced, self._forced = set(_enabled_fair_actions(run)), self._forced, run.forced_internals()
         if taken is None:
             self._start_state, self._always_enabled = run.global_state(), enabled
             self.refused = refused_sends(run) if self._property == "SendProgress" else []
@@ -130,7 +141,7 @@ class LoopMonitor:
         self._always_enabled &= enabled
         if isinstance(taken.event, ReceiveEvent) and taken.taken is not None:
             self._executed.add(taken.taken.key)
-        elif isinstance(taken.event, InternalEvent):
+        elif isinstance(taken.event, InternalEvent) and taken.event in forced:
             self._executed.add(taken.event.process)
         elif isinstance(taken.event, JointEvent):
             self._executed.add(None)
@@ -145,7 +156,7 @@ class LoopMonitor:
 
 def _enabled_fair_actions(run: Run) -> Iterator[FairAction]:
     yield from (transit.key for transit in run.in_transit.values() if run.receivable(transit))
-    yield from (event.process for event in run.enabled_internals())
+    yield from (event.process for event in run.forced_internals())
     if run.scenario is not None:
         yield from (event for event in run.enabled_sends() if isinstance(event, SendEvent))
     if run.enabled_joints():
@@ -162,7 +173,8 @@ def find_needlessly_held(run: Run, process: int) -> list[MessageId]:
     local = run.locals[process]
     if not local.held:
         return []
-    ready = [message for step in run.calls.internal(process, local.state) for message in step.delivered]
+    forced = (step for step in run.calls.internal(process, local.state) if type(step) is not OptionalStep)
+    ready = [message for step in forced for message in step.delivered]
     deliverable = [sent for sent in local.held if is_deliverable(sent, local.past, process)]
     return sorted(sent.id for sent in deliverable if not any(can_refer_to(message, sent, process) for message in ready))
 

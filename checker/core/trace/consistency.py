@@ -51,6 +51,9 @@ class _ConsistencyChecker:
         elif step.kind in ("receive", "duplicate", "lose"):
             self._check_taken_packet(step)
         self._check_new_packets(step)
+        own = {n for n, p in self.in_transit.items() if p.sender == step.process} if step.kind == "crash" else set()
+        if not own.issuperset(step.cut):
+            raise TraceFormatError("only a crash cuts off packets, and only those of its process that are in transit")
         update_in_transit(self.in_transit, step)
         in_transit = self.in_transit.values()
         if step.kind == "restart":  # a delivery of these by their sender violates Integrity, but can happen
@@ -109,13 +112,14 @@ class _ConsistencyChecker:
             self.last_packet += 1
             if packet.number != self.last_packet:
                 raise TraceFormatError(f"the next packet must have the number {self.last_packet}")
-            if packet.message is not None and packet.message not in self.sent:
+            if any(message is not None and message not in self.sent for message in (packet.message, *packet.carries)):
                 raise TraceFormatError("a packet carries a message that was not sent")
             if packet.met and (step.kind != "send" or packet.message is None):
                 raise TraceFormatError("only the packets of a send can be received in the same step")
             if step.kind != "duplicate" and packet.sender not in {state.process for state in step.states}:
                 raise TraceFormatError("a packet must come from a process that takes part")
-        if step.kind in ("joint", "lose", "crash", "restart") and step.packets:
+        are_notices = step.kind == "crash" and all(packet.message is None for packet in step.packets)
+        if step.kind in ("joint", "lose", "crash", "restart") and step.packets and not are_notices:
             raise TraceFormatError("such a step transmits nothing")
         if step.kind == "duplicate":
             assert step.taken is not None

@@ -44,7 +44,8 @@ class TracePacket:
     """A packet that a step transmitted, or a signal (control message) if `message` is None.
 
     `number` counts the packets of the run from 1, in order of transmission. `units` and `bytes` are its sizes, if the
-    model defines them. `met` says that the same step also received it, as in a rendezvous.
+    model defines them. `met` says that the same step also received it, as in a rendezvous. `carries` are the messages
+    inside its control information.
     """
 
     number: int
@@ -55,6 +56,7 @@ class TracePacket:
     units: int | None = None
     bytes: int | None = None
     met: bool = False
+    carries: tuple[MessageId, ...] = ()
 
 
 class Waiting(NamedTuple):
@@ -79,7 +81,8 @@ class TraceStep:
     """One step. `message` was sent, or is carried by the packet number `taken` (received, duplicated or lost).
 
     `called` is the model's name for an internal or joint step. After the step, `waiting` are the packets that their
-    receivers refuse, and `held` the messages that have arrived at a process but are not delivered there.
+    receivers refuse, and `held` the messages that have arrived at a process but are not delivered there. `cut` has the
+    numbers of the packets that a crash cuts off. If `atomic`, the messages are delivered as a set.
     """
 
     event: Event
@@ -91,6 +94,8 @@ class TraceStep:
     waiting: tuple[Waiting, ...] = ()
     held: tuple[Delivery, ...] = ()
     states: tuple[TraceState, ...] = ()
+    cut: tuple[int, ...] = ()
+    atomic: bool = False
 
     @property
     def kind(self) -> str:

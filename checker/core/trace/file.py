@@ -14,7 +14,7 @@ from ..causal_past import MessageId
 from ..programs.recording import Recording
 from ..result import FaultEvent, ReceiveEvent
 from ..semantics.event_text import DisplayNames, format_message_id
-from .data import Trace, TraceStep, Violation
+from .data import Trace, TracePacket, TraceStep, Violation
 from .fields import TraceFormatError
 from .parser import parse_trace
 
@@ -68,12 +68,20 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
         "place": position[1],
         "alternative": step.alternative,
         "name": step.called,
-        "packets": [vars(p) | {"message": _format_optional_id(p.message)} for p in step.packets],
+        "packets": [_packet_to_json(packet) for packet in step.packets],
+        **({"cut": list(step.cut)} if step.cut else {}),
+        **({"atomic": True} if step.atomic else {}),
         "delivered": [{"message": format_message_id(message), "at": at} for message, at in step.delivered],
         "waiting": [{"packet": n, "message": _format_optional_id(m), "at": at} for n, m, at in step.waiting],
         "held": [{"message": format_message_id(message), "at": at} for message, at in step.held],
         "states": [{"process": s.process, "state": s.state, "down": s.down} for s in step.states],
     }
+
+
+def _packet_to_json(packet: TracePacket) -> dict[str, Any]:
+    fields = vars(packet) | {"message": _format_optional_id(packet.message)}
+    carries = fields.pop("carries")
+    return fields | ({"carries": [*map(format_message_id, carries)]} if carries else {})
 
 
 def _format_optional_id(message: MessageId | None) -> str | None:

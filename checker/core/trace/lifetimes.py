@@ -50,6 +50,7 @@ def packet_lifetimes(trace: Trace) -> tuple[PacketLifetime, ...]:
     for i, step in enumerate(trace.steps):
         if step.taken is not None and step.kind != "duplicate":
             ended[step.taken] = (i, step.kind == "lose")
+        ended.update(dict.fromkeys(step.cut, (i, True)))
         ended.update({packet.number: (i, False) for packet in step.packets if packet.met})
         under_way = [p for p in (*under_way, *step.packets) if p.number not in ended and p.number not in waits]
         refused = {waiting.packet for waiting in step.waiting}
@@ -96,7 +97,7 @@ def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:
     for i, step in enumerate(trace.steps):
         if step.is_send and step.message and step.id and any((step.id, d) not in step.held for d in step.message.dests):
             since[step.id] = i
-        gone = {packet.message for packet in step.packets}
+        gone = {message for packet in step.packets for message in (packet.message, *packet.carries)}
         gone |= {m for m, at in step.delivered if at != m[0] or (step.message and step.message.dests == {at})}
         for message in [m for m in since if m in gone or (step.kind == "crash" and step.process == m[0])]:
             if (start := since.pop(message)) < i:
@@ -120,4 +121,6 @@ def update_in_transit(in_transit: dict[int, TracePacket], step: TraceStep) -> No
     """Apply `step` to `in_transit`, which maps numbers to packets."""
     if step.taken is not None and step.kind != "duplicate":
         del in_transit[step.taken]
+    for number in step.cut:
+        del in_transit[number]
     in_transit.update({packet.number: packet for packet in step.packets if not packet.met})

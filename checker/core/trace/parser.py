@@ -80,6 +80,7 @@ def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
             channel=fields.string("channel"),
             self_addressed=fields.string("self_addressed"),
             groups=groups,
+            partial_sends="partial_sends" in fields.names() and fields.boolean("partial_sends"),
             **faults,
         )
     except PrecedeError as error:
@@ -177,6 +178,8 @@ def _parse_step(fields: JsonFields, bounds: Bounds) -> TraceStep:
             TraceState(s.integer("process", 1, bounds.processes), s.value("state"), s.boolean("down"))
             for s in fields.objects("states", bounds.processes)
         ),
+        cut=tuple(fields.integers("cut", 1, MAX_PACKETS)) if "cut" in fields.names() else (),
+        atomic="atomic" in fields.names() and fields.boolean("atomic"),
     )
 
 
@@ -210,7 +213,8 @@ def _parse_packet(fields: JsonFields, bounds: Bounds) -> TracePacket:
     number, n = fields.integer("number", 1, MAX_PACKETS), bounds.processes
     sender, to = fields.integer("sender", 1, n), fields.integer("to", 1, n)
     message, control = fields.optional_message("message", n), fields.value("control")
-    return TracePacket(number, sender, to, message, control, *_parse_sizes(fields), met=fields.boolean("met"))
+    carries = fields.messages("carries", n) if "carries" in fields.names() else ()
+    return TracePacket(number, sender, to, message, control, *_parse_sizes(fields), fields.boolean("met"), carries)
 
 
 def _parse_sizes(packet: JsonFields) -> tuple[int | None, int | None]:

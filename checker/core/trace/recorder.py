@@ -84,6 +84,8 @@ def record_step(model: Model, taken: StepTaken, classes: frozenset[str] = frozen
         waiting=tuple(Waiting(t.number, *t.copy) for t in taken.waiting),
         held=taken.held,
         states=tuple(TraceState(p, encode(state, classes=classes), p in taken.down) for p, state in taken.states),
+        cut=tuple(transit.number for transit in taken.cut),
+        atomic=taken.is_atomic,
     )
 
 
@@ -91,7 +93,10 @@ def _record_packet(model: Model, transit: Transit, is_rendezvous: bool, classes:
     packet = transit.packet
     control = encode(packet.control, classes=classes)
     units, size = packet_size(model, "units", packet), packet_size(model, "bytes", packet)
-    return TracePacket(transit.number, packet.sender, packet.to, transit.message, control, units, size, is_rendezvous)
+    carries = tuple(sorted(sent.id for sent in transit.carried))
+    return TracePacket(
+        transit.number, packet.sender, packet.to, transit.message, control, units, size, is_rendezvous, carries
+    )
 
 
 def _record_violation(property: str | None, witness: Counterexample | None, names: DisplayNames) -> Violation | None:

@@ -227,6 +227,8 @@ def describe_step_difference(recorded: TraceStep, replayed: TraceStep) -> str | 
     if replayed.delivered != recorded.delivered:
         new, old = _format_deliveries(replayed.delivered, replayed), _format_deliveries(recorded.delivered, recorded)
         return f"it delivers {new}, in the trace {old}"
+    if replayed.cut != recorded.cut:
+        return "the crash cuts off other packets than in the trace"
     if [state.process for state in replayed.states] != [state.process for state in recorded.states]:
         return "other processes take part than in the trace"
     for before, after in zip(recorded.states, replayed.states, strict=True):

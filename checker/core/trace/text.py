@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
-from ..bounds import Bounds
+from ..bounds import Bounds, describe_send_atomicity
 from ..report import readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
@@ -99,7 +99,7 @@ def _format_faults(bounds: Bounds) -> str:
         for noun, count in zip(nouns, bounds.faults, strict=True)
         if count
     ]
-    return ", at most " + ", ".join(counts) if counts else ""
+    return ", at most " + ", ".join(counts) + describe_send_atomicity(bounds) if counts else ""
 
 
 def pluralize(count: int, noun: str) -> str:
@@ -120,8 +120,9 @@ def signal_kind(control: Value) -> str | None:
 
 
 def name_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
-    """Name a packet by its message or, for a control message, by its kind: "1.2", "ack", or else "signal"."""
-    return (packet.message is None and signal_kind(packet.control)) or names.message(packet.message)
+    """Name a packet by its message or, for a control message, by its kind or batch: "1.2", "ack", "[1.1 1.2]"."""
+    batch = f"[{' '.join(map(names.message, packet.carries))}]" if packet.carries else None
+    return (packet.message is None and (signal_kind(packet.control) or batch)) or names.message(packet.message)
 
 
 def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
@@ -146,6 +147,10 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     if step.is_send and step.id is not None and step.id in names.messages:
         lines[0] += f"  (message {format_message_id(step.id)})"
     lines += _packet_lines(step, names) if step.kind != "duplicate" else []
+    if step.cut:
+        cut = [p for earlier in trace.steps[:number] for p in earlier.packets if p.number in step.cut]
+        listed = ", ".join(f"{name_packet(p, names)} to {names.place(p.to)}" for p in cut)
+        lines.append(f"       never transmitted: {listed}")
     if delivers := _format_deliveries(step, names):
         lines.append(f"       {delivers}")
     if step.held:
@@ -155,7 +160,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     for state in step.states:
         title = f"       {names.process(state.process)}" if len(step.states) > 1 else ""
         if state.down:
-            lines.append("       its state is lost")
+            lines.append("       it is down")
         elif only_changes and step.kind != "restart":
             changes = diff_values(trace.state_before(number - 1, state.process), state.state)
             lines += [title] if title and changes else []
@@ -187,7 +192,7 @@ def _format_deliveries(step: TraceStep, names: DisplayNames) -> str:
     if not step.delivered:
         return "delivers nothing" if step.kind == "receive" and step.message is not None else ""
     is_local = len(step.states) == 1
-    return "delivers " + ", ".join(
+    return ("delivers atomically " if step.atomic else "delivers ") + ", ".join(
         names.message(message) + ("" if is_local else f" at {names.place(at)}") for message, at in step.delivered
     )
 

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
+from precede.checker.core.protocols import find_hooks
 from precede.models import Message, Model, Packet, Signal, Step
 from ..smt import terms as smt
 from ..smt.solver import is_valid
@@ -151,6 +152,7 @@ def require_supported_model(model: Model) -> None:
     for applies, name, what in (
         (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
         (overrides(model, "joint"), "joint", "all processes take a step together"),
+        ("optional" in find_hooks(model)[0], "optional", "the model has optional steps"),
         (has_internal and model.direct and not model.semantic, "internal", "a direct model has internal steps"),
     ):
         if applies:

@@ -34,7 +34,7 @@ def find_blocked_sender(calls: ModelCalls, tick: Callable[[str], None]) -> str |
             break
         if run.ways_to_send(1, send.dests):
             run.take(send)
-        elif steps := (*run.enabled_receives(), *run.enabled_internals(), *run.enabled_joints()):
+        elif steps := (*run.enabled_receives(), *run.forced_internals(), *run.enabled_joints()):
             run.take(random.choice(steps))
         else:
             return explain_violation(run, "SendProgress", ()).explanation

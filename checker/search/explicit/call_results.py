@@ -18,9 +18,11 @@ from precede.checker.core.bounds import Bounds
 from precede.checker.core.identity import freeze
 from precede.checker.core.incarnations import tag_of
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.protocols import AtomicDelivery, OptionalStep, messages_in
 from precede.checker.support.errors import ModelError
 from precede.models import Fact, Joint, Message, Packet, Signal, State, Step
 from .local_steps import Copies
+from .protocol_tables import ATOMIC, OPTIONAL
 from .successors import MAX_ALTERNATIVES
 from .tables import Array, CallResults, FactMasks, Messages, Pool, append, reserve
 
@@ -114,6 +116,12 @@ class ResultStore:
         self.state_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
         self.copy_facts = FactMasks(np.zeros(masks, np.uint64), np.zeros(0, np.uint8), _counter())
         self._store_facts(self.state_facts, ())
+        self.forwards = calls.forwards
+        self.kinds = np.zeros(0, np.int32)
+        self.first_named = Pool(np.zeros(1, np.int32), np.ones(1, np.int64))
+        self.named = Pool(_empty(), _counter())
+        """These three are described in `ProtocolTables`."""
+        self.max_named = 0
         self._flushed: tuple[int, ...] = (0, 0, 0)
         self._new = array("i")
         self._new_copied: list[int] = []
@@ -131,17 +139,28 @@ class ResultStore:
         for step in alternatives:
             state, packets, messages, depends, _ = step
             depends = self.no_dependency if depends is None else depends
+            if type(step) is OptionalStep or type(messages) is AtomicDelivery:
+                self._mark_next_answer(step)
             slices = copied + len(self._new_copied), len(packets), delivered + len(self._new_delivered), len(messages)
             self._new.fromlist([self.intern_state(state), 0 if step is last else 1, depends, *slices])
             if packets:
                 if len(packets) > self.max_transmitted:
                     self.max_transmitted = len(packets)
-                self._new_copied += map(self._intern_copy, packets)
+                    self.calls.require_few_packets(packets)
+                self._new_copied += map(self.intern_copy, packets)
             if messages:
                 if len(messages) > self.max_delivered:
                     self.max_delivered = len(messages)
                 self._new_delivered += map(self._intern_message, messages)
         return first
+
+    def _mark_next_answer(self, step: Step) -> None:
+        """Record that the alternative which is stored next is optional, or delivers atomically."""
+        answer = self._flushed[0] + len(self._new) // COLUMNS
+        self.calls.delivers_atomically |= type(step.delivered) is AtomicDelivery
+        if answer >= len(self.kinds):
+            self.kinds = np.pad(self.kinds, (0, answer + 1))
+        self.kinds[answer] = OPTIONAL * (type(step) is OptionalStep) | ATOMIC * (type(step.delivered) is AtomicDelivery)
 
     def store_joint(self, alternatives: Sequence[Joint]) -> list[list[int]]:
         """Intern the model states of each alternative of a joint step, and return their numbers."""
@@ -166,6 +185,11 @@ class ResultStore:
         new = self.copies[int(self.copy_table.size[0]) :]
         payloads = [self._intern_message(c.message) if isinstance(c, Packet) else -1 for c in new]
         append(self.copy_table, _ints([c.sender - 1 for c in new]), _ints([c.to - 1 for c in new]), _ints(payloads))
+        if self.forwards:
+            named = [[*map(self._intern_message, messages_in(copy.control))] for copy in new]
+            self.max_named = max([self.max_named, *map(len, named)])
+            append(self.first_named, self.named.size[0] + np.cumsum([*map(len, named)]))
+            append(self.named, _ints([message for messages in named for message in messages]))
         new_messages = self.messages[int(self.message_table.size[0]) :]
         dests = _ints([self._set_numbers.get(m.dests, -1) for m in new_messages])
         senders, numbers = _ints([m.sender - 1 for m in new_messages]), _ints([m.number for m in new_messages])
@@ -189,7 +213,7 @@ class ResultStore:
         for state in known.states:
             self.intern_state(state)
         for copy in known.copies:
-            self._intern_copy(copy)
+            self.intern_copy(copy)
         for message in known.messages:
             self._intern_message(message)
 
@@ -230,7 +254,7 @@ class ResultStore:
         answers[:, 3] += now.copied
         answers[:, 5] += now.delivered
         append(self.answers, *answers.T)
-        append(self.copied, _renumber(copied, base.copies, reply.new.copies, self._intern_copy))
+        append(self.copied, _renumber(copied, base.copies, reply.new.copies, self.intern_copy))
         append(self.delivered, _renumber(delivered, base.messages, reply.new.messages, self._intern_message))
         self.flush()
         most = (self.max_alternatives, self.max_delivered, self.max_transmitted)
@@ -248,7 +272,8 @@ class ResultStore:
                 self._store_facts(self.state_facts, self.calls.facts_of_state(state))
         return number
 
-    def _intern_copy(self, packet: Packet | Signal) -> int:
+    def intern_copy(self, packet: Packet | Signal) -> int:
+        """Return the number of a packet or signal, adding it if it is new."""
         number = self._copy_numbers.setdefault(freeze(packet), len(self.copies))
         if number == len(self.copies):
             self.copies.append(packet)

@@ -18,8 +18,10 @@ from typing import NamedTuple
 
 from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, Schedule, SendEvent
+from precede.checker.core.semantics.local_steps import in_causal_order
 from precede.models import Message, Packet, Signal, State
 from .enabled_actions import RENDEZVOUS
+from .local_steps import SIMULTANEOUS
 from .state_space import StateSpace
 from .state_vectors import FAULT_BITS
 from .successors import MAX_ALTERNATIVES
@@ -59,6 +61,7 @@ class Decoder:
         self._pasts: dict[int, Past] = {}
         self._sent: dict[int, Sent] = {}
         self._deliveries: list[tuple[Message, ...]] = [()]
+        self._simultaneous: list[frozenset[int]] = [frozenset()]
         self._delivered: dict[int, list[Message]] = {}
 
     def decode_send(self, event: int) -> Sent:
@@ -104,13 +107,26 @@ class Decoder:
         """Return the messages delivered in a timeline, in order; requires `StateSpace.track_delivery_order`."""
         timelines, known = self.space.timelines, self._deliveries
         for new in range(len(known), timeline + 1):
-            sequence = known[timelines.earlier[new]]
-            if event := int(timelines.event[new]):
+            sequence, joined = known[timelines.earlier[new]], self._simultaneous[timelines.earlier[new]]
+            if timelines.depends[new] == SIMULTANEOUS and not self.space.calls.model.semantic:
+                group = [new]
+                while timelines.depends[group[-1]] == SIMULTANEOUS:
+                    group.append(int(timelines.earlier[group[-1]]))
+                ordered = in_causal_order(self.decode_send(int(timelines.event[entry])) for entry in group)
+                joined |= {len(sequence)}
+                sequence = (*known[timelines.earlier[group[-1]]], *(sent.message for sent in ordered))
+            elif event := int(timelines.event[new]):
                 message = self.decode_send(event).message
                 if timelines.delivery[new] or (self.space.rules.takes_own and message.sender in message.dests):
                     sequence += (message,)
             known.append(sequence)
+            self._simultaneous.append(joined)
         return known[timeline]
+
+    def simultaneous_deliveries(self, timeline: int) -> frozenset[int]:
+        """Return the indices in `delivery_sequence` of the messages delivered atomically with the one before."""
+        self.delivery_sequence(timeline)
+        return self._simultaneous[timeline]
 
     def delivered_set(self, number: int) -> list[Message]:
         """Return the messages that the owner of this past has delivered, in no particular order."""
@@ -131,7 +147,7 @@ class Decoder:
     def decode_held(self, number: int) -> frozenset[Sent]:
         """Return the messages that a local state has received and not delivered."""
         found, item = set(), int(self.space.locals.held[number])
-        while item:
+        while item > 0:
             found.add(self.decode_send(int(self.space.held.event[item])))
             item = int(self.space.held.rest[item])
         return frozenset(found)
@@ -187,6 +203,10 @@ class Decoder:
         event, removed = self._decode_event(row, action, order)
         if removed is not None:
             del order[removed]
+        if isinstance(event, FaultEvent) and event.kind == "crash":
+            for bit, negated in enumerate(self._step_packets(int(self.space.locals.fault[row[event.process - 1]]))):
+                if event.place >> bit & 1:
+                    del order[len(order) - 1 - order[::-1].index(-negated)]
         added = Counter(self.packet_numbers(new)) - Counter(order)
         for packet in self._transmitted_packets(row, action):
             if added[packet]:
@@ -231,13 +251,13 @@ class Decoder:
             return JointEvent(alternative), None
         place -= n + 1
         if place < 2 * n:
-            return FaultEvent("crash" if place < n else "restart", place % n + 1), None
+            return FaultEvent("crash" if place < n else "restart", place % n + 1, None, alternative), None
         index, kind = divmod(place - 2 * n, 3)
         packet = int(row[space.system.head + index])
-        channel = int(space.packets.channel[packet])
+        channel = int(space.packets.channel[packet]) % (n * n)  # crash notices have the numbers above
         equal_ahead = self.packet_numbers(row)[:index].count(packet)
         removed = [position for position, other in enumerate(order) if other == packet][equal_ahead]
-        place = sum(int(space.packets.channel[other]) == channel for other in order[:removed])
+        place = sum(int(space.packets.channel[other]) % (n * n) == channel for other in order[:removed])
         sender, to = divmod(channel, n)
         if kind:
             fault = PACKET_ACTIONS[kind]

@@ -16,6 +16,7 @@ import numpy as np
 from precede.checker.support.native.kernels import inlined, kernel, prefetch
 from .interning import find_joint
 from .local_steps import UNKNOWN
+from .protocol_tables import OPTIONAL
 from .tables import CRASHED_ID, Array, find_slot, mix, pair_key
 
 UNORDERED = 0
@@ -42,6 +43,7 @@ class SystemConfig(NamedTuple):
     direct: bool  # no buffers, relays, signals or faults
     has_internal: bool
     has_joint: bool
+    partial_sends: bool  # a message that only crashed processes know need not be delivered
 
 
 class ScenarioMasks(NamedTuple):
@@ -186,6 +188,8 @@ def select_receives(row, count, system, packets, status, allowed):
 def has_undelivered(row, system, pasts, locals):
     """Return whether some message is undelivered at a destination that has not crashed."""
     for process in range(system.processes):
+        if system.partial_sends and locals.model[row[process]] == CRASHED_ID:
+            continue
         past = locals.past[row[process]]
         for destination in range(system.processes):
             local = row[destination]
@@ -199,11 +203,12 @@ def has_undelivered(row, system, pasts, locals):
 
 
 @kernel
-def has_spontaneous_step(row, system, locals, joints):
-    """Return whether an internal or a joint step is enabled."""
+def has_spontaneous_step(row, system, locals, flags, joints):
+    """Return whether a joint step or a forced internal step is enabled. `flags` are those of the local steps."""
     if system.has_internal:
         for process in range(system.processes):
-            if locals.internal[row[process]] >= 0:
+            step = locals.internal[row[process]]
+            if step >= 0 and flags[step] & OPTIONAL == 0:  # optional steps come last
                 return True
     return system.has_joint and joints.first[find_joint(joints, row, system.processes)] >= 0
 

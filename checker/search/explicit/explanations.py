@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from precede.checker.core.causal_past import MessageId, Past, Sent, required_on_copy
 from precede.checker.core.incarnations import can_refer_to
+from precede.checker.core.protocols import OptionalStep
 from precede.checker.core.result import Counterexample, Event, FaultEvent, JointEvent, Schedule
 from precede.checker.core.semantics.event_text import format_message_id
 from precede.checker.core.semantics.explanations import explain_stray_delivery
@@ -49,14 +50,19 @@ def explain_violation(
 
 def explain_undelivered(decoder: Decoder, schedule: Schedule, last: Array, heading: str) -> Counterexample:
     """Return the run with `heading` and a list of the copies that are undelivered in its `last` state."""
-    waiting = sorted(find_undelivered(decoder.decode_full_state(last)))
+    state = decoder.decode_full_state(last)
+    waiting = sorted(find_undelivered(state, decoder.space.bounds.cuts_sends) or find_undelivered(state))
     listed = ", ".join(f"{format_message_id(message)} to {to}" for to, message in waiting)
     return Counterexample(schedule, f"{heading}: {listed}", *waiting[0])
 
 
-def find_undelivered(state: FullState) -> set[tuple[int, MessageId]]:
-    """Return the (destination, message) pairs that are sent and undelivered, except at crashed destinations."""
-    copies = {(d, sent.id) for _, past, _, _ in state.locals for sent in past.sent for d in sent.message.dests}
+def find_undelivered(state: FullState, partial_sends: bool = False) -> set[tuple[int, MessageId]]:
+    """Return the (destination, message) pairs that are sent and undelivered, except at crashed destinations.
+
+    With `partial_sends`, only the messages in the causal past of a live process count.
+    """
+    pasts = [past for local, past, _, _ in state.locals if local is not CRASHED or not partial_sends]
+    copies = {(d, sent.id) for past in pasts for sent in past.sent for d in sent.message.dests}
     delivered = {d: past.delivered for d, (local, past, _, _) in enumerate(state.locals, 1) if local is not CRASHED}
     return {(d, id) for d, id in copies if d in delivered and (id, d) not in delivered[d]}
 
@@ -126,7 +132,8 @@ def _find_needless_delay(decoder: Decoder, row: Array) -> tuple[int, Sent]:
                 found.append((packet.to, sent))
     for process, (local, past, held, _) in enumerate(state.locals, 1):
         if held:
-            ready = [m for step in decoder.space.calls.internal(process, local) for m in step.delivered]
+            steps = decoder.space.calls.internal(process, local)
+            ready = [m for step in steps if type(step) is not OptionalStep for m in step.delivered]
             due = [sent for sent in held if _is_deliverable(sent, past, process)]
             found += [(process, sent) for sent in due if not any(can_refer_to(m, sent, process) for m in ready)]
     return min(found, key=lambda item: (item[0], item[1].id))

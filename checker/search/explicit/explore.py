@@ -42,16 +42,21 @@ from .process_symmetry import SymmetrySearch
 from .property_monitors import MINIMALITY_PARTS, Properties, assign_bits
 from .random_walks import RandomWalks
 from .search import CycleFinder, Search, record_early_stop
-from .state_space import StateSpace
+from .state_space import StateSpace, retry_with_forwarding
 from .tables import Array
 
 SEARCHES: dict[str, type[Search]] = {"bfs": BreadthFirstSearch, "dfs": DepthFirstSearch, "random": RandomWalks}
 SEARCH_BY_STORAGE: dict[str, type[Search]] = {"fingerprints": HashCompactionSearch, "orbits": SymmetrySearch}
 OMISSION_NOTE = "states were told apart by 64-bit fingerprints: one was left out with a probability of at most {:.1e}"
 MINIMALITY_NEEDS_FACTS = "the model states no facts, so its information cannot be compared with what is required"
+ARRIVAL_UNKNOWN = (
+    "messages from batches, or from a recovered state, were not checked: precede cannot tell when they have arrived, "
+    "since control information may also just name a message"
+)
 NO_FACTS_RESULT = PropertyResult("Minimality", "not applicable", note=MINIMALITY_NEEDS_FACTS)
 
 
+@retry_with_forwarding
 def explore(
     calls: ModelCalls,
     bounds: Bounds,
@@ -173,6 +178,8 @@ def build_property_result(run: Search, name: str, bits: int) -> PropertyResult:
     """Return the verdict on one property, with its shortest counterexample and, for Minimality, its parts."""
     hits = sorted((hit.steps, bit) for bit, hit in run.violations.items() if bit & bits)
     counts = _count_minimality_violations(run) if name == "Minimality" else {}
+    if not hits and name == "NoNeedlessDelay" and run.complete and run.space.calls.delivers_stored:
+        return PropertyResult(name, "incomplete", note=ARRIVAL_UNKNOWN, empty=True)
     if not hits:
         return PropertyResult(name, "holds" if run.complete else "incomplete", counts=counts)
     witnesses = {bit: build_counterexample(run, bit, name) for _, bit in hits}
@@ -214,7 +221,8 @@ def build_counterexample(run: Search, bit: int, name: str) -> Counterexample:
     schedule, before, after = run.trace_to(run.violations[bit])
     item, calls = run.monitor.by_name.get(name, name), run.space.calls
     has_words = isinstance(item, UserProperty) and item.words is not None
-    if (has_words or item in GLOBAL_PROPERTIES) and not calls.program:  # `program_confirmation` explains programs
+    is_of_set = item == "CausalOrder" and calls.delivers_atomically  # only a replay tells which step was atomic
+    if (has_words or is_of_set or item in GLOBAL_PROPERTIES) and not calls.program:  # see `program_confirmation`
         with calls.marks_apart():
             scenario = run.space.scenario if item == "SendProgress" else None
             return replay_and_explain(Run(calls, run.space.bounds, scenario), item, schedule)
@@ -245,6 +253,7 @@ class PacketCounts(NamedTuple):
     seconds: float
 
 
+@retry_with_forwarding
 def collect_packets(
     calls: ModelCalls, bounds: Bounds, limits: Limits, on_progress: Callable[[Progress], None] | None = None
 ) -> PacketCounts:

@@ -7,7 +7,7 @@ has a fair cycle exactly when each obligation is disabled in one of its states o
 
 `find_lasso` looks for such a cycle with an undelivered message. A cycle changes no causal past and uses no fault, so
 all its states lack the same deliveries. `find_livelock` looks for a component that refuses one send throughout, and
-that no *progress step* (any but a fault or an unscripted send) leaves.
+that no *progress step* (any but a fault, an optional step or an unscripted send) leaves.
 
 States are integer vectors (`row`) in two stores, the `halves`: state 2 i is entry i of `even`, 2 i + 1 that of `odd`.
 """
@@ -21,7 +21,8 @@ import numpy as np
 
 from precede.checker.core.limits import Aborted
 from precede.checker.support.native.kernels import kernel
-from .enabled_actions import has_undelivered
+from .enabled_actions import SystemConfig, has_undelivered
+from .protocol_tables import OPTIONAL
 from .search import Lasso, Search
 from .successors import MAX_ALTERNATIVES, expand_state, first_packet_action
 from .tables import Array, StateStore, append
@@ -62,13 +63,19 @@ def has_same_history(row, new, system, locals):
 
 
 @kernel
-def obligation_of(row, action, system, is_scripted):
-    """Return the obligation that an action fulfils (see `Edges`); 0 for faults and unscripted sends."""
+def obligation_of(row, action, system, is_scripted, first_internal, flags):
+    """Return the obligation that an action fulfils (see `Edges`); 0 for faults, optional steps and unscripted sends.
+
+    `first_internal` has the first internal step of each local state, and `flags` those of the local steps.
+    """
     place = action // MAX_ALTERNATIVES
     internal = system.processes * system.width
     if place < internal:
         return -2 - system.processes - place // system.width if is_scripted else 0
-    if place <= internal + system.processes:
+    if place < internal + system.processes:
+        step = first_internal[row[place - internal]] + action % MAX_ALTERNATIVES
+        return 0 if flags[step] & OPTIONAL else internal - place - 1
+    if place == internal + system.processes:
         return internal - place - 1
     place -= first_packet_action(system)
     if place >= 0 and place % 3 == 0:
@@ -100,7 +107,9 @@ def add_edges(
             edges.source[new] = number
             edges.target[new] = -1
             edges.action[new] = successors.action[index]
-            edges.duty[new] = obligation_of(row, successors.action[index], system, len(script.on) > 0)
+            edges.duty[new] = obligation_of(
+                row, successors.action[index], system, len(script.on) > 0, locals.internal, steps.flags
+            )
             if has_same_history(row, successors.row[index], system, locals):
                 hash = successors.hash[index]
                 other = np.int64(hash >> np.uint64(63)) if split else np.int64(0)
@@ -115,7 +124,8 @@ def find_lasso(search: Search, halves: list[StateStore], split: bool, bit: int |
     With `split`, the top bit of a state's hash selects its half; else all states are in the first half. With the `bit`
     of Agreement, another process must have delivered the message.
     """
-    edges = _collect_edges(search, halves, split)
+    system = search.space.system  # Agreement also covers messages that only crashed processes have delivered
+    edges = _collect_edges(search, halves, split, system if bit is None else system._replace(partial_sends=False))
     inner = edges.target >= 0
     if not inner.any():
         return None
@@ -144,7 +154,7 @@ def _find_strong_components(nodes: int, sources: Array, targets: Array) -> tuple
     return count, component
 
 
-def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edges:
+def _collect_edges(search: Search, halves: list[StateStore], split: bool, system: SystemConfig) -> Edges:
     """Return the transitions out of all stored states that have an undelivered message."""
     edges = new_edges(0)
     worker = search.workers[0]
@@ -154,7 +164,8 @@ def _collect_edges(search: Search, halves: list[StateStore], split: bool) -> Edg
     for begin in range(0, total, block):
         batch = new_edges(block * search.max_successors)
         search.reset_buffers(worker, 1)
-        add_edges(*halves, split, begin, min(begin + block, total), batch, *search.kernel_arguments(worker))
+        arguments = (system if isinstance(a, SystemConfig) else a for a in search.kernel_arguments(worker))
+        add_edges(*halves, split, begin, min(begin + block, total), batch, *arguments)
         size = int(batch.size[0])
         append(edges, *(column[:size] for column in batch[:-1]))
         for number in np.unique(batch.source[:size][batch.target[:size] >= 0]) if has_arrivals else ():

@@ -93,17 +93,22 @@ def intern_local(locals, pasts, sends, model, past, held, earlier):
 
 
 @kernel
-def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to):
-    """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`."""
-    hash = mix(mix(np.uint64(4), event), copy)
+def intern_packet(packets, sends, slots_per_process, processes, event, copy, sender, to, carried, batch):
+    """Return the number of the packet that carries `copy` of the message of `event` (0: a signal) to `to`.
+
+    `batch` lists the further messages in it. It is stored in `carried`, unless that array is empty.
+    """
+    hash = mix(mix(np.uint64(4) + np.uint64(8 * batch), event), copy)
     mask = np.uint64(len(packets.table) - 1)
     slot = hash & mask
     while packets.table[slot] != 0:
         old = packets.table[slot] - 1
-        if packets.event[old] == event and packets.copy[old] == copy:
+        if packets.event[old] == event and packets.copy[old] == copy and (len(carried) == 0 or carried[old] == batch):
             return old
         slot = (slot + np.uint64(1)) & mask
     new = packets.size[0]
+    if len(carried) > 0:
+        carried[new] = batch
     packets.event[new] = event
     packets.copy[new] = copy
     packets.to[new] = to

@@ -7,7 +7,7 @@ extends the past by the delivery, and stores the new local state and the transmi
 The arguments are tables (see `tables`). The model's side: `answers` has one entry for each *alternative* (possible
 reaction), which points into `delivered` for its `messages` and into `copied` for its packets (`copies`). The engine's
 side: `steps`, `locals`, `packets`, `pasts`, `sends`, and `held`, the messages received but not delivered. A *signal* is
-a packet without an application message.
+a packet without an application message. `protocol` has the side tables of `protocol_tables`.
 """
 
 # mypy: disable-error-code="no-untyped-def"
@@ -39,6 +39,17 @@ from .local_checks import (
     delays_needlessly,
 )
 from .message_lookup import find_event, matches_id
+from .protocol_tables import (
+    ATOMIC,
+    OPTIONAL,
+    find_stored,
+    intern_events,
+    prepend_packets,
+    replace_tail,
+    store_events,
+    stored_of,
+    tail_of,
+)
 from .tables import CRASHED_ID, Array
 
 WAITS = -1
@@ -52,6 +63,9 @@ NONE = -3
 
 IN_ORDER = -2
 """In `CallResults.depends`: the order is causal, and the step's deliveries are added to the process's timeline."""
+
+SIMULTANEOUS = 1
+"""In `Timelines.depends` of such a delivery: it is made atomically with the one before it."""
 
 SENDING = 0
 RECEIVING = 1
@@ -101,22 +115,37 @@ class StepBatch(NamedTuple):
     result: Array  # output: the first step built, WAITS or WAITS_NEEDLESSLY
 
 
+@kernel
+def resolve_batch(copy, pasts, sends, held, items, past, current, stored, incoming, messages, rules, protocol):
+    """Return the list of the send events in a copy's control information. Unknown messages are mere names."""
+    count = 0
+    for place in range(protocol.first_named[copy], protocol.first_named[copy + 1]):
+        message = protocol.named[place]
+        event = find_event(pasts, sends, held, items, past, current, messages, message, rules, np.bool_(False))
+        if event <= 0:
+            event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, pasts.owner[past])
+        protocol.events[count] = event
+        count += 1
+    return intern_events(held, protocol.events, count)
+
+
 @inlined
 def build_step(
-    local, current, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
-    copies, steps, local_packets, rules, state_facts, packet_facts,
+    local, current, incoming, kind, answer, pasts, sends, timelines, held, locals, packets, answers, delivered,
+    messages, copied, copies, steps, local_packets, rules, state_facts, packet_facts, protocol,
 ):  # fmt: skip
     """Build the step from `local` for the alternative `answer` of a model call; return whether another follows.
 
-    `current` is the send event of the message sent or received, or 0. The function extends the causal past by the
-    step's event, checks and applies each delivery, updates the held messages, then interns the new local state and
-    packets.
+    `current` is the send event of the message sent or received, or 0; `incoming` lists the other messages in the
+    received packet. The function extends the causal past by the step's event, checks and applies each delivery, interns
+    the packets, updates the held messages, then interns the new local state.
     """
     per_process = rules.per_process
     past = locals.past[local]
     owner = pasts.owner[past]
     depends = answers.depends[answer]
-    flags = 0
+    marks = protocol.kinds[answer] if answer < len(protocol.kinds) else 0
+    flags = marks & OPTIONAL
     if depends > 0 and not has_happened(depends, timelines.length[pasts.timeline[past]]):
         rules.error[0] = UNKNOWN_EVENT
         rules.error[1] = owner
@@ -126,10 +155,15 @@ def build_step(
     elif kind == INTERNAL and depends >= 0:
         past = past_after_internal(pasts, timelines, sends, per_process, past, depends)
     items = locals.held[local]
+    stored = stored_of(held, items) if protocol.forwards else 0
     first = answers.first_delivered[answer]
+    unchecked = 0  # the deliveries of an atomic step are checked when all are made
     for place in range(first, first + answers.delivered[answer]):
         message = delivered.items[place]
         event = find_event(pasts, sends, held, items, past, current, messages, message, rules, kind != SENDING)
+        if event <= 0 and protocol.forwards:
+            event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, owner) or event
+            protocol.delivers_stored[0] = 1
         if event <= 0:
             rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
             rules.error[1] = owner
@@ -140,32 +174,18 @@ def build_step(
             rules.error[1] = owner
         if is_stray or is_delivered(pasts, sends, per_process, past, event):
             flags |= INTEGRITY
+        elif marks & ATOMIC:
+            protocol.events[unchecked] = event
+            unchecked += 1
         elif not is_deliverable(pasts, sends, past, event):
             flags |= CAUSAL_ORDER
         own = 0 if depends == IN_ORDER else -1 if kind == SENDING else depends
+        if depends == IN_ORDER and marks & ATOMIC and place > first:
+            own = SIMULTANEOUS
         past = past_after_delivery(pasts, sends, timelines, rules.dest_bits, per_process, past, event, own)
-    added = 0
-    arrives = kind == RECEIVING or (kind == SENDING and rules.takes_own)
-    if arrives and kind == SENDING:
-        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
-            copy = copied.items[place]
-            message = copies.message[copy]
-            if copies.to[copy] == owner and message >= 0 and matches_id(sends, current, messages, message):
-                arrives = False  # the own copy stays in transit
-    if arrives and current > 0 and is_addressed(rules, sends, current, owner):
-        added = current
-    if items > 0 or added > 0:
-        items = update_held(held, pasts, sends, per_process, items, past, added)
-    size = locals.size[0]
-    new = intern_local(locals, pasts, sends, answers.state[answer], past, items, locals.earlier[local])
-    if locals.size[0] > size:
-        if rules.judge_facts:
-            locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
-        if not rules.has_internal and delays_needlessly(
-            pasts, sends, held, locals, new, answers, -1, delivered, messages
-        ):
-            locals.flags[new] |= NEEDLESS_DELAY
-    flags |= locals.flags[new]
+    for index in range(unchecked):
+        if not is_deliverable(pasts, sends, past, protocol.events[index]):
+            flags |= CAUSAL_ORDER
     step = steps.size[0]
     steps.first[step] = local_packets.size[0]
     steps.length[step] = answers.length[answer]
@@ -177,19 +197,60 @@ def build_step(
             event = find_event(
                 pasts, sends, held, locals.held[local], past, current, messages, message, rules, np.bool_(False)
             )
+            if event <= 0 and protocol.forwards:
+                event = find_stored(sends, held, stored, incoming, messages, message, rules.dest_bits, owner) or event
             if event <= 0:
                 rules.error[0] = UNKNOWN_MESSAGE if event == 0 else OTHER_DESTINATIONS
                 rules.error[1] = owner
                 event = 0
+        batch = 0
+        if protocol.forwards:
+            batch = resolve_batch(
+                copy, pasts, sends, held, locals.held[local], past, current, stored, incoming, messages, rules, protocol
+            )
         size = packets.size[0]
         packet = intern_packet(
-            packets, sends, per_process, pasts.newest.shape[1], event, copy, copies.sender[copy], copies.to[copy]
-        )
+            packets, sends, per_process, pasts.newest.shape[1], event, copy, copies.sender[copy], copies.to[copy],
+            protocol.carried, batch,
+        )  # fmt: skip
         if rules.judge_facts and packets.size[0] > size and event > 0:
             packets.flags[packet] = check_packet_facts(pasts, sends, rules.dest_bits, packet_facts, packet, packets)
         flags |= packets.flags[packet]
         local_packets.items[local_packets.size[0]] = packet
         local_packets.size[0] += 1
+    added = 0
+    arrives = kind == RECEIVING or (kind == SENDING and rules.takes_own)
+    if arrives and kind == SENDING:
+        for place in range(answers.first[answer], answers.first[answer] + answers.length[answer]):
+            copy = copied.items[place]
+            message = copies.message[copy]
+            if copies.to[copy] == owner and message >= 0 and matches_id(sends, current, messages, message):
+                arrives = False  # the own copy stays in transit
+    if arrives and current > 0 and is_addressed(rules, sends, current, owner):
+        added = current
+    if items != 0 or added > 0:
+        items = update_held(held, pasts, sends, per_process, items, past, added)
+    if protocol.forwards or protocol.partial_sends:
+        tail = 0
+        if protocol.forwards:
+            relayed = current if current != added else 0
+            tail = store_events(held, pasts, sends, past, stored, incoming, relayed, protocol.events)
+        if protocol.partial_sends:
+            tail = prepend_packets(
+                held, packets, local_packets.items, steps.first[step], local_packets.size[0], pasts.newest.shape[1],
+                tail,
+            )  # fmt: skip
+        items = replace_tail(held, items, tail, protocol.events)
+    size = locals.size[0]
+    new = intern_local(locals, pasts, sends, answers.state[answer], past, items, locals.earlier[local])
+    if locals.size[0] > size:
+        if rules.judge_facts:
+            locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
+        if not rules.has_internal and delays_needlessly(
+            pasts, sends, held, locals, new, answers, -1, delivered, messages
+        ):
+            locals.flags[new] |= NEEDLESS_DELAY
+    flags |= locals.flags[new]
     more = answers.more[answer] != 0
     steps.next[step] = new
     steps.flags[step] = flags
@@ -218,10 +279,13 @@ def intern_start(model, process, pasts, sends, locals, rules, state_facts):
 
 @kernel
 def build_steps(
-    work, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied, copies,
-    steps, local_packets, rules, state_facts, packet_facts,
+    work, incoming, begin, end, pasts, sends, timelines, held, locals, packets, answers, delivered, messages, copied,
+    copies, steps, local_packets, rules, state_facts, packet_facts, protocol,
 ):  # fmt: skip
-    """Build the steps of the entries `begin` to `end - 1` of `work`, with all their alternatives."""
+    """Build the steps of the entries `begin` to `end - 1` of `work`, with all their alternatives.
+
+    `incoming` is empty, or has for each entry the list of the messages that the received packet carries.
+    """
     for index in range(begin, end):
         answer = work.answer[index]
         if answer < 0:
@@ -239,8 +303,9 @@ def build_steps(
                     )
                 )  # fmt: skip
             more = build_step(
-                local, current, work.kind[index], answer, pasts, sends, timelines, held, locals, packets, answers,
-                delivered, messages, copied, copies, steps, local_packets, rules, state_facts, packet_facts,
+                local, current, incoming[index] if len(incoming) > 0 else 0, work.kind[index], answer, pasts, sends,
+                timelines, held, locals, packets, answers, delivered, messages, copied, copies, steps, local_packets,
+                rules, state_facts, packet_facts, protocol,
             )  # fmt: skip
             answer += 1
 
@@ -256,29 +321,56 @@ def flag_needless_delays(wanted, internal_answers, pasts, sends, held, locals, a
 
 
 @kernel
-def build_fault_steps(wanted, starts, pasts, sends, locals, steps, rules, state_facts):
-    """Build the step in which each local state crashes, or restarts in its model state from `starts`."""
+def build_fault_steps(
+    wanted, starts, survivors, pasts, sends, held, locals, packets, steps, local_packets, rules, state_facts, protocol
+):  # fmt: skip
+    """Build the step in which each local state crashes, or restarts in its model state from `starts`.
+
+    If the model recovers, `survivors` has the model state that survives the crash of each local state. The packets of a
+    crash are those that it may cut off, negated, and then the crash notices.
+    """
+    n = pasts.newest.shape[1]
     for index in range(len(wanted)):
         local = wanted[index]
-        past = locals.past[local]
+        past, items, earlier = locals.past[local], np.int64(locals.held[local]), np.int64(locals.earlier[local])
+        owner = pasts.owner[past]
+        step = steps.size[0]
+        steps.first[step] = local_packets.size[0]
         if locals.model[local] == CRASHED_ID:
-            start = starts[pasts.owner[past]]
-            new = intern_local(locals, pasts, sends, start, past, 0, locals.sent[local])
+            start = earlier if protocol.recovers else starts[owner]
+            new = intern_local(locals, pasts, sends, start, past, items, 0 if protocol.recovers else locals.sent[local])
             if rules.judge_facts:
                 locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
         else:
-            new = intern_local(locals, pasts, sends, np.int32(CRASHED_ID), past, 0, locals.earlier[local])
-        step = steps.size[0]
+            item = tail_of(held, items)
+            while item > 0 and held.event[item] < 0:
+                local_packets.items[local_packets.size[0]] = held.event[item]
+                local_packets.size[0] += 1
+                item = held.rest[item]
+            for to in range(protocol.notices.shape[1]):
+                if to != owner:  # the sender n + owner gives the notice a channel of its own
+                    local_packets.items[local_packets.size[0]] = intern_packet(
+                        packets, sends, rules.per_process, n, 0, protocol.notices[owner, to], n + owner, to,
+                        protocol.carried, 0,
+                    )  # fmt: skip
+                    local_packets.size[0] += 1
+            stored = 0
+            if protocol.recovers:
+                stored = store_events(held, pasts, sends, past, items, item, 0, protocol.events)
+                earlier = survivors[index]
+            new = intern_local(locals, pasts, sends, np.int32(CRASHED_ID), past, -stored, earlier)
         steps.next[step] = new
         steps.flags[step] = locals.flags[new]
         steps.alternative[step] = -1
-        steps.first[step] = steps.length[step] = 0
+        steps.length[step] = local_packets.size[0] - steps.first[step]
         steps.size[0] = step + 1
         locals.fault[local] = step
 
 
 @kernel
-def build_joint_steps(wanted, answers, joints, joint_steps, states, more, pasts, sends, locals, rules, state_facts):
+def build_joint_steps(
+    wanted, answers, joints, joint_steps, states, more, pasts, sends, held, locals, rules, state_facts, protocol
+):  # fmt: skip
     """Build the joint steps of the joint states `wanted`. `answers` has their first indices in `states`, or -1."""
     for index in range(len(wanted)):
         joint = wanted[index]
@@ -289,11 +381,13 @@ def build_joint_steps(wanted, answers, joints, joint_steps, states, more, pasts,
             joint_steps.flags[step] = 0
             for process in range(states.shape[1]):
                 local = joints.locals[joint, process]
+                items = np.int64(locals.held[local])
+                if protocol.partial_sends:  # the packets of the step before can no longer be cut off
+                    items = replace_tail(held, items, stored_of(held, items), protocol.events)
                 size = locals.size[0]
                 new = intern_local(
-                    locals, pasts, sends, states[answer, process], locals.past[local], locals.held[local],
-                    locals.earlier[local],
-                )  # fmt: skip
+                    locals, pasts, sends, states[answer, process], locals.past[local], items, locals.earlier[local]
+                )
                 if locals.size[0] > size and rules.judge_facts:
                     locals.flags[new] = check_state_facts(pasts, sends, state_facts, new, locals)
                 joint_steps.next[step, process] = new

@@ -77,7 +77,7 @@ class GlobalMonitor:
         self.pending: set[int] = set()
         self._max_senders = 0
         self._cache: dict[int, dict[bytes, bool]] = {bit: {} for bit in self.items}
-        self._sequences: dict[tuple[Message, ...], int] = {}
+        self._sequences: dict[tuple[tuple[Message, ...], frozenset[int]], int] = {}
         self._sequence_of = np.zeros(0, np.int32)
 
     def find_violations(self, bit: int, rows: Array) -> Array:
@@ -117,7 +117,8 @@ class GlobalMonitor:
     def _sequence_numbers(self) -> Array:
         """Return, for each timeline, the number of its sequence of deliveries."""
         timelines = range(len(self._sequence_of), int(self.space.timelines.size[0]))
-        new = [self._sequences.setdefault(self.decoder.delivery_sequence(t), len(self._sequences)) for t in timelines]
+        keys = ((self.decoder.delivery_sequence(t), self.decoder.simultaneous_deliveries(t)) for t in timelines)
+        new = [self._sequences.setdefault(key, len(self._sequences)) for key in keys]
         if new:
             self._sequence_of = np.concatenate([self._sequence_of, np.array(new, np.int32)])
         return self._sequence_of
@@ -140,7 +141,8 @@ class GlobalMonitor:
         if self._max_senders < 2:
             shared = [common for _, _, common, _ in common_messages(deliveries) if len(common) > 1]
             self._max_senders = max([self._max_senders, *(len({m.sender for m in common}) for common in shared)])
-        return find_inversion(deliveries) is not None
+        joined = map(decoder.simultaneous_deliveries, space.pasts.timeline[pasts].tolist())
+        return find_inversion(deliveries, {(p, i) for p, own in enumerate(joined, 1) for i in own}) is not None
 
 
 def assign_bits(properties: Properties) -> dict[str, int]:

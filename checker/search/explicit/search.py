@@ -22,6 +22,7 @@ from precede.checker.support.stop_reason import OUT_OF_MEMORY
 from .decoding import Decoder
 from .enabled_actions import RENDEZVOUS, MissingSteps
 from .property_monitors import Properties, PropertyMonitor
+from .protocol_tables import OPTIONAL
 from .state_space import StateSpace
 from .state_vectors import FirstViolations, Scratch, Successors
 from .successors import MAX_ALTERNATIVES, TOO_MANY_ALTERNATIVES, expand_states
@@ -177,11 +178,13 @@ class Search:
         if space.system.channel == RENDEZVOUS:
             combinations: int = min(MAX_ALTERNATIVES, ways ** (1 + space.model.max_transmitted))
             return actions * ways + int(space.choices.size) * (combinations - ways) + 1
-        return actions * ways + 1
+        cuts = space.processes * (2**space.model.max_transmitted - 1) if space.system.partial_sends else 0
+        return actions * ways + cuts + 1
 
     def block_size(self, stored: int) -> int:
         """Return how many states to expand at once: fewer near the limit on states, to limit the overshoot."""
-        if self.space.system.channel == RENDEZVOUS:  # alternatives multiply, and are known only as the search goes on
+        system = self.space.system
+        if system.channel == RENDEZVOUS or system.partial_sends:  # alternatives multiply as the search goes on
             self.block = max(1, min(self.block, 1_000_000 // self.max_successors))
         if self.watch.limits.states is None:
             return self.block
@@ -339,11 +342,15 @@ class Search:
         return refused
 
     def progress_steps(self, rows: Array) -> tuple[Array, Array, Array]:
-        """Return all transitions except faults and unscripted sends: source indices, actions and successors."""
+        """Return all transitions that fairness forces: source indices, actions and successors."""
         found, system = self._expand_on_demand(rows).successors, self.space.system
         size, n = int(found.size[0]), system.processes
         place = found.action[:size] // MAX_ALTERNATIVES - n * system.width  # the layout is described in `successors`
         moves = np.where(place < 0, len(self.space.script.on) > 0, (place <= n) | ((place > 3 * n) & (place % 3 == 1)))
+        if "optional" in self.space.calls.hooks:
+            own = np.flatnonzero((place >= 0) & (place < n))
+            first = self.space.locals.internal[rows[found.parent[own] >> 1, place[own]]]
+            moves[own] = self.space.steps.flags[first + found.action[own] % MAX_ALTERNATIVES] & OPTIONAL == 0
         return found.parent[:size][moves] >> 1, found.action[:size][moves], found.row[:size][moves]
 
     def held_by_scenario(self, row: Array) -> list[int]:

@@ -8,16 +8,19 @@ state with its causal past, and a *copy* is a packet as the model sees it. *Kern
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any
+from contextlib import suppress
+from functools import wraps
+from typing import Any, ParamSpec, TypeVar
 
 import numpy as np
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.causal_past import MessageId
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.protocols import Crashed, OptionalStep
 from precede.checker.core.scenario import Scenario, required_arrivals
 from precede.checker.support.errors import ModelError, UsageError
-from precede.models import Message, Model, Packet, Step
+from precede.models import Message, Model, Packet, Signal, Step
 from . import call_batches, local_steps
 from .call_batches import INCARNATION_FACTOR, list_new_receives, list_new_sends, prepare_receives, store_receive_steps
 from .call_results import ResultStore
@@ -25,7 +28,11 @@ from .enabled_actions import FIFO, FIFO_DELIVERY, RENDEZVOUS, UNORDERED, Missing
 from .interning import intern_joint
 from .local_steps import INTERNAL, NONE, StepBatch, StepRules, build_fault_steps, build_steps, intern_start
 from .parallel_calls import Interrupted, Meanwhile, ParallelCaller, do_nothing
-from .tables import Array, Storage, append, reserve, reserve_hashed, reserve_map
+from .protocol_tables import ProtocolTables
+from .tables import CRASHED_ID, Array, Storage, append, reserve, reserve_hashed, reserve_map
+
+Parameters = ParamSpec("Parameters")
+Found = TypeVar("Found")
 
 CHANNEL_RULES = {"unordered": UNORDERED, "fifo": FIFO, "fifo-delivery": FIFO_DELIVERY, "rendezvous": RENDEZVOUS}
 COPY, MESSAGE = 0, 1
@@ -33,6 +40,25 @@ COPY, MESSAGE = 0, 1
 
 CHUNK_SIZE = 100_000
 """The number of local steps for which capacity is reserved at a time."""
+
+
+class ForwardingNeeded(ModelError):
+    """A model has used a message that the search did not track. `ModelCalls.forwards` is now set: search again."""
+
+
+def retry_with_forwarding(search: Callable[Parameters, Found]) -> Callable[Parameters, Found]:
+    """Decorate a search so that it starts again if the model turns out to need stored and carried messages.
+
+    Tracking them adds states, so a model that never uses one does not pay for it.
+    """
+
+    @wraps(search)
+    def run(*args: Parameters.args, **kwargs: Parameters.kwargs) -> Found:
+        with suppress(ForwardingNeeded):
+            return search(*args, **kwargs)
+        return search(*args, **kwargs)
+
+    return run
 
 
 class StateSpace(Storage):
@@ -66,8 +92,9 @@ class StateSpace(Storage):
             crashes=bounds.crashes,
             restarts=bounds.restarts,
             direct=calls.model.direct and not faulty,
-            has_internal=model_class.internal is not Model.internal,
+            has_internal=model_class.internal is not Model.internal or "optional" in calls.hooks,
             has_joint=model_class.joint is not Model.joint,
+            partial_sends=bounds.cuts_sends,
         )
         self.model = ResultStore(calls, bounds, self.sets, self.words, judge_facts)
         self.caller = ParallelCaller(self.model, (self.run_model_receive, self.run_model_send))
@@ -80,6 +107,19 @@ class StateSpace(Storage):
             error=np.zeros(2, np.int64),
         )
         self.starts = np.zeros(0, np.int32)
+        self.protocol = ProtocolTables(
+            forwards=self.model.forwards,
+            partial_sends=bounds.cuts_sends,
+            recovers=calls.recovers,
+            kinds=self.model.kinds,
+            first_named=self.model.first_named.items,
+            named=self.model.named.items,
+            carried=np.zeros(0, np.int32),
+            notices=np.zeros((0, 0), np.int32),
+            events=np.zeros(0, np.int64),
+            delivers_stored=np.zeros(1, np.int64),
+        )
+        self._survivors: dict[int, int] = {CRASHED_ID: CRASHED_ID}
         super().__init__(self.processes, self.words)
 
     @property
@@ -106,6 +146,10 @@ class StateSpace(Storage):
             row[process] = intern_start(starts[-1], process, self.pasts, self.sends, self.locals, self.rules, facts)
         if self.bounds.crashes:
             self.starts = np.array(starts, np.int32)
+        if self.calls.detects_crashes:
+            everyone = range(1, self.processes + 1)
+            notices = [[self.model.intern_copy(Signal(p, to, Crashed(p))) for to in everyone] for p in everyone]
+            self.protocol = self.protocol._replace(notices=np.array(notices, np.int32))
         return row
 
     def new_missing(self, rows: int, successors: int) -> MissingSteps:
@@ -184,11 +228,17 @@ class StateSpace(Storage):
         if self.rules.error[0] == local_steps.NOT_ADDRESSED:
             raise ModelError(f"{name}: process {process} delivers its own message, which is not addressed to it")
         what = "that it has neither sent nor received"
+        if not self.protocol.forwards and not self.calls.loaded.built_in:
+            self.calls.forwards = True
+            self.calls.forget_marks()
+            raise ForwardingNeeded(f"{name}: process {process} uses a message from a batch, or one that it has stored")
         if self.rules.error[0] == local_steps.OTHER_DESTINATIONS:
             what = "with other destinations than those that it was sent to"
         elif self.calls.program:
             self.calls.program.answers.require_known_messages()
             what += "; a packet carries the one message that it names, and at most that one's causal past"
+        else:
+            what += "; to pass on several messages in one packet, put the Message objects into its control information"
         raise ModelError(f"{name}: process {process} delivers or passes on a message {what}")
 
     def run_model_receive(self, model: int, copy: int) -> Sequence[Step]:
@@ -218,27 +268,34 @@ class StateSpace(Storage):
             self.calls.program.ask_ahead(wanted(), interrupted)
 
     def call_internals(self, locals_: Array, interrupted: Interrupted) -> Array | None:
-        """Call the model for internal steps; return the index of each result, or None if interrupted."""
-        if self.calls.program and not self.calls.program.answers.sets_timers:
-            return np.full(len(locals_), -1, np.int32)
+        """Call the model for internal steps; return None if interrupted.
+
+        The result has two rows: the index of each call's steps, and that of only the steps that fairness forces.
+        """
+        has_optional = "optional" in self.calls.hooks
+        if self.calls.program and not self.calls.program.answers.sets_timers and not has_optional:
+            return np.full((2, len(locals_)), -1, np.int32)
         states, models = self.model.states, self.locals.model[locals_]
         self._prefetch(lambda: [(states[s], None) for s in models.tolist() if s], interrupted)
         keys = models.astype(np.int64) * self.processes + self.pasts.owner[self.locals.past[locals_]]
         distinct, first, places = np.unique(keys, return_index=True, return_inverse=True)
-        values = np.zeros(len(distinct), np.int32)
+        values = np.zeros((2, len(distinct)), np.int32)
         for place in np.argsort(first).tolist():  # new states get their numbers in the order of the local states
             if interrupted():
                 return None
             model, owner = divmod(int(distinct[place]), self.processes)
-            values[place] = self.model.store(self.calls.internal(owner + 1, states[model]) if model else ())
+            steps = self.calls.internal(owner + 1, states[model]) if model else ()
+            values[:, place] = self.model.store(steps)
+            if has_optional:
+                values[1, place] = self.model.store([step for step in steps if type(step) is not OptionalStep])
         self.model.flush()
-        return values[places]
+        return values.take(places, axis=1)
 
     def build_receipts(self, pairs: Array) -> Array:
         """Build the receive steps from cached calls. Return each pair's first step, WAITS or WAITS_NEEDLESSLY."""
         work = new_step_batch(len(pairs))
         prepare_receives(pairs, self.receive_cache, self.pasts, self.sends, self.locals, self.packets, self.rules, work)
-        self._build_batch(work)
+        self._build_batch(work, self.protocol.carried[pairs[:, 1]] if self.protocol.forwards and len(pairs) else None)
         return work.result
 
     def build_sends(self, wanted: Array) -> None:
@@ -253,36 +310,58 @@ class StateSpace(Storage):
     def build_internals_and_faults(self, wanted: Array, internal: Array) -> None:
         """Build the internal steps and faults of these local states; `internal` has their result indices."""
         work = new_step_batch(len(wanted))
-        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal, NONE
+        work.local[:], work.kind[:], work.answer[:], work.result[:] = wanted, INTERNAL, internal[0], NONE
         if self.system.has_internal:
             local_steps.flag_needless_delays(
-                wanted, internal, self.pasts, self.sends, self.held, self.locals, self.model.answers,
+                wanted, internal[1], self.pasts, self.sends, self.held, self.locals, self.model.answers,
                 self.model.delivered, self.model.message_table,
             )  # fmt: skip
         self._build_batch(work)
         self.locals.internal[wanted] = work.result
         if len(self.starts):
+            models = self.locals.model[wanted].tolist() if self.protocol.recovers else []
+            survivors = np.array([*map(self._find_survivor, models)], np.int32)
             self._reserve(len(wanted))
-            facts = self.model.state_facts
-            build_fault_steps(wanted, self.starts, self.pasts, self.sends, self.locals, self.steps, self.rules, facts)
+            build_fault_steps(
+                wanted, self.starts, survivors, self.pasts, self.sends, self.held, self.locals, self.packets,
+                self.steps, self.local_packets, self.rules, self.model.state_facts, self.protocol,
+            )  # fmt: skip
 
-    def _build_batch(self, work: StepBatch) -> None:
+    def _find_survivor(self, model: int) -> int:
+        """Return the number of the model state in which a process restarts if it crashes in the state `model`."""
+        if model not in self._survivors:
+            self._survivors[model] = self.model.intern_state(self.calls.recover(self.model.states[model]))
+        return self._survivors[model]
+
+    def _build_batch(self, work: StepBatch, incoming: Array | None = None) -> None:
         """Build local steps in chunks, which limits the memory reserved for the worst case."""
         model = self.model
-        chunk = max(1, CHUNK_SIZE // model.max_alternatives)
+        incoming = np.zeros(0, np.int32) if incoming is None else incoming
+        chunk = max(1, CHUNK_SIZE // model.max_alternatives // (model.max_transmitted if model.forwards else 1))
         for begin in range(0, len(work.local), chunk):
             end = min(begin + chunk, len(work.local))
             self._reserve((end - begin) * model.max_alternatives)
             build_steps(
-                work, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals, self.packets,
-                model.answers, model.delivered, model.message_table, model.copied, model.copy_table, self.steps,
-                self.local_packets, self.rules, model.state_facts, model.copy_facts,
+                work, incoming, begin, end, self.pasts, self.sends, self.timelines, self.held, self.locals,
+                self.packets, model.answers, model.delivered, model.message_table, model.copied, model.copy_table,
+                self.steps, self.local_packets, self.rules, model.state_facts, model.copy_facts, self.protocol,
             )  # fmt: skip
         self._raise_model_error()
+        self.calls.delivers_stored |= bool(self.protocol.delivers_stored[0])
 
     def _reserve(self, steps: int) -> None:
-        held = 0 if self.system.direct else self.bounds.sends + 1
-        self.reserve_steps(steps, self.model.max_delivered, self.model.max_transmitted, held)
+        """Reserve capacity for this many local steps, and bring `protocol` up to date."""
+        model, protocol, messages = self.model, self.protocol, self.bounds.sends + 1
+        held = 0 if self.system.direct else messages
+        if protocol.forwards or protocol.partial_sends or protocol.recovers:
+            held = 3 * messages + model.max_transmitted * (1 + model.max_named)
+        self.reserve_steps(steps, model.max_delivered, model.max_transmitted + len(protocol.notices), held)
+        if protocol.forwards and len(protocol.carried) < len(self.packets.event):
+            protocol.carried.resize(len(self.packets.event), refcheck=False)
+        if len(protocol.events) < (needed := 2 * messages + model.max_named + model.max_delivered):
+            protocol.events.resize(needed, refcheck=False)
+        if protocol.kinds is not model.kinds:
+            self.protocol = protocol._replace(kinds=model.kinds)
 
     def _compute_joint_steps(self, wanted: Array) -> None:
         """Compute the steps that all processes take together, for each combination of local states in `wanted`."""
@@ -306,10 +385,12 @@ class StateSpace(Storage):
         total = len(states)
         self.locals = reserve_hashed(self.locals, total * self.processes + 1)
         reserve(self.joint_steps, total)
+        if self.protocol.partial_sends:
+            self._reserve(total * self.processes)
         local_steps.build_joint_steps(
             np.array(numbers, np.int64), np.array(first, np.int64), self.joints, self.joint_steps,
             np.array(states, np.int32).reshape(-1, self.processes), np.array(more, np.int32), self.pasts, self.sends,
-            self.locals, self.rules, self.model.state_facts,
+            self.held, self.locals, self.rules, self.model.state_facts, self.protocol,
         )  # fmt: skip
 
 

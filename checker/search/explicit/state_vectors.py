@@ -124,6 +124,27 @@ def remove_packet(row, index):
     row[len(row) - 1] = 0
 
 
+@kernel
+def cut_packets(row, head, queued, channels, negated, first, count, cut):
+    """Remove those of the packets `-negated[first : first + count]` whose bits are set in `cut`, each the youngest of
+    its equals. Return False if one is not in transit, or if a later equal packet or one of its queue stays."""
+    for bit in range(count):
+        if (cut >> bit) & 1 == 0:
+            continue
+        packet = -negated[first + bit]
+        for later in range(bit + 1, count):
+            other = -negated[first + later]
+            if (cut >> later) & 1 == 0 and (other == packet or (queued and channels[other] == channels[packet])):
+                return False
+        index = len(row) - 1
+        while index >= head and row[index] != packet:
+            index -= 1
+        if index < head:
+            return False
+        remove_packet(row, index)
+    return True
+
+
 @inlined
 def transmit(row, step, system, packets, steps, local_packets, missing):
     """Put the packets of a local step in transit, and return the change of the state's hash. If the state vector is too

@@ -6,7 +6,8 @@ b, x] becomes [a, c, y]. Where the model may react in several ways, each way is 
 
 A transition is recorded as an *action*: index * MAX_ALTERNATIVES + alternative. With n processes that each choose among
 at most `width` destination sets, the indices are, in order: n * width sends, n internal steps, one joint step of all
-processes, n crashes, n restarts, and three for each packet in transit (receive, duplicate, lose).
+processes, n crashes, n restarts, and three for each packet in transit (receive, duplicate, lose). The alternative of a
+crash is the mask of the packets that it cuts off.
 
 Kernels cannot share an object, so each takes the tables that it needs as arguments:
 - the state: `row`, its `number` in the search, its `count` of packets, and its hash `base`;
@@ -41,9 +42,11 @@ from .enabled_actions import (
 from .interning import find_joint
 from .local_checks import DEADLOCK, NEEDLESS_DELAY, PACKET_MISSING, PACKET_REDUNDANT
 from .local_steps import WAITS_NEEDLESSLY
+from .protocol_tables import OPTIONAL
 from .state_vectors import (
     add_successor,
     apply_step,
+    cut_packets,
     faults_used,
     hash_item,
     hash_state,
@@ -230,7 +233,7 @@ def add_others(
             action = (internal + process) * MAX_ALTERNATIVES + alternative
             new = start_successor(row, successors)
             hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
-            record_bits(found, steps.flags[step], number, action)
+            record_bits(found, steps.flags[step] & ~OPTIONAL, number, action)
             add_successor(successors, hash, number, action)
             alternative += 1
             step = steps.alternative[step]
@@ -255,14 +258,27 @@ def add_others(
             continue
         action = (internal + n + 1 + (n if kind == 3 else 0) + process) * MAX_ALTERNATIVES
         step = locals.fault[row[process]]
-        new = start_successor(row, successors)
-        hash = base + apply_step(new, process, step, system, locals, packets, steps, local_packets, missing)
-        hash += use_fault(new, system, kind)
-        record_bits(found, steps.flags[step], number, action)
-        add_successor(successors, hash, number, action)
+        first, end, last = steps.first[step], steps.first[step] + steps.length[step], 0
+        while first + last < end and local_packets.items[first + last] < 0:  # see `build_fault_steps`
+            last += 1
+        for cut in range(1 << last):
+            new = start_successor(row, successors)
+            if not cut_packets(new, system.head, system.queued, packets.channel, local_packets.items, first, last, cut):
+                continue
+            for item in range(first + last, end):
+                packets.reached[local_packets.items[item]] = 1
+                if not insert_packet(new, system.head, system.queued, packets.channel, local_packets.items[item]):
+                    missing.length[0] = max(missing.length[0], len(row) + n)
+            hash = base if first == end else hash_state(new, system.head)
+            new[process] = steps.next[step]
+            locals.reached[new[process]] = 1
+            hash += hash_item(process, new[process]) - hash_item(process, row[process]) + use_fault(new, system, kind)
+            record_bits(found, steps.flags[step], number, action + cut)
+            add_successor(successors, hash, number, action + cut)
     for index in range(count):
         packet = row[system.head + index]
-        if index > 0 and row[system.head + index - 1] == packet:
+        is_crash_notice = packets.channel[packet] >= n * n
+        if is_crash_notice or (index > 0 and row[system.head + index - 1] == packet):
             continue
         place = first_packet_action(system) + 3 * index
         if faults_used(row, system, 0) < system.duplicates and not is_repeated(row, system, packets, index):
@@ -313,9 +329,8 @@ def expand_state(
         for process in range(system.processes):
             record_bits(found, locals.flags[row[process]] & NEEDLESS_DELAY, number, -1)
     receivable = select_receives(row, count, system, packets, scratch.status, scratch.allowed)
-    is_stuck = (
-        receivable == 0 and (count > 0 or not system.direct) and not has_spontaneous_step(row, system, locals, joints)
-    )
+    is_stuck = receivable == 0 and (count > 0 or not system.direct)
+    is_stuck = is_stuck and not has_spontaneous_step(row, system, locals, steps.flags, joints)
     is_stuck = is_stuck and has_undelivered(row, system, pasts, locals)
     base = hash_state(row, system.head)
     add_receives(

@@ -31,14 +31,27 @@ def explain_unsupported(calls: ModelCalls, bounds: Bounds, scenario: Scenario | 
 
     The engine needs local steps: one process acts on its own state and at most one packet.
     """
-    model = calls.model
-    if type(model).joint is not Model.joint:
+    if reason := explain_hand_over(calls, bounds):
+        return reason
+    if type(calls.model).joint is not Model.joint:
         return "the model has joint steps, which are taken by all processes together"
     if calls.channel_rule == "rendezvous":
         return "a rendezvous is a step of several processes together"
     if scenario is not None and scenario.arrivals:
         return "with a scripted order of arrival, a receipt depends on what is in transit on other channels"
     return None
+
+
+def explain_hand_over(calls: ModelCalls, bounds: Bounds) -> str | None:
+    """Return why even `--engine histories` leaves the problem to the state engine; None if it does not."""
+    reasons = {
+        "the model has optional steps": "optional" in calls.hooks,
+        "the model recovers from crashes": calls.recovers,
+        "the model is told of crashes": calls.detects_crashes,
+        "a crash may cut a multicast short": bounds.cuts_sends,
+        "the model uses batches, or stores messages for others": calls.forwards,
+    }
+    return next((reason for reason, applies in reasons.items() if applies), None)
 
 
 def needs_transmissions(calls: ModelCalls, bounds: Bounds, scenario: Scenario | None = None) -> bool:

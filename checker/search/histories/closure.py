@@ -172,7 +172,7 @@ class Closure:
         space = self.space
         first_new = int(space.locals.size[0])
         space.build_sends(senders)
-        others, internal = others[internal >= 0], internal[internal >= 0]
+        others, internal = others[internal[0] >= 0], internal.compress(internal[0] >= 0, axis=1)
         space.build_internals_and_faults(others, internal)
         self._grow_index()
         if self.monitor.active:

@@ -35,7 +35,7 @@ from ..explicit.explore import NO_FACTS_RESULT
 from ..explicit.local_checks import NEEDLESS_DELAY
 from ..explicit.property_monitors import MINIMALITY_PARTS, Properties, PropertyMonitor, assign_bits
 from ..explicit.search import record_early_stop
-from ..explicit.state_space import StateSpace
+from ..explicit.state_space import ForwardingNeeded, StateSpace
 from . import applicability, confirmation
 from .applicability import MergingSpace, explain_no_symmetry, explain_unsupported, needs_transmissions
 from .closure import Closure
@@ -188,6 +188,8 @@ class HistoriesCheck:
         try:
             with record_early_stop(self.watch):
                 self.closure.run()
+        except ForwardingNeeded:
+            raise
         except (ModelError, PropertyError) as error:
             self.failure = error
 

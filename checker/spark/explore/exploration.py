@@ -33,7 +33,7 @@ from precede.checker.search.explicit.explore import (
 )
 from precede.checker.search.explicit.fair_cycles import find_lasso
 from precede.checker.search.explicit.property_monitors import PropertyMonitor, assign_bits
-from precede.checker.search.explicit.state_space import StateSpace
+from precede.checker.search.explicit.state_space import ForwardingNeeded, StateSpace, retry_with_forwarding
 from precede.checker.search.explicit.visited import half_of, rehash_states
 from precede.checker.support.errors import ModelError
 from precede.checker.support.native.kernels import compilation_notes
@@ -76,6 +76,7 @@ def describe_problem(
         "bounds": bounds.as_json(),
         "scenario": scenario.text if scenario else None,
         "properties": [property_name(p) for p in properties],
+        **({"forwards": True} if calls.forwards else {}),
         "to_the_end": to_the_end,
     }
 
@@ -97,6 +98,7 @@ def with_stored_properties(problem: Problem, out: StoragePath) -> tuple[Problem,
     return replace(problem, properties=kept), (note,) if omitted else ()
 
 
+@retry_with_forwarding
 def explore_on_spark(
     calls: ModelCalls,
     bounds: Bounds,
@@ -125,6 +127,8 @@ def explore_on_spark(
     checked = tuple(p for p in properties if p != "Minimality" or calls.has_facts())
     bits = assign_bits(checked)
     folder = ExplorationFolder(out)
+    if not calls.model.direct and (out / "exploration.json").is_file() and read_problem(out).get("forwards"):
+        calls.forwards = True
     try:
         records = folder.open(describe_problem(calls, bounds, properties, scenario, to_the_end))
         with ExitStack() as opened, LimitMonitor(limits or Limits(), None) as watch:
@@ -157,6 +161,9 @@ def explore_on_spark(
                 else PropertyResult(name, "not applicable", note=MINIMALITY_NEEDS_FACTS)
                 for name in map(property_name, properties)
             ]
+    except ForwardingNeeded:
+        folder.start_again(describe_problem(calls, bounds, properties, scenario, to_the_end))
+        raise
     finally:
         folder.close()
     if lasso is not None:

@@ -77,7 +77,7 @@ class LocalFingerprints:
             self.sends, self.timelines,
         )  # fmt: skip
         hash_locals(SEEDS, space.held, space.locals, self.states, self.pasts, self.sends, self.held, self.locals)
-        hash_packets(SEEDS, space.packets, self.copies, self.sends, self.packets)
+        hash_packets(SEEDS, space.packets, space.protocol.carried, self.copies, self.sends, self.held, self.packets)
 
     def digest(self) -> str:
         """Return a hexadecimal digest of all local states and packets, to detect a changed model."""
@@ -199,27 +199,34 @@ def hash_histories(seeds, pasts, sends, timelines, dest_bits, per_process, past_
 
 
 @kernel
+def mix_list(hash, lanes, items):
+    """Mix the fingerprint of a list of held messages into `hash`; a negative number is a tail (`protocol_tables`)."""
+    return mix_fingerprint(hash if items >= 0 else mix(hash, 10), lanes, abs(items))
+
+
+@kernel
 def hash_locals(seeds, held, locals, state_hashes, past_hashes, send_hashes, held_hashes, local_hashes):
     """Fingerprint new lists of held messages, then new local states."""
     for new in range(held_hashes.size[0], held.size[0]):
         for lane in range(2):
             hash = mix(seeds[lane], 4)
             if new > 0:
-                hash = mix_fingerprint(hash, send_hashes.lanes, held.event[new])
-                hash = mix_fingerprint(hash, held_hashes.lanes, held.rest[new])
+                event = held.event[new]
+                hash = mix_fingerprint(hash, send_hashes.lanes, event) if event > 0 else mix(hash, -event)
+                hash = mix_list(hash, held_hashes.lanes, held.rest[new])
             held_hashes.lanes[new, lane] = hash
     held_hashes.size[0] = held.size[0]
     for new in range(local_hashes.size[0], locals.size[0]):
         for lane in range(2):
             hash = mix_fingerprint(mix(seeds[lane], 5), state_hashes.lanes, locals.model[new])
             hash = mix_fingerprint(hash, past_hashes.lanes, locals.past[new])
-            hash = mix_fingerprint(hash, held_hashes.lanes, locals.held[new])
+            hash = mix_list(hash, held_hashes.lanes, locals.held[new])
             local_hashes.lanes[new, lane] = mix(hash, locals.earlier[new])
     local_hashes.size[0] = locals.size[0]
 
 
 @kernel
-def hash_packets(seeds, packets, copy_hashes, send_hashes, packet_hashes):
+def hash_packets(seeds, packets, carried, copy_hashes, send_hashes, held_hashes, packet_hashes):
     """Fingerprint new packets and signals. Entry 0 means "no packet"."""
     for new in range(packet_hashes.size[0], packets.size[0]):
         for lane in range(2):
@@ -227,6 +234,8 @@ def hash_packets(seeds, packets, copy_hashes, send_hashes, packet_hashes):
             if new > 0:
                 hash = mix_fingerprint(hash, copy_hashes.lanes, packets.copy[new])
                 hash = mix_fingerprint(hash, send_hashes.lanes, packets.event[new])
+                if new < len(carried) and carried[new] > 0:
+                    hash = mix_fingerprint(hash, held_hashes.lanes, carried[new])
             packet_hashes.lanes[new, lane] = hash
     packet_hashes.size[0] = packets.size[0]
 

@@ -22,6 +22,7 @@ from precede.checker.support.version import TOOL
 from ..storage import StoragePath, list_entries, move, read_bytes, remove, write_text
 from .tables import TABLES
 
+OMITTED_BY_DEFAULT: dict[str, Any] = {"bounds.partial_sends": None}
 MAY_DIFFER = {"tool", "digest"}
 """Fields that may differ when an exploration is resumed: the version of precede and the model's digest."""
 
@@ -80,6 +81,11 @@ class ExplorationFolder:
         self._remove_uncommitted(len(records))
         return records
 
+    def start_again(self, problem: dict[str, Any]) -> None:
+        """Delete all levels, and store another problem."""
+        self.truncate(read_level_records(self.path), 0)
+        write_text(self.path / "exploration.json", json.dumps(EXPLORATION.document(**problem), indent=2) + "\n")
+
     def close(self) -> None:
         """Remove uncommitted files and release the lock."""
         if self._lock is not None:
@@ -106,7 +112,7 @@ class ExplorationFolder:
 
     def _check_same_problem(self, old: dict[str, Any], new: dict[str, Any]) -> None:
         new = json.loads(json.dumps(EXPLORATION.document(**new)))
-        for name, value in _flatten(new).items():
+        for name, value in (OMITTED_BY_DEFAULT | _flatten(new)).items():
             before = _flatten(old).get(name)
             if before != value and name not in MAY_DIFFER:
                 raise UsageError(

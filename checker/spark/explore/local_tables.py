@@ -23,6 +23,7 @@ from precede.checker.core.model_calls.contract import packet_size
 from precede.checker.search.explicit.causal_pasts import past_of_deliveries
 from precede.checker.search.explicit.local_checks import NEEDLESS_DELAY
 from precede.checker.search.explicit.local_steps import WAITS_NEEDLESSLY
+from precede.checker.search.explicit.protocol_tables import OPTIONAL
 from precede.checker.search.explicit.state_space import StateSpace
 from precede.checker.search.explicit.tables import CRASHED_ID, Array
 from precede.checker.support.native.kernels import kernel
@@ -166,7 +167,10 @@ class LocalTableWriter:
             sets = pa.array([sorted(dests) for dests in space.sets], pa.list_(pa.int32()))
             dests = sets.take(pa.array(choices[index]))
         transmitted = space.local_packets.items[items].astype(np.int32)
-        flags = np.where(has_step, space.steps.flags[safe], (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)
+        if event == "fault":  # leave out the packets that a crash may cut off, which are negated
+            offsets = np.concatenate([[0], np.cumsum(transmitted > 0)])[offsets].astype(np.int32)
+            transmitted = transmitted[transmitted > 0]
+        flags = np.where(has_step, space.steps.flags[safe] & ~OPTIONAL, (step == WAITS_NEEDLESSLY) * NEEDLESS_DELAY)
         columns = [
             before[index], kinds, packets[index] if packets is not None else pa.nulls(len(step), pa.int32()),
             dests, alternative, outcome, pa.array(space.steps.next[safe], mask=~has_step),

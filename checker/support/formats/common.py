@@ -43,6 +43,7 @@ BOUNDS_FIELDS = {
     "bounds.losses": "packets lost, at most",
     "bounds.crashes": "crashes of processes, at most",
     "bounds.restarts": "restarts of crashed processes, at most",
+    "bounds.partial_sends": "true if a crash may cut a multicast short; absent if sends are atomic",
 }
 
 SENDING_FIELDS = {

@@ -19,6 +19,7 @@ EXPLORATION = Format(
         **BOUNDS_FIELDS,
         "scenario": "the text of the scenario that the runs follow, or null",
         "properties": "the names of the properties that are checked",
+        "forwards": "true if states track the messages that are stored or carried in batches; else absent",
         "to_the_end": "whether the search goes on when every property is decided",
     },
 )

@@ -30,6 +30,8 @@ from precede.checker.search.directed.search import GuidedSearch
 from precede.checker.search.dispatch import check_problem, model_check
 from precede.checker.search.explicit import random_walks
 from precede.checker.search.explicit.abstraction_levels import FULL
+from precede.checker.search.explicit.explore import ARRIVAL_UNKNOWN
+from precede.checker.search.explicit.state_space import retry_with_forwarding
 from precede.checker.search.histories import explore_histories
 from precede.checker.search.histories.explore import DUPLICATES_NOTE, INEXACT_NOTE
 from precede.checker.search.vacuity_checks import downgrade_unfinished_scenario
@@ -154,7 +156,8 @@ class Comparison:
         return states_are_usual(model, [None if local.state is DOWN else local.state for local in state.locals])
 
     def calls(self) -> ModelCalls:
-        return ModelCalls(self.loaded, self.bounds)
+        self.latest_calls = ModelCalls(self.loaded, self.bounds)
+        return self.latest_calls
 
     def check_search(self, name: str) -> None:
         """Check one of `SEARCHES`, including its report on blocked senders."""
@@ -179,7 +182,7 @@ class Comparison:
 
     def check_closure(self) -> None:
         """With full pasts, histories find all process states and packets, and no others unless a note says so."""
-        result = explore_histories(self.calls(), self.bounds, self.local, weight=FULL)
+        result = retry_with_forwarding(explore_histories)(self.calls(), self.bounds, self.local, weight=FULL)
         if result.stopped is not None:
             return
         self.check_result(result, tuple(map(property_name, self.local)))
@@ -211,7 +214,9 @@ class Comparison:
         """Check an engine's counts, verdicts and counterexamples. Properties in `may_be_undecided` may be
         "incomplete"."""
         # with the order of deliveries the engine splits states further: each message remembers its sender's order
-        if result.complete and result.engine != "histories" and not self.explorer.initial.orders:
+        calls = self.latest_calls  # an engine also tries receipts that the channel forbids, so it may track more
+        is_comparable = not self.explorer.initial.orders and calls.forwards == self.explorer.forwards
+        if result.complete and result.engine != "histories" and is_comparable:
             counts = result.distinct_states, result.transitions, result.local_states, result.packets
             expected_counts = len(self.found.states), self.found.transitions, *self.count_parts()
             compared = 3 if self.bounds.channel == "rendezvous" else 4  # the engine also counts packets within a step
@@ -219,11 +224,12 @@ class Comparison:
                 f"states, transitions, locals, packets: {counts}, not {expected_counts}"
             )
             assert result.search == "dfs" or result.depth == self.found.depth, (result.depth, self.found.depth)
-            self.tally["counts"] += 1
+            self.tally.update(["counts", *["counts with forwarding"] * calls.forwards])
         for item in result.properties:
             expected = self.expect(item.name)
             allowed = ("holds", "incomplete") if expected.verdict == "not violated" else (expected.verdict,)
             allowed += ("incomplete",) * (item.name in may_be_undecided)
+            allowed += ("incomplete",) * (item.note == ARRIVAL_UNKNOWN and expected.verdict == "holds")
             assert item.verdict in allowed, (item.name, item.verdict, item.note, expected)
             if item.verdict == "violated":
                 self.check_length(item, expected, result.shortest)

@@ -8,6 +8,7 @@ destination. `violations` are the names of violated properties.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import pairwise
@@ -24,6 +25,14 @@ DUPLICATES, LOSSES, CRASHES, RESTARTS = range(4)
 
 class TooManyStates(AssertionError):
     """The exploration has passed its limit."""
+
+
+class UnknownMessage(AssertionError):
+    """A process uses a message that the explorer does not know there."""
+
+
+class Notice(NamedTuple):
+    """The control information of the signal by which the failure detector reports a crash."""
 
 
 class Original(Message):
@@ -56,25 +65,34 @@ class Local(NamedTuple):
     """The checker's view of one process.
 
     `state` is the model's state and `past` the causal past. `held` has the messages that are received but not
-    delivered, and `before` is the number of sends before the last restart.
+    delivered, and `before` is the number of sends before the last restart. `stored` has the other messages that it may
+    use, `last` the packets that a crash may cut off, and `survivor` the `typed_key` of the state in which it recovers.
     """
 
     state: State
     past: Past
     held: frozenset[Sent] = frozenset()
     before: int = 0
+    stored: frozenset[Sent] = frozenset()
+    last: tuple[Transit, ...] = ()
+    survivor: Any = None
 
 
 @exact_first_field
 class Transit(NamedTuple):
-    """A packet in transit with its message as the checker knows it, or a signal."""
+    """A packet in transit with its message as the checker knows it, or a signal; and the messages inside it."""
 
     packet: Packet | Signal
     sent: Sent | None
+    carried: frozenset[Sent] = frozenset()
+
+    @property
+    def is_notice(self) -> bool:
+        return isinstance(self.packet.control, Notice)
 
     @property
     def channel(self) -> tuple[int, int]:
-        return self.packet.sender, self.packet.to
+        return -self.packet.sender if self.is_notice else self.packet.sender, self.packet.to
 
 
 Network = frozenset[tuple[Any, Any]]
@@ -82,12 +100,13 @@ Network = frozenset[tuple[Any, Any]]
 
 
 class ReferenceState(NamedTuple):
-    """A global state. `orders` has each process's deliveries, if a property reads their order."""
+    """A global state. `orders` has each process's deliveries, if a property reads their order: one set of
+    messages for each atomic delivery, and for each other delivery a set of one."""
 
     locals: tuple[Local, ...]
     network: Network = frozenset()
     faults: tuple[int, ...] = (0, 0, 0, 0)
-    orders: tuple[tuple[MessageId, ...], ...] = ()
+    orders: tuple[tuple[frozenset[MessageId], ...], ...] = ()
 
 
 class Effect(NamedTuple):
@@ -96,7 +115,7 @@ class Effect(NamedTuple):
     process: int
     local: Local
     transits: tuple[Transit, ...]
-    delivered: tuple[MessageId, ...]
+    delivered: tuple[frozenset[MessageId], ...]
     violations: frozenset[str]
 
 
@@ -124,10 +143,20 @@ class StateGraph:
 
 
 class ReferenceExplorer:
-    """The transition system of a model within bounds."""
+    """The transition system of a model within bounds. The model must list its `hooks`, if it has any.
 
-    def __init__(self, model: Model, bounds: Bounds, script: Script | None = None, keep_orders: bool = False) -> None:
+    With `forwards`, states track the messages that processes store and that control information carries.
+    """
+
+    def __init__(
+        self, model: Model, bounds: Bounds, script: Script | None = None, keep_orders: bool = False,
+        forwards: bool = False,
+    ) -> None:  # fmt: skip
         self.model, self.bounds, self.script = model.for_losses(bounds.losses), bounds, script
+        self.hooks = getattr(model, "hooks", ())
+        self.recovers = "recover" in self.hooks and bounds.restarts > 0
+        self.forwards = forwards or (self.recovers and not model.direct)
+        self.optional = cache(self._optional)
         self.queued = bounds.channel.startswith("fifo") and not (bounds.channel == "fifo-arrival" and model.direct)
         self.send, self.receive, self.internal = cache(self._send), cache(self._receive), cache(self._internal)
         self.minimality_violations = cache(self._minimality_violations)
@@ -174,8 +203,10 @@ class ReferenceExplorer:
         for p, local in live_processes(state):
             for number, effect in enumerate(self.internal(p, local)):
                 yield ("internal", p, number), self.apply(state, effect), effect.violations
+            for number, effect in enumerate(self.optional(p, local)):
+                yield ("optional", p, number), self.apply(state, effect), effect.violations
         for number, joint in enumerate(self.joint(state)):
-            locals_ = tuple(o._replace(state=s) for o, s in zip(state.locals, joint.states, strict=True))
+            locals_ = tuple(o._replace(state=s, last=()) for o, s in zip(state.locals, joint.states, strict=True))
             yield ("joint", number), state._replace(locals=locals_), frozenset()
         for action, fault, after in self.fault_steps(state) if any(self.bounds.faults) else ():
             yield action, after._replace(faults=replaced(state.faults, fault + 1, state.faults[fault] + 1)), frozenset()
@@ -184,6 +215,8 @@ class ReferenceExplorer:
         """Yield (action, fault type, next state) for each duplication, loss, crash or restart that the bounds allow."""
         remaining = [limit - used for limit, used in zip(self.bounds.faults, state.faults, strict=True)]
         for transit in self.in_transit(state.network):
+            if transit.is_notice:
+                continue
             if remaining[DUPLICATES]:
                 twice = self.add_packets(state.network, [transit])
                 yield ("duplicate", transit), DUPLICATES, state._replace(network=twice)
@@ -194,10 +227,31 @@ class ReferenceExplorer:
         for p, local in enumerate(state.locals, 1):
             if local.state is not DOWN and remaining[CRASHES]:
                 down = Local(DOWN, local.past, before=local.before)
-                yield ("crash", p), CRASHES, state._replace(locals=replaced(state.locals, p, down))
+                if self.recovers:
+                    survivor = typed_key(self.intern(self.model.recover(local.state)))
+                    down = down._replace(stored=(local.stored | local.held) - local.past.sent, survivor=survivor)
+                told = [q for q in range(1, len(state.locals) + 1) if q != p and "peer_crashed" in self.hooks]
+                for network in self.cut_networks(state.network, local.last):
+                    network = self.add_packets(network, [Transit(Signal(p, q, Notice()), None) for q in told])
+                    yield ("crash", p), CRASHES, state._replace(locals=replaced(state.locals, p, down), network=network)
             if local.state is DOWN and remaining[RESTARTS]:
                 new = Local(self.initial.locals[p - 1].state, local.past, before=number_sent(local, p))
+                if self.recovers:
+                    new = Local(self.values[local.survivor], local.past, stored=local.stored)
                 yield ("restart", p), RESTARTS, state._replace(locals=replaced(state.locals, p, new))
+
+    def cut_networks(self, network: Network, last: tuple[Transit, ...]) -> list[Network]:
+        """Return the networks that a crash can leave: without any subset of the packets `last`, or in queues, without
+        the last few of them on each channel."""
+        networks = [network]
+        for group in {t.channel if self.queued else t for t in last}:
+            members = [t for t in last if (t.channel if self.queued else t) == group]
+            for rest in list(networks):
+                for transit in reversed(members):
+                    if transit not in self.in_transit(rest):
+                        break
+                    networks.append(rest := self.without(rest, transit, -1))
+        return networks
 
     def allowed_sends(self, state: ReferenceState) -> Iterator[tuple[int, frozenset[int]]]:
         """Yield the senders and destination sets that the bound or the scenario allows now."""
@@ -287,14 +341,21 @@ class ReferenceExplorer:
         if own:
             rest = step.packets[: own[0]] + step.packets[own[0] + 1 :]
             for then in alternatives(self.model.receive(step.state, step.packets[own[0]])):
-                both = Step(then.state, rest + then.packets, step.delivered + then.delivered, step.depends_on)
+                delivered = type(then.delivered)((*step.delivered, *then.delivered))
+                both = Step(then.state, rest + then.packets, delivered, step.depends_on)
                 found.append(both)
         return found or [step]
 
     def _receive(self, local: Local, transit: Transit) -> list[Effect]:
         """Return the possible effects of receiving a packet or signal; none at a crashed process."""
         call: Callable[..., Any] = self.model.receive if transit.sent else self.model.signal
-        steps = [] if local.state is DOWN else alternatives(call(local.state, transit.packet))
+        argument: Any = transit.packet
+        if transit.is_notice:
+            call, argument = self.model.peer_crashed, transit.packet.sender
+        steps = [] if local.state is DOWN else alternatives(call(local.state, argument))
+        if self.forwards:
+            relayed = {transit.sent} if transit.sent and transit.packet.to not in transit.sent.message.dests else set()
+            local = local._replace(stored=local.stored | transit.carried | relayed)
         return [self.effect(transit.packet.to, local, step, transit.sent) for step in steps]
 
     def _internal(self, p: int, local: Local) -> list[Effect]:
@@ -304,30 +365,47 @@ class ReferenceExplorer:
             for step in alternatives(self.model.internal(local.state))
         ]
 
+    def _optional(self, p: int, local: Local) -> list[Effect]:
+        """Return the possible effects of an optional step of `p`."""
+        steps = alternatives(self.model.optional(local.state)) if "optional" in self.hooks else []
+        return [self.effect(p, local, step, None) for step in steps]
+
     def effect(self, p: int, local: Local, step: Step, current: Sent | None, is_send: bool = False) -> Effect:
         """Apply a step in which process `p` sends or receives the message `current`."""
         past, violations, delivered, transits = local.past, set(), [], []
-        for message in step.delivered:
+        is_atomic, unchecked = isinstance(step.delivered, frozenset), []
+        for message in sorted(step.delivered, key=message_order) if is_atomic else step.delivered:
             sent = identify(message, local._replace(past=past), current, None if is_send else p)
             if (sent.id, p) in past.delivered or p not in sent.message.dests:
                 violations.add("Integrity")
+            elif is_atomic:
+                unchecked.append(sent)
             elif not is_causally_ready(sent, past, p):
                 violations.add("CausalOrder")
             past = past.after_delivery(sent, p, step.depends_on)
             delivered.append(sent.id)
+        if not all(is_causally_ready(sent, past, p) for sent in unchecked):
+            violations.add("CausalOrder")
+        groups = [delivered] if is_atomic and delivered else [[id] for id in delivered]
+        local = local._replace(past=past)
         for packet in step.packets:
-            carried_send = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
-            transits.append(Transit(self.intern(packet), carried_send))
+            own_send = identify(packet.message, local, current, None) if isinstance(packet, Packet) else None
+            carried = set()
+            for message in messages_inside(packet.control) if self.forwards else ():
+                with suppress(UnknownMessage):
+                    carried.add(identify(message, local, current, None))
+            transits.append(Transit(self.intern(packet), own_send, frozenset(carried)))
         is_under_way = any(t.sent == current and t.packet.to == p for t in transits)
         arrives = not is_send or (self.bounds.self_addressed == "at-send" and not is_under_way)
         arrived = local.held | {current} if current and arrives and p in current.message.dests else local.held
         held = frozenset(s for s in arrived if (s.id, p) not in past.delivered)
-        after = Local(self.intern(step.state), past, held, local.before)
-        return Effect(p, after, tuple(transits), tuple(delivered), frozenset(violations))
+        last = sorted(transits, key=lambda t: t.packet.to) if self.bounds.partial_sends else ()
+        after = Local(self.intern(step.state), past, held, local.before, local.stored - past.sent, tuple(last))
+        return Effect(p, after, tuple(transits), tuple(map(frozenset, groups)), frozenset(violations))
 
     def message_for_model(self, sent: Sent) -> Message:
         """Return the object that stands for a message in the model."""
-        if not self.bounds.restarts:
+        if not self.bounds.restarts or self.recovers:
             return sent.message
         message = Original(*as_numbered_by_sender(sent))
         message.tag = sent.earlier
@@ -384,7 +462,7 @@ class ReferenceExplorer:
         if not self.moves(state) and self.undelivered(state):
             yield "Delivery"
         for p, local in live_processes(state):
-            ready = {m for effect in self.internal(p, local) for m in effect.delivered}
+            ready = {m for effect in self.internal(p, local) for group in effect.delivered for m in group}
             if any(is_causally_ready(sent, local.past, p) and sent.id not in ready for sent in local.held):
                 yield "NoNeedlessDelay"
             yield from self.minimality_violations(local)
@@ -412,6 +490,12 @@ class ReferenceExplorer:
         return violations and ["Minimality", *violations]
 
     def undelivered(self, state: ReferenceState) -> set[MessageId]:
+        """Return the messages that are not delivered at some destination that is up, and that Delivery demands."""
+        if not self.bounds.partial_sends:
+            return self.lacking(state)
+        return self.lacking(state) & {s.id for _, local in live_processes(state) for s in local.past.sent}
+
+    def lacking(self, state: ReferenceState) -> set[MessageId]:
         """Return the messages that are not delivered at some destination that is up."""
         sent = all_sent(state)
         return {
@@ -448,6 +532,17 @@ def as_numbered_by_sender(sent: Sent) -> Message:
     return Message(sender, number - sent.earlier, dests)
 
 
+def message_order(message: Message) -> tuple[Any, ...]:
+    return message.sender, message.number, getattr(message, "tag", -1), sorted(message.dests)
+
+
+def messages_inside(value: Any) -> list[Message]:
+    """Return the messages in nested tuples and frozensets."""
+    if isinstance(value, Message):
+        return [value]
+    return [m for part in value for m in messages_inside(part)] if isinstance(value, tuple | frozenset) else []
+
+
 def identify(message: Message, local: Local, current: Sent | None, delivered_at: int | None) -> Sent:
     """Return the send that a model's message refers to; after a restart, several sends can share a number.
 
@@ -456,9 +551,16 @@ def identify(message: Message, local: Local, current: Sent | None, delivered_at:
     """
     known = local.held | local.past.sent | (current.past.sent | {current} if current else set())
     tag = getattr(message, "tag", None)
-    oldest_first = sorted(
-        (s for s in known if as_numbered_by_sender(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
+    oldest_first, stored = (
+        sorted(
+            (s for s in group if as_numbered_by_sender(s) == message and tag in (None, s.earlier)), key=lambda s: s.id
+        )
+        for group in (known, local.stored)
     )
+    if not oldest_first and not stored:
+        raise UnknownMessage(message)
+    if not oldest_first:
+        return stored[0]
     newest_first, now = oldest_first[::-1], [s for s in oldest_first if s == current]
     if delivered_at is None:
         return (now + [s for s in newest_first if s in local.held] + newest_first)[0]

@@ -37,7 +37,8 @@ class Verdicts:
     def __init__(self, explorer: ReferenceExplorer, found: StateGraph) -> None:
         self.explorer, self.found = explorer, found
         self.enabled = {state: explorer.moves(state) for state in found.states}
-        self.cycles = list(self.find_cycles())
+        self.cycles = list(self.find_cycles(with_optional=True))
+        self.closed_cycles = [cycle for cycle in self.find_cycles(with_optional=False) if cycle.is_closed]
 
     def expect(self, name: str) -> Expected:
         """Return the correct result for a built-in property. It is "incomplete" if no run exercises the property."""
@@ -49,9 +50,8 @@ class Verdicts:
         }
         if name in pending:
             length = self.distance(lambda state: not self.enabled[state] and pending[name](state))
-            for cycle in self.cycles:
-                is_relevant = cycle.is_closed if name == "SendProgress" else cycle.is_fair
-                if is_relevant and set.intersection(*map(pending[name], cycle.states)):
+            for cycle in self.closed_cycles if name == "SendProgress" else (c for c in self.cycles if c.is_fair):
+                if set.intersection(*map(pending[name], cycle.states)):
                     violating_cycle_states |= cycle.states
         elif name == "TotalOrder":
             length = self.distance(orders_conflict)
@@ -75,21 +75,23 @@ class Verdicts:
 
     def partly_delivered(self, state: ReferenceState) -> set[Any]:
         """Return the messages that are delivered at some of their destinations but not at all live ones."""
-        return self.explorer.undelivered(state) & {message for message, _ in all_delivered(state)}
+        return self.explorer.lacking(state) & {message for message, _ in all_delivered(state)}
 
     def refused(self, state: ReferenceState) -> set[Any]:
         """Return the sends that the bounds allow but the model does not take."""
         taken = {action[1:3] for action, _ in self.found.edges[state] if action[0] == "send"}
         return set(self.explorer.allowed_sends(state)) - taken
 
-    def progress(self, state: ReferenceState) -> list[tuple[Any, ReferenceState]]:
-        """Return the progress steps of a state, labelled as in `enabled`."""
+    def progress(self, state: ReferenceState, with_optional: bool) -> list[tuple[Any, ReferenceState]]:
+        """Return the progress steps of a state, labelled as in `enabled`, and perhaps its optional steps."""
         labelled = ((action[: 1 if action[0] == "joint" else 2], after) for action, after in self.found.edges[state])
-        return [(label, after) for label, after in labelled if label in self.enabled[state]]
+        return [
+            (a, after) for a, after in labelled if a in self.enabled[state] or (with_optional and a[0] == "optional")
+        ]
 
-    def find_cycles(self) -> Iterator[Cycle]:
+    def find_cycles(self, with_optional: bool) -> Iterator[Cycle]:
         """Yield the strongly connected components. One has a weakly fair run if a tour of all its steps is fair."""
-        steps = {state: self.progress(state) for state in self.found.states}
+        steps = {state: self.progress(state, with_optional) for state in self.found.states}
         graph = nx.DiGraph()
         graph.add_edges_from((state, after) for state in steps for _, after in steps[state])
         for states in nx.strongly_connected_components(graph):
@@ -107,10 +109,11 @@ def all_delivered(state: ReferenceState) -> frozenset[Any]:
 
 def shares_two(state: ReferenceState) -> bool:
     """Return whether two processes have delivered two messages in common."""
-    return any(len(set(a) & set(b)) > 1 for a, b in combinations(state.orders, 2))
+    return any(len(set().union(*a) & set().union(*b)) > 1 for a, b in combinations(state.orders, 2))
 
 
 def orders_conflict(state: ReferenceState) -> bool:
     """Return whether two processes made their first deliveries of two messages in opposite orders."""
-    pairs = {pair for order in state.orders for pair in combinations(dict.fromkeys(order), 2)}
+    times = [{m: time for time, group in reversed(list(enumerate(order))) for m in group} for order in state.orders]
+    pairs = {(a, b) for time in times for a in time for b in time if time[a] < time[b]}
     return any((b, a) in pairs for a, b in pairs)
