@@ -20,12 +20,14 @@ needs_java = pytest.mark.skipif(shutil.which("java") is None, reason="no Java he
 
 
 def assert_fields_declared(value, fields, prefix=""):
-    """Assert that objects have exactly the fields declared below `prefix`, if any are declared."""
+    """Assert that objects have exactly the fields declared below `prefix`, if any are declared. A field whose
+    description says when it is "absent" may be missing."""
     below = {path.removeprefix(prefix) for path in fields if path.startswith(prefix)}
     names = {rest for rest in below if rest.isidentifier()}
     if not names or value is None:
         return
-    assert set(value) == names, f"in {prefix or 'the whole'}"
+    optional = {name for name in names if "absent" in fields[prefix + name]}
+    assert set(value) | optional == names, f"in {prefix or 'the whole'}"
     for name, part in value.items():
         path = prefix + name
         assert_fields_declared(part, fields, f"{path}.")

@@ -152,7 +152,7 @@ class Run(System):
             return self._crash(event)
         if step.taken is None:
             self.locals[p] = local = self.locals[p].after_restart(self.calls.start(p))
-            return step._replace(states=((p, local.state),))
+            return step._replace(states=((p, local.state),), called="recover" if self.calls.recovers else "")
         if event.kind == "duplicate":
             return step._replace(transmitted=(self._transmit(step.taken),))
         del self.in_transit[step.taken.number]
@@ -166,7 +166,8 @@ class Run(System):
         self.locals[p] = local.after_crash(self.calls.recover(local.state) if self.calls.recovers else None)
         told = [to for to in self.processes if to != p and self.calls.detects_crashes]
         notices = tuple(self._transmit(Transit(Signal(p, to, Crashed(p)), None)) for to in told)
-        return StepTaken(event, transmitted=notices, states=((p, None),), cut=cut)
+        called = "crash, with stable storage" if self.calls.recovers else ""
+        return StepTaken(event, called=called, transmitted=notices, states=((p, None),), cut=cut)
 
     def _apply_effect(self, step: StepTaken, process: int, effect: Effect) -> StepTaken:
         """Apply `effect` at `process`, and return `step` extended by it."""

@@ -160,7 +160,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     for state in step.states:
         title = f"       {names.process(state.process)}" if len(step.states) > 1 else ""
         if state.down:
-            lines.append("       it is down")
+            lines.append(f"       its state is lost{', except for what `recover` returns' if step.called else ''}")
         elif only_changes and step.kind != "restart":
             changes = diff_values(trace.state_before(number - 1, state.process), state.state)
             lines += [title] if title and changes else []

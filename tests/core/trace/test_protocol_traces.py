@@ -78,6 +78,7 @@ def test_a_step_records_its_packets_deliveries_and_participants():
         (1, 2, True), (1, 3, True), (2, 1, False), (3, 1, False)
     ]  # fmt: skip
     fields = {path.removeprefix("steps[].") for path in TRACE.fields if path.startswith("steps[].")}
+    fields -= {"cut", "atomic", "packets[].carries"}  # absent unless a run has such a step
     assert set(step) == {path for path in fields if path.isidentifier()}
     assert {f"packets[].{name}" for name in step["packets"][0]} == {path for path in fields if "packets[]" in path}
     faults = trace_of(toys.Counting(), send(1, 2), FaultEvent("duplicate", 2, 1, 0), FaultEvent("crash", 2), **FAULTY)
