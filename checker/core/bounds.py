@@ -123,4 +123,4 @@ def describe_send_atomicity(bounds: Bounds) -> str:
     """Return what a crash does to a multicast, to append to a description of the bounds; "" without crashes."""
     if not bounds.crashes:
         return ""
-    return ", sends that a crash may cut short" if bounds.partial_sends else ", atomic sends"
+    return " (a crash may cut a send short)" if bounds.partial_sends else " (sends are atomic)"
