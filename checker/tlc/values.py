@@ -101,7 +101,7 @@ def parse_value(text: str) -> Value:
 
 @lru_cache(maxsize=64)
 def parse_variable(text: str) -> Value:
-    """Parse the value of a variable; an expression with balanced brackets that `parse_value` refuses becomes a `Symbol`.
+    """Parse the value of a variable. An expression that `parse_value` refuses is a `Symbol` if its brackets match.
 
     The cache lets successive states share the variables that did not change. Raises `TlaParseError`.
     """
