@@ -13,8 +13,9 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal, get_args
 
-from precede.checker.core.bounds import Channel, Dests, SelfAddressed
+from precede.checker.core.bounds import CHANNELS, MAX_PROCESSES, Channel, Dests, SelfAddressed
 from precede.checker.core.problem import (
+    DEFAULT_PROCESSES,
     DEFAULT_RUNS,
     DEFAULT_STARVATION_SENDS,
     DEFAULT_STEPS,
@@ -33,6 +34,7 @@ from .validation import SEED, Duration, Integer, Rule, build_options, changed_fi
 
 if TYPE_CHECKING:
     from precede.checker.core.programs import Program
+    from .replica_check import ReplicaOptions
 
 Engine = Literal["auto", "histories", "states", "z3"]
 SearchOrder = Literal["bfs", "dfs", "random", "directed"]
@@ -67,6 +69,8 @@ RULES: dict[str, Rule] = {
     **dict.fromkeys(("timers", "silence"), Integer()),  # `build_program` and `measure_starvation` check the ranges
     **dict.fromkeys(("walks", "runs", "max_states", "memory_limit"), Integer(1)),
     "steps": Integer(1, MAX_STEPS),
+    **dict.fromkeys(("writers", "reloads"), Integer()),  # `ReplicaBounds` checks the ranges
+    "channel": (*CHANNELS, "causal"),
     "seed": SEED,
     "time_limit": Duration(),
     "answer_limit": Duration(),
@@ -94,6 +98,10 @@ class CheckOptions(ProblemOptions):
     merge_states: bool = False
     timers: int | None = None
     answer_limit: float | None = None
+    replica: type | str | Path | None = None
+    operations: tuple[str, ...] = ()
+    writers: int | None = None
+    reloads: int = 0
     engine: Engine = "auto"
     steps: int | None = None
     fingerprints: bool = False
@@ -147,7 +155,33 @@ class CheckOptions(ProblemOptions):
         """The program as a model; None without one. Its processes start on first use."""
         from precede.checker.core.programs.model import build_program
 
+        if self.replica is not None:
+            return None
         return build_program(self.program, self.merge_states, self.timers, self.answer_limit)
+
+    def select_replica(self) -> ReplicaOptions | None:
+        """Return the options for a replica, or None for another subject. A program says what it is when it starts.
+
+        Raises a PrecedeError for a mistake.
+        """
+        from precede.checker.core.programs.protocol import IsReplica
+
+        if self.replica is not None and (self.model is not None or self.program is not None):
+            raise UsageError("give only one of a model, --program and --replica")
+        subject: Program | type | str | Path | None = self.replica
+        if self.program_model is not None and self.model is None:
+            try:
+                self.program_model.start(1, min(max(self.processes or DEFAULT_PROCESSES, 2), MAX_PROCESSES))
+            except IsReplica:
+                subject = self.program_model
+        given = {name: getattr(self, name) for name in changed_fields(self) if name not in ("program", "replica")}
+        if subject is None:
+            for name in given.keys() & {"operations", "writers", "reloads"}:
+                raise UsageError(f"{flag_of(name)} is for replicas, which list operations: see `precede node --help`")
+            return None
+        from .replica_check import ReplicaOptions
+
+        return ReplicaOptions.from_fields(subject, given)
 
     def build_problem(self, **overrides: Any) -> Problem:
         """Load the model and return the verification problem. Raises a PrecedeError for a mistake in either."""
@@ -174,6 +208,10 @@ class CheckOptions(ProblemOptions):
 def run_check(options: CheckOptions, progress: ProgressLine | None = None) -> Report:
     """Run the mode that the options select, and show `progress` if given. Raises a PrecedeError for a mistake."""
     with options.program_model or nullcontext():
+        if replica_options := options.select_replica():
+            from .replica_check import run_replica_check
+
+            return run_replica_check(replica_options, progress)
         problem = options.build_problem()
         if progress is not None:
             progress.update(STARTING)
@@ -249,12 +287,16 @@ def check(
     merge_states: bool = False,
     timers: int | None = None,
     answer_limit: float | None = None,
+    replica: type | str | Path | None = None,
+    operations: Iterable[str] | str = (),
+    writers: int | None = None,
+    reload: int = 0,
     processes: int | None = None,
     sends: int | None = None,
     sends_per_process: int | None = None,
     dests: Dests | None = None,
     groups: str | None = None,
-    channel: Channel | None = None,
+    channel: Channel | Literal["causal"] | None = None,
     self: SelfAddressed = CheckOptions.self_addressed,
     duplicate: int = 0,
     lose: int = 0,
@@ -289,6 +331,9 @@ def check(
     names and defaults; `set` may be a mapping such as {"K": 5}, `property` one function or several, and `memory_limit`
     is in bytes. `trace` names a file for the shortest counterexample. A mistake raises a subclass of
     `precede.checker.support.errors.PrecedeError`, with the command's one-line message.
+
+    `replica` takes the place of a model too: a class with `operations`, `receive` and `view`, or "file:Class"
+    (docs/guides/libraries.md). It runs in a process of its own.
 
     Ctrl-C and SIGTERM stop the search and then act as elsewhere in your program: by default, Ctrl-C raises
     KeyboardInterrupt and SIGTERM ends the process.

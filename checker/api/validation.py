@@ -18,6 +18,7 @@ Options = TypeVar("Options", bound="DataclassInstance")
 KEYWORDS = {
     "self_addressed": "self", "duplicates": "duplicate", "losses": "lose", "crashes": "crash", "restarts": "restart",
     "settings": "set", "readings": "reading", "properties": "property", "hints": "hint", "fields": "field",
+    "reloads": "reload",
 }  # fmt: skip
 """The keyword and flag of each field that is spelled differently from them."""
 
@@ -83,7 +84,7 @@ def as_settings(given: Mapping[str, Any] | Iterable[str] | str) -> tuple[str, ..
 
 
 _CONVERTERS: dict[str, Callable[[Any], Any]] = {
-    **dict.fromkeys(("readings", "properties", "hints", "send", "receive", "deliver", "other"), several),
+    **dict.fromkeys(("readings", "properties", "operations", "hints", "send", "receive", "deliver", "other"), several),
     **dict.fromkeys(("settings", "fields"), as_settings),
     "scenario": lambda path: None if path is None else Path(path),
 }

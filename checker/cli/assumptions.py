@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
+from precede.checker.api.model_check import CheckOptions
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, UsageError
 from precede.checker.support.files import require_writable, write_text
 from . import completion
 from .options import STDOUT, apply_options, console_for, json_option, probe_targets, write_json
+from .programs import OPTIONS, replica_options
+from .result_output import run_and_report
 
 if TYPE_CHECKING:
     from precede.checker.analyses.assumptions import Table
@@ -23,21 +27,36 @@ assumptions_options = apply_options(
     click.option("--check", is_flag=True, help="Compute the cells and compare them with the stored table."),
     click.option("--write", "target", type=click.Path(path_type=Path), metavar="FILE",
                  help="Compute the cells and update them in the table in FILE."),
+    replica_options,
+    click.option("--processes", type=int, metavar="N", help="The number of replicas.  [default: 3]"),
+    click.option("--property", "properties", multiple=True, metavar="NAME",
+                 help="For replicas: Convergence, or path.py:name for your own; may be repeated."),
     json_option,
 )  # fmt: skip
 
 
-@click.command()
+@click.command(params=[OPTIONS["program"], OPTIONS["answer_limit"]])
 @assumptions_options
 def assumptions(
-    models: tuple[str, ...], sends: int | None, check: bool, target: Path | None, json_target: str | None
+    models: tuple[str, ...],
+    sends: int | None,
+    check: bool,
+    target: Path | None,
+    json_target: str | None,
+    **replica: Any,
 ) -> int:
     """Show which algorithms tolerate which channels, messages to oneself and faults.
 
     Without MODEL, all built-in models are shown. Their table is stored, so it appears at once. --check, --write and
     --sends compute it again, which takes minutes. Your own model (path/to/file.py:Class) is always computed. For a
     larger table, with 3 sends in every column, run `precede assumptions --sends 3`.
+
+    For a replica (--program or --replica) it answers whether the library needs causal order, FIFO, or nothing.
     """
+    if any(value not in (None, ()) for value in replica.values()):
+        if models or check or target or (replica["program"] is None and replica["replica"] is None):
+            raise UsageError("the options for replicas need --program or --replica, and no MODEL, --check or --write")
+        return _report_on_replica(CheckOptions(sends=sends, **replica), json_target)
     if check and sends is not None:
         raise UsageError("--check and --sends exclude each other: --check uses the bounds of the stored table")
     probe_targets(json_target)
@@ -61,6 +80,16 @@ def assumptions(
             written.tool = shown.tool
             write_text(target, written.as_text())
     return VIOLATED if differences else INCOMPLETE if interrupted else HOLDS
+
+
+def _report_on_replica(options: CheckOptions, json_target: str | None) -> int:
+    from precede.checker.api.replica_check import run_replica_assumptions
+
+    with options.program_model or nullcontext():
+        selected = options.select_replica()
+    if selected is None:
+        raise UsageError("--program: the program lists no operations, so it is no replica; use `precede check`")
+    return run_and_report(run_replica_assumptions, selected, None, json_target)
 
 
 def _collect_cells(models: Sequence[str], stored: Table, sends: int | None) -> tuple[Table, bool]:

@@ -12,11 +12,13 @@ from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, r
 from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
 from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, parse_values, problem_options, trace_option
-from .programs import program_options
+from .programs import program_options, reload_option, replica_options
 from .result_output import run_and_report
 
 check_options = apply_options(
     problem_options,
+    replica_options,
+    reload_option,
     click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE",
                  help="Explore only the runs of a scenario file."),
     click.option("--engine", type=click.Choice(get_args(Engine)), default=CheckOptions.engine, show_default=True,

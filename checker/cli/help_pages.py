@@ -43,6 +43,7 @@ OPTION_GROUPS = {
     "Model and properties": "--set --reading --property --program --merge-states --timers",
     "Bounds": "--processes --sends --sends-per-process --dests --groups --channel --self --scenario",
     "Faults": "--duplicate --lose --crash --restart --partial-sends",
+    "Replicas": "--replica --operations --writers --reload",
     "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry",
     "Measurements": "--sizes --silence",
     "Limits": "--max-states --time-limit --memory-limit --answer-limit",

@@ -115,8 +115,9 @@ system_options = apply_options(
     click.option("--dests", type=click.Choice(DESTS),
                  help="Whom a message may address.  [default: the widest that the model supports]"),
     click.option("--groups", metavar="SETS", help="The groups for --dests groups, such as '1,2;2,3'."),
-    click.option("--channel", type=click.Choice(CHANNELS),
-                 help="What the channels promise.  [default: the weakest that the model is made for]"),
+    click.option("--channel", type=click.Choice([*CHANNELS, "causal"]),
+                 help="What the channels promise; causal is for replicas.  [default: the weakest that the model is "
+                 "made for]"),
     click.option("--self", "self_addressed", type=click.Choice(SELF_ADDRESSING_MODES), default="forbidden",
                  help="Messages to oneself: forbidden, sent through the network, or delivered within the send.",
                  show_default=True),

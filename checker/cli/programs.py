@@ -9,9 +9,10 @@ from typing import Any
 
 import click
 
+from precede.checker.core.replicas.scripts import WRAPPERS, build_wrapper
 from precede.checker.support.errors import UsageError
 from precede.checker.support.files import write_text
-from .options import Seconds, trace_file
+from .options import Seconds, apply_options, trace_file
 
 OPTIONS = {
     "program": click.Option(["--program"], metavar="COMMAND",
@@ -26,6 +27,17 @@ OPTIONS = {
                            help="How often the program's timer may fire until its process sends or delivers a new "
                            "message.  [default: 1]"),
 }  # fmt: skip
+replica_options = apply_options(
+    click.option("--replica", metavar="FILE:CLASS",
+                 help="A replica class in Python or JavaScript, in place of a model; see `precede node`."),
+    click.option("--operations", multiple=True, metavar="NAMES",
+                 help="The kinds of operations to try, such as set,delete; --sends bounds their number (by default "
+                 "3).  [default: all]"),
+    click.option("--writers", type=int, metavar="N", help="How many of the replicas make operations.  [default: 2]"),
+)  # fmt: skip
+reload_option = click.option(
+    "--reload", "reloads", type=int, default=0, metavar="N", help="Save and load replicas up to N times, at any moment."
+)
 EXAMPLES = {
     "python": "node.py",
     "javascript": "node.js",
@@ -50,7 +62,7 @@ def program_options(*more: str) -> Callable[[click.Command], click.Command]:
                     f"--program and the model {model!r} exclude each other; a command of several words needs quotes: "
                     '--program "node node.js"'
                 )
-            if is_required and program is None and model is None:
+            if is_required and program is None and model is None and values.get("replica") is None:
                 raise click.UsageError("Missing argument 'MODEL', or --program COMMAND.")
             assert callback is not None
             return callback(model=model, program=program, **values)
@@ -84,10 +96,19 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
 
 
 @click.command()
-@click.argument("example", type=click.Choice(list(EXAMPLES), case_sensitive=False))
+@click.argument("example", type=click.Choice([*EXAMPLES, *WRAPPERS], case_sensitive=False), metavar="EXAMPLE")
 @click.option("-o", "--output", type=click.Path(path_type=Path), metavar="FILE", help="Write it to this new file.")
 def node(example: str, output: Path | None) -> None:
     """Print a program to start from, for `precede check --program`.
+
+    \b
+    yjs, automerge, automerge-sync, loro   a replica of that library, for Node
+    pycrdt                                 the same, for Python
+    python-replica, javascript-replica     a replica class to adapt to any library
+    python, javascript, go, java, resending, maelstrom   see below
+
+    A replica lists its operations and reports a view; precede checks that the views converge. Install its library in
+    the current folder.
 
     The four languages have causal broadcast by vector clocks. `resending` also survives lost and duplicated packets;
     `maelstrom` runs a node that was written for Maelstrom. A program reads (>) and answers (<) lines such as these:
@@ -106,7 +127,10 @@ def node(example: str, output: Path | None) -> None:
 
     from precede.checker.core import programs
 
-    source = (files(programs) / "examples" / EXAMPLES[example]).read_text("utf-8")
+    if example in WRAPPERS:
+        source = build_wrapper(example, output.suffix if output else "")
+    else:
+        source = (files(programs) / "examples" / EXAMPLES[example]).read_text("utf-8")
     if output is None:
         click.echo(source, nl=False)
     elif output.exists():

@@ -121,7 +121,13 @@ def replay(file: Path, model: str | Program | None, json_target: str | None) -> 
     from precede.checker.core.trace import read_trace
     from precede.checker.core.trace.replay import replay
 
-    outcome = replay(read_trace(file), model)
+    trace = read_trace(file)
+    if trace.is_of_replicas:
+        from precede.checker.api.replica_check import replay_replica_trace
+
+        outcome = replay_replica_trace(trace, model)
+    else:
+        outcome = replay(trace, model)
     write_json(json_target, outcome.as_json())
     if json_target != STDOUT:
         click.echo(outcome.explanation)
@@ -209,11 +215,11 @@ FORMATS = ("itf", "shiviz", "mermaid", "dot", "svg", "python", "tla")
 
 @trace.command()
 @trace_file
-@click.option("--to", "format", type=click.Choice(FORMATS), required=True, help="The format.")
+@click.option("--to", "format", type=click.Choice(FORMATS), help="The format.  [default for replicas: python]")
 @click.option("-o", "--output", required=True, metavar="FILE", help="The file to write; - is standard output.")
 @click.option("--model", metavar="FILE:CLASS", help="With --to python: your own model, if the trace has one.")
 @message_options
-def export(file: Path, format: str, output: str, model: str | None, **hints: str | None) -> None:
+def export(file: Path, format: str | None, output: str, model: str | None, **hints: str | None) -> None:
     """Write a trace in the format of another tool.
 
     \b
@@ -222,7 +228,7 @@ def export(file: Path, format: str, output: str, model: str | None, **hints: str
     mermaid  a sequence diagram
     dot      a graph, for Graphviz
     svg      the space-time diagram of `precede trace draw`
-    python   a program that replays the run
+    python   a program that replays the run; for replicas, with the wrapper and without precede
     tla      a module that TLC follows, and beside it its configuration
     """
     if output != STDOUT:
@@ -230,7 +236,10 @@ def export(file: Path, format: str, output: str, model: str | None, **hints: str
     from precede.checker.output.interchange import export
 
     name = "Trace" if output == STDOUT else Path(output).stem
-    (main, text), *others = export(_read_any(file, hints), format, name, model).items()
+    trace = _read_any(file, hints)
+    if format is None and not getattr(trace, "is_of_replicas", False):
+        raise click.UsageError(f"Missing option '--to'. Choose from: {', '.join(FORMATS)}")
+    (main, text), *others = export(trace, format or "python", name, model).items()
     if output == STDOUT:
         click.echo(text, nl=False)
         return

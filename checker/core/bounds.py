@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import asdict, dataclass
 from itertools import combinations
-from typing import Any, Literal, get_args
+from typing import Any, ClassVar, Literal, get_args
 
 from precede.checker.support.errors import ConfigurationError, UsageError
+from precede.checker.support.progress import counted
 from precede.models import Sets
 
 Dests = Literal["unicast", "multicast", "broadcast", "groups"]
@@ -19,6 +20,9 @@ MAX_PROCESSES = 62
 MAX_SENDS = 2000
 MAX_MULTICAST_PROCESSES = 12
 MAX_FAULTS = 100
+MAX_OPERATIONS = 100
+REPLICA_CHANNELS = ("unordered", "fifo", "causal")
+"""The channels of replicas, the weakest first."""
 
 
 @dataclass(frozen=True)
@@ -30,6 +34,8 @@ class Bounds:
     duplicated or lost, and how often processes may crash or restart. With `partial_sends`, a crash may cut off any of
     the packets of the process's last step.
     """
+
+    channels: ClassVar[tuple[str, ...]] = CHANNELS
 
     processes: int = 3
     sends: int = 3
@@ -45,9 +51,11 @@ class Bounds:
     partial_sends: bool = False
 
     def __post_init__(self) -> None:
+        if self.channel == "causal" and "causal" not in self.channels:
+            raise UsageError("--channel causal is for replicas, which list operations: see `precede node --help`")
         for value, allowed, option in (
             (self.dests, DESTS, "--dests"),
-            (self.channel, CHANNELS, "--channel"),
+            (self.channel, self.channels, "--channel"),
             (self.self_addressed, SELF_ADDRESSING_MODES, "--self"),
         ):
             if value not in allowed:
@@ -124,3 +132,42 @@ def describe_send_atomicity(bounds: Bounds) -> str:
     if not bounds.crashes:
         return ""
     return " (a crash may cut a send short)" if bounds.partial_sends else " (sends are atomic)"
+
+
+@dataclass(frozen=True)
+class ReplicaBounds(Bounds):
+    """The bounds for replicas (docs/guides/libraries.md). `sends` counts operations, which are among `operations`.
+
+    Only the replicas 1 to `writers` make operations. `reloads` bounds how often replicas are saved and loaded.
+    """
+
+    channels: ClassVar[tuple[str, ...]] = REPLICA_CHANNELS
+
+    dests: str = "broadcast"
+    operations: tuple[str, ...] = ()
+    writers: int = 2
+    reloads: int = 0
+
+    def __post_init__(self) -> None:
+        super().__post_init__()
+        if not 1 <= self.writers <= self.processes:
+            raise ConfigurationError(f"--writers {self.writers}: give 1 to {self.processes}, the number of replicas")
+        if not 0 <= self.reloads <= MAX_FAULTS:
+            raise ConfigurationError(f"--reload {self.reloads}: give 0 to {MAX_FAULTS}")
+
+    def describe_operations(self) -> str:
+        """Describe the replicas and operations: "3 replicas, 2 of them writing, with at most 3 operations (set)"."""
+        own = "" if self.sends_per_process is None else f"; {self.per_process} per replica"
+        operations = f"{counted(self.sends, 'operation')} ({', '.join(self.operations)}{own})"
+        return f"{self.processes} replicas, {self.writers} of them writing, with at most {operations}"
+
+    def describe(self) -> str:
+        """Describe all bounds, with the channel and the faults."""
+        channel = {"unordered": "unordered channels", "fifo": "FIFO channels", "causal": "causal delivery"}
+        faults = (self.reloads, "reload", ""), (self.duplicates, "duplicate", ""), (self.losses, "loss", "losses")
+        limits = [f"at most {counted(*fault)}" for fault in faults if fault[0]]
+        return ", ".join([self.describe_operations(), channel[self.channel], *limits])
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the bounds in the JSON form of results and traces."""
+        return super().as_json() | {"operations": list(self.operations)}

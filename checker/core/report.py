@@ -14,7 +14,7 @@ from rich.text import Text
 
 from precede.checker.support.progress import format_bytes
 from precede.models import Model
-from .bounds import Bounds, describe_send_atomicity
+from .bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from .departures import qualify_title
 from .result import Detail, LabelCount, PropertyResult, Result
 
@@ -121,6 +121,8 @@ def format_table(
 
 def describe_bounds(bounds: Bounds, scenario: str | None = None) -> str:
     """Describe the runs that a verdict covers: "3 processes with at most 4 multicasts, unordered channels, ..."."""
+    if isinstance(bounds, ReplicaBounds):
+        return bounds.describe()
     system = f"{CHANNEL_TEXT[bounds.channel]}, {SELF_TEXT[bounds.self_addressed]}"
     for limit, fault in zip(bounds.faults, FAULT_TEXT, strict=True):
         if limit:
@@ -153,6 +155,9 @@ def format_verdict(result: Result) -> str:
         runs += ", ordering only messages that depend on each other"
     if result.symmetry == "assumed":
         runs += ", assuming process symmetry"
+    if result.verdict == "holds" and isinstance(result.bounds, ReplicaBounds):
+        is_checked = any(p.name == "Convergence" for p in result.properties)
+        return f"holds for all runs of {runs}{'' if is_checked else '; Convergence was not checked'}"
     if result.verdict == "holds":
         return f"holds for all runs of {runs}{unchecked_order_suffix(p.name for p in result.properties)}"
     if result.verdict == "violated":

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import json
+from contextlib import suppress
+
 from rich.text import Text
 
 from .diagram import chart_of, draw_text
 from .diagram.text import MAX_ROWS
+from .programs.protocol import excerpt
 from .properties import add_claim_statement
 from .report import fit_lines
 from .semantics.event_text import clarify_quiescence
@@ -13,6 +17,7 @@ from .trace.data import Trace
 from .trace.text import heading_lines, run_lines
 from .trace.values import printable
 
+MAX_VIEW_LENGTH = 600
 MAX_STEPS = 40
 """Of a longer counterexample, only the last steps are listed."""
 
@@ -45,4 +50,15 @@ def _sentence(trace: Trace) -> list[Text]:
     if trace.violation is None or not trace.violation.explanation:
         return []
     text = add_claim_statement(trace.violation.property, clarify_quiescence(trace.violation.explanation))
-    return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0)]
+    return [Text(), *fit_lines([Text(printable(text), style="bold")], hang=0), *_compared_views(trace)]
+
+
+def _compared_views(trace: Trace) -> list[Text]:
+    """Return the last views of the replicas that violate Convergence, as the program wrote them."""
+    answers = {one.process: one.answer for one in trace.program.exchanges} if trace.program else {}
+    lines = []
+    for me in trace.compared:
+        with suppress(LookupError, ValueError, TypeError, RecursionError):
+            view = json.dumps(json.loads(answers[me])["view"], sort_keys=True, ensure_ascii=False)
+            lines.append(f"  {trace.names.process(me)}: {excerpt(view, MAX_VIEW_LENGTH)}")
+    return fit_lines(lines)

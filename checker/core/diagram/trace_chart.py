@@ -53,7 +53,8 @@ def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_w
         return Row((), f"{taken} is {'lost' if step.kind == 'lose' else 'duplicated'}")
     columns = tuple(p - 1 for p in step.processes)
     if step.kind == "send":
-        parts = [trace.label(step) + (": held back" if is_withheld else "")]
+        label = names.message(step.id) if trace.is_of_replicas else trace.label(step)
+        parts = [label + (": held back" if is_withheld else "")]
     elif step.kind != "receive":
         parts = [step.called or (step.kind if step.kind in ("crash", "restart") else f"{step.kind} step")]
     elif (step.id, step.process) in step.held:
@@ -67,7 +68,7 @@ def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_w
     others = [name_packet(p, names) for p in step.packets if not step.is_send or p.message != step.id]
     if others:
         parts.append(f"send {', '.join(dict.fromkeys(others))}")
-    mark: Mark = "event" if step.is_send or step.delivered else "minor"
+    mark: Mark = "event" if step.is_send or step.delivered or trace.is_of_replicas else "minor"
     if step.kind in ("crash", "restart"):
         mark = "crash" if step.kind == "crash" else "restart"
     return Row(columns, "; ".join(parts), mark)

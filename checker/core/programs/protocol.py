@@ -7,6 +7,7 @@ import re
 from difflib import get_close_matches
 from typing import Any, NamedTuple
 
+from precede.checker.support.errors import UsageError
 from precede.models import Message
 from ..causal_past import MessageId
 
@@ -48,6 +49,10 @@ class ReportedFailure(ProtocolViolation):
 
     def __init__(self, error: str) -> None:
         super().__init__("failed", excerpt(error, 400))
+
+
+class IsReplica(UsageError):
+    """The program speaks the protocol of `core.replicas`."""
 
 
 class OutgoingPacket(NamedTuple):
@@ -130,6 +135,8 @@ def parse_reply(line: bytes) -> Reply:
     if not isinstance(fields, dict):
         advice = f"an empty answer is {{}}, and {LOGGING_ADVICE}"
         raise MalformedReply(f"printed '{excerpt(line)}', which is no JSON object", advice)
+    if "operations" in fields:
+        raise IsReplica('the program is a replica (it lists "operations"): only check, assumptions and trace take one')
     try:
         _require_known_fields(fields, REPLY_FIELDS, "an answer")
         packets = tuple(map(_parse_packet, _parse_list(fields, "packets")))

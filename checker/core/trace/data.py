@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from precede.checker.support.hooks import html_renderers
 from precede.models import Message
-from ..bounds import Bounds
+from ..bounds import Bounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..programs import Recording
 from ..result import Event, FaultEvent, JointEvent, Schedule
@@ -175,6 +175,13 @@ class Trace:
     names: DisplayNames = NO_NAMES
     program: Recording | None = None
     """The command and the replies, if this is a run of an external program."""
+    compared: tuple[int, ...] = ()
+    """The two replicas whose views violate Convergence."""
+
+    @property
+    def is_of_replicas(self) -> bool:
+        """Whether this is a run of replicas: its states are views, its messages updates, and it has no deliveries."""
+        return isinstance(self.bounds, ReplicaBounds)
 
     @property
     def is_of_log(self) -> bool:
@@ -188,6 +195,8 @@ class Trace:
 
     def label(self, step: TraceStep) -> str:
         """Describe a step using the trace's display names: "send order 17 to billing,mail"."""
+        if self.is_of_replicas and step.is_send:
+            return f"{self.names.process(step.processes[0])}: {self.names.message(step.id)}"
         return describe(step.event, step.message, step.called, self.names)
 
     @property

@@ -45,6 +45,10 @@ class JsonFields:
             raise TraceFormatError(f"{self._path_of(name)}: must be a string of at most {MAX_STRING_LENGTH} characters")
         return text
 
+    def strings(self, name: str, max_length: int) -> list[str]:
+        """Read a list of at most `max_length` strings, which are not sanitised."""
+        return [JsonFields({name: text}, self.where).string(name) for text in self._list(name, max_length)]
+
     def integer(self, name: str, low: int, high: int) -> int:
         """Read an integer from `low` to `high`."""
         return _check_integer(self._get(name), low, high, self._path_of(name))

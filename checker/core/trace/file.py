@@ -33,6 +33,7 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
         scenario=None if trace.scenario is None else {"name": trace.scenario[0], "text": trace.scenario[1]},
         **({"program": _program_to_json(trace.program)} if trace.program else {}),
         **({"names": _names_to_json(trace.names)} if trace.names else {}),
+        **({"compared": list(trace.compared)} if trace.compared else {}),
         violation=None if trace.violation is None else _violation_to_json(trace.violation),
         initial=[{"process": p, "state": state} for p, state in enumerate(trace.initial, 1)],
         steps=[_step_to_json(number, step) for number, step in enumerate(trace.steps, 1)],

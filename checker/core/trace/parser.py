@@ -10,7 +10,7 @@ from typing import Any
 from precede.checker.support.errors import PrecedeError
 from precede.checker.support.formats import TRACE
 from precede.models import Message
-from ..bounds import MAX_FAULTS, Bounds
+from ..bounds import MAX_FAULTS, MAX_OPERATIONS, Bounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..programs import Exchange, Recording
 from ..programs.model import MAX_TIMERS
@@ -59,6 +59,7 @@ def parse_trace(document: object) -> Trace:
         digest=top.string("digest") if "digest" in present else None,
         program=_parse_program(top.object("program"), bounds, len(steps)) if "program" in present else None,
         names=_parse_display_names(top.object("names"), bounds.processes) if "names" in present else NO_NAMES,
+        compared=tuple(top.integers("compared", 1, bounds.processes)) if "compared" in present else (),
     )
     check_consistency(trace)
     return trace
@@ -71,8 +72,12 @@ def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
     if not is_version_1:
         faults = {name: fields.integer(name, 0, MAX_FAULTS) for name in ("duplicates", "losses", "crashes", "restarts")}
         groups = tuple(map(frozenset, fields.lists_of_integers("groups", MAX_GROUPS, 1, processes)))
+    replica: dict[str, Any] = {}
+    if "operations" in fields.names():
+        replica["operations"] = tuple(map(printable, fields.strings("operations", MAX_OPERATIONS)))
+        replica |= {name: fields.integer(name, 0, MAX_FAULTS) for name in ("writers", "reloads")}
     try:
-        return Bounds(
+        return (ReplicaBounds if replica else Bounds)(
             processes=processes,
             sends=fields.integer("sends", 1, MAX_SENDS),
             sends_per_process=fields.optional_integer("sends_per_process", 1, MAX_SENDS),
@@ -82,6 +87,7 @@ def _parse_bounds(fields: JsonFields, is_version_1: bool) -> Bounds:
             groups=groups,
             partial_sends="partial_sends" in fields.names() and fields.boolean("partial_sends"),
             **faults,
+            **replica,
         )
     except PrecedeError as error:
         raise TraceFormatError(f"bounds: {error}") from None

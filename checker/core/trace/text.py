@@ -6,7 +6,7 @@ from collections.abc import Iterable
 
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
-from ..bounds import Bounds, describe_send_atomicity
+from ..bounds import Bounds, ReplicaBounds, describe_send_atomicity
 from ..report import readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
@@ -79,6 +79,8 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
 def format_trace_bounds(trace: Trace) -> str:
     """Format the bounds of a trace in one line."""
     bounds = trace.bounds
+    if isinstance(bounds, ReplicaBounds):
+        return bounds.describe()
     own = f" ({bounds.sends_per_process} a process)" if bounds.sends_per_process else ""
     return (
         f"{bounds.processes} processes, at most {pluralize(bounds.sends, 'send')}{own}, {_format_dests(bounds)}, "
@@ -144,14 +146,14 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     lines = [f"{number:>3}  {printable(label)}{_format_alternative(step)}"]
     if trace.is_of_log:
         return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state)]
-    if step.is_send and step.id is not None and step.id in names.messages:
+    if step.is_send and step.id is not None and step.id in names.messages and not trace.is_of_replicas:
         lines[0] += f"  (message {format_message_id(step.id)})"
-    lines += _packet_lines(step, names) if step.kind != "duplicate" else []
+    lines += _packet_lines(step, names) if step.kind != "duplicate" and not trace.is_of_replicas else []
     if step.cut:
         cut = [p for earlier in trace.steps[:number] for p in earlier.packets if p.number in step.cut]
         listed = ", ".join(f"{name_packet(p, names)} to {names.place(p.to)}" for p in cut)
         lines.append(f"       never transmitted: {listed}")
-    if delivers := _format_deliveries(step, names):
+    if not trace.is_of_replicas and (delivers := _format_deliveries(step, names)):
         lines.append(f"       {delivers}")
     if step.held:
         lines.append(f"       arrived and not delivered: {_format_copies(step.held, names)}")

@@ -55,7 +55,7 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
     if isinstance(value, str):
         return str(value)
     if isinstance(value, Node | Body):
-        return _encode_program_json(value.shown())
+        return encode_program_json(value.shown())
     if isinstance(value, Set):
         return {"set": _encode_sorted(value, depth + 1, classes)}
     if isinstance(value, Mapping):
@@ -129,15 +129,15 @@ def _has_class(value: Value) -> bool:
     return isinstance(value, dict) and next(iter(value), None) == CLASS and isinstance(value[CLASS], str)
 
 
-def _encode_program_json(value: Any, depth: int = 0) -> Value:
+def encode_program_json(value: Any, depth: int = 0) -> Value:
     """Encode a program's JSON. The outermost object is a record; inner ones are mappings, which show their keys."""
     if depth == MAX_DEPTH // 2:
         return json.dumps(value)
     if isinstance(value, list):
-        return [_encode_program_json(part, depth + 1) for part in value]
+        return [encode_program_json(part, depth + 1) for part in value]
     if not isinstance(value, dict):
         return encode(value)
-    record = {name: _encode_program_json(part, depth + 1) for name, part in value.items()}
+    record = {name: encode_program_json(part, depth + 1) for name, part in value.items()}
     if depth == 0 and record and _format_tagged(record) is None:
         return record
     return {"map": [[name, record[name]] for name in sorted(record)]}
@@ -155,7 +155,7 @@ def format_value(value: Value) -> str:
         return f"({_join_values(list(value.values()))})" if tagged is None else tagged
     if value is None:
         return "-"
-    return printable(value) if isinstance(value, str) else str(value)
+    return (printable(value) or '""') if isinstance(value, str) else str(value)
 
 
 def format_record(value: Value) -> str:

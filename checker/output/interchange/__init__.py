@@ -13,6 +13,7 @@ from .dot import to_dot
 from .itf import to_itf
 from .mermaid import to_mermaid
 from .python import to_python
+from .replica_script import to_replica_script
 from .shiviz import to_shiviz
 from .tla import to_tla
 from .tla_traces import states_to_itf, to_message_trace
@@ -46,6 +47,6 @@ def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str
         module, configuration = to_tla(trace, name)
         return {".tla": module} | ({} if configuration is None else {".cfg": configuration})
     if format == "python":
-        return {".py": to_python(trace, model)}
+        return {".py": (to_replica_script if trace.is_of_replicas else to_python)(trace, model)}
     exporters = {"itf": to_itf, "shiviz": to_shiviz, "mermaid": to_mermaid, "dot": to_dot, "svg": draw_diagram}
     return {FORMATS[format]: exporters[format](trace)}

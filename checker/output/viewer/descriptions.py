@@ -9,6 +9,8 @@ import re
 from dataclasses import dataclass
 
 from precede.checker.core.paper_properties import CLAIMS
+from precede.checker.core.replicas.invariants import MEANINGS
+from precede.checker.core.replicas.source import CLASS_MODEL, PROGRAM_MODEL
 from precede.checker.core.trace.data import Trace
 from precede.models.catalog import CATALOG
 
@@ -38,6 +40,8 @@ def describe_property(property: str, model: str) -> str:
     known = CATALOG.get(model.partition("@")[0])
     if property == "CausalOrder" and known is not None and known.semantic:
         return SEMANTIC_DESCRIPTION
+    if model in (PROGRAM_MODEL, CLASS_MODEL):
+        return MEANINGS.get(property, "")
     if property in CLAIMS:
         return CLAIMS[property].statement
     return PROPERTY_DESCRIPTIONS.get(property, "")

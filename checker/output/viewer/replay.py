@@ -74,6 +74,8 @@ def replay_trace(trace: Trace, model: ModelSource = None, pool: Pool | None = No
 
     A trace file never causes code to be loaded: the user must name their own model in `model`.
     """
+    if trace.is_of_replicas:
+        return ReplayFailure("it is a run of replicas, whose updates are opaque")
     if model is None and trace.program is not None:
         model = RecordedProgram.of(trace.program)
     if model is None and trace.model.partition("@")[0] not in CATALOG:

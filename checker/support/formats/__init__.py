@@ -14,6 +14,7 @@ from __future__ import annotations
 from .audit import AUDIT
 from .common import (
     BOUNDS_FIELDS,
+    REPLICA_BOUNDS_FIELDS,
     SENDING_FIELDS,
     TLC_COMPARISON_FIELDS,
     Format,
@@ -73,16 +74,18 @@ RESULT = Format(
     "precede-result",
     1,
     {
-        "engine": "what was explored: states, histories, or spark (states, by `precede explore`)",
+        "engine": "what was explored: states, histories, replicas, or spark (states, by `precede explore`)",
         "search": "bfs, dfs or random; closure for the engine histories",
         "complete": "whether the whole bound was explored",
         "stopped": "what stopped the search; null when it is complete",
         "model": "the model as it was named",
-        "program": 'the command of `--program`, where the model is called "program"; else null',
+        "program": 'the command of `--program`, where the model is called "program" or "replica"; for the model '
+        '"replica-class" the class; else null',
         "readings": "the letter of every reading of the model",
         "settings": "the parameters of the model that were set, one string each, such as K=5",
         "digest": "changes with the source of the model, its readings and its parameters",
         **BOUNDS_FIELDS,
+        **REPLICA_BOUNDS_FIELDS,
         "channel": "as in the bounds",
         "scenario": "the name of the scenario, or null",
         "verdict": "holds, violated or incomplete; a violation beats incomplete",
@@ -264,15 +267,18 @@ ASSUMPTIONS = Format(
     "precede-assumptions",
     1,
     {
-        "most_states": "the limit on the states of a cell",
+        "most_states": "the limit on the states of a cell; null for a replica",
         "differences": 'the cells, as "model switch", that differ from the stored table or are missing there; null '
         "without --check",
         "cells": "one for each model and switch",
         "cells[].model": "the model",
         "cells[].switch": "what is changed: unordered, fifo, fifo-delivery, self-network, self-at-send, duplicate, "
-        "loss, crash or crash+restart",
+        "loss, crash or crash+restart; for a replica the channel and any fault, such as fifo+reload",
         "cells[].verdict": "holds, violated (CausalOrder or Integrity), stuck (Delivery), not applicable or incomplete",
         **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in BOUNDS_FIELDS.items()},
+        **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in REPLICA_BOUNDS_FIELDS.items()},
+        "needs": "absent except for a replica: the weakest channel with which it holds (unordered, fifo or causal), fails if "
+        "none, or unknown",
         "cells[].property": "the violated property, or null; CausalOrder and Integrity go before Delivery",
         "cells[].trace_length": "steps of its counterexample, or null",
         "cells[].loop": "whether the counterexample is a run that goes on for ever",

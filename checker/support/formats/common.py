@@ -37,13 +37,19 @@ BOUNDS_FIELDS = {
     "bounds.sends_per_process": "sends of each process, at most; null without such a limit",
     "bounds.dests": "unicast, multicast, broadcast or groups",
     "bounds.groups": "the members of each group; empty unless the destinations are groups",
-    "bounds.channel": "unordered, fifo, fifo-delivery, fifo-arrival or rendezvous",
+    "bounds.channel": "unordered, fifo, fifo-delivery, fifo-arrival or rendezvous; for replicas also causal",
     "bounds.self_addressed": "forbidden, network or at-send",
     "bounds.duplicates": "packets duplicated in the whole run, at most",
     "bounds.losses": "packets lost, at most",
     "bounds.crashes": "crashes of processes, at most",
     "bounds.restarts": "restarts of crashed processes, at most",
     "bounds.partial_sends": "true if a crash may cut a multicast short; absent if sends are atomic",
+}
+
+REPLICA_BOUNDS_FIELDS = {
+    "bounds.operations": "the kinds of operations, which `sends` counts; absent except for replicas",
+    "bounds.writers": "how many replicas make operations; absent except for replicas",
+    "bounds.reloads": "how often a replica is saved and loaded, at most; absent except for replicas",
 }
 
 SENDING_FIELDS = {

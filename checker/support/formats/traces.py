@@ -6,7 +6,7 @@ Each maps the path of a field to its description. A *reading* is an interpretati
 
 from __future__ import annotations
 
-from .common import BOUNDS_FIELDS, Format
+from .common import BOUNDS_FIELDS, REPLICA_BOUNDS_FIELDS, Format
 
 TRACE = Format(
     "precede-trace",
@@ -19,6 +19,7 @@ TRACE = Format(
         "readings": 'the letter of every reading of the model: {"RST-1": "a"}',
         "settings": "the value of every parameter of the model, encoded like a state",
         **BOUNDS_FIELDS,
+        **REPLICA_BOUNDS_FIELDS,
         "scenario": "null, or the script that the run follows",
         "scenario.name": "its name",
         "scenario.text": "its text",
@@ -38,6 +39,7 @@ TRACE = Format(
         "names.messages": "the messages that have a name",
         "names.messages[].message": '"sender.number"',
         "names.messages[].name": "its name",
+        "compared": "the two replicas whose views violate Convergence; absent in other traces",
         "violation": "null, or what is wrong",
         "violation.property": "the violated property",
         "violation.explanation": "why it is violated",

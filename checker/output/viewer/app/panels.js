@@ -16,7 +16,7 @@ export function heading(run) {
     run.chosen.map(([id, question, answer, literal]) => note(`${literal ? `This run follows the source, from which precede's default departs` : `This run uses another reading than precede's default`} (${id}): ${question} Here: ${answer}.`)),
     fold("about", "About this run", [
       run.about.map((line) => note(line)),
-      run.notExecuted && !run.isOfLog && note(`The page shows only what the trace holds, because ${run.notExecuted}.`),
+      run.notExecuted && !run.isOfLog && !run.compared && note(`The page shows only what the trace holds, because ${run.notExecuted}.`),
     ]),
   ];
 }

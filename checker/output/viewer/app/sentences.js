@@ -48,13 +48,16 @@ export function aboutStep(run, step) {
   const delivers = [here.length ? words`, and delivers ${some(run, here)}` : "", there];
   switch (step.kind) {
     case "send": {
+      if (run.compared) return words`${who} does ${message}, and sends the update.`;
       const depends = step.after ? words`; it depends on ${step.after.length ? some(run, step.after) : "no other message"}` : "";
       return words`${who} sends ${message} to ${whom(run, step.dests)}${delivers}${depends}.`;
     }
     case "receive":
       if (here.length === 1 && here[0] === step.message) return words`${who} delivers ${message}.`;
       return words`${who} receives ${message} from ${run.who(step.from)}${delivers}.`;
-    case "internal": return words`${who} takes a step by itself${step.called && ` (${step.called})`}${delivers}.`;
+    case "internal":
+      if (run.compared) return step.called === "reload" ? words`${who} is saved and loaded.` : words`${who} does ${step.called}.`;
+      return words`${who} takes a step by itself${step.called && ` (${step.called})`}${delivers}.`;
     case "joint": return words`All processes take a step together${step.called && ` (${step.called})`}.`;
     case "crash": return words`${who} crashes and loses its state.`;
     case "restart": return words`${who} restarts in its initial state.`;

@@ -20,15 +20,21 @@ export function statePanel(run, other, view, inWords) {
     const acted = view.step > 0 && sides[0].states[i].since === view.step;
     const values = sides.map((side) => side.run.values[side.states[i].state]);
     const compares = other && run.beside.comparable && sides[0].states[i].since <= other.steps.length;
-    const bodies = sides.map((side, k) => stateOf(side, i + 1, view.step, compares ? values[1 - k] : undefined, inWords));
+    const bodies = sides.map((side, k) => stateOf(side, i + 1, view.step, compares ? values[1 - k] : rivalView(run, sides[0].states, i + 1, view.step), inWords));
     return html("section", { class: classes("state", acted && "acted"), "aria-label": run.who(i + 1) },
-      html("h3", {}, run.who(i + 1), run.names.processes.length > 0 && !run.isOfLog && !inWords && html("span", { class: "muted" }, ` (process ${i + 1})`), acted && chip("now", "took this step")),
+      html("h3", {}, run.who(i + 1), run.names.processes.length > 0 && !run.isOfLog && !run.compared && !inWords && html("span", { class: "muted" }, ` (process ${i + 1})`), acted && chip("now", "took this step")),
       html("div", { class: other && "sides" }, bodies));
   });
   const signs = [["new", "changed in this step"], ["gone", "removed in this step"], ["blocks", "makes a message wait"], ["differs", "differs between the two"]];
   const stopped = other?.steps.length < view.step && note(`The right side stops after step ${other.steps.length}: it cannot take the next one.`);
   const used = signs.filter(([kind]) => cards.some((card) => card?.querySelector(`.${kind}`)));
-  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : "What each process stores"), other && sideNames(run), stopped, cards, html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text)))];
+  return [html("h2", {}, run.isOfLog ? "The latest log entry of each process" : run.compared ? "What each replica shows" : "What each process stores"), other && sideNames(run), stopped, cards, html("p", { class: "signs" }, used.map(([kind, text]) => html("span", { class: kind }, text)))];
+}
+
+// Where Convergence is violated: the view of the replica with which this one should agree.
+function rivalView(run, states, process, step) {
+  const rival = run.isViolated(step) && run.compared?.includes(process) && run.compared.find((one) => one !== process);
+  return rival ? run.values[states[rival - 1].state] : undefined;
 }
 
 function sideNames(run) {

@@ -1,0 +1,109 @@
+"""Finds out what a replica needs from its network: causal order, FIFO or nothing; and which faults it tolerates."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.bounds import REPLICA_CHANNELS
+from precede.checker.core.replicas.problem import ReplicaProblem
+from precede.checker.core.report import STYLES, explain_incomplete, format_table
+from precede.checker.search.replicas import check_replicas
+from precede.checker.support.errors import HOLDS, INCOMPLETE
+from precede.checker.support.formats import ASSUMPTIONS
+from precede.checker.support.progress import Progress
+from precede.checker.support.stop_reason import is_interrupt
+from .assumptions import Cell
+
+FAULTS: dict[str, dict[str, Any]] = {"": {}, "duplicate": {"duplicates": 1}, "reload": {"reloads": 1}}
+"""The rows of the table. A loss of an update is no row, since every run already has updates that have not arrived."""
+SYNC_FAULTS = FAULTS | {"loss": {"losses": 1}}
+ANSWERS = {
+    "unordered": "needs no order",
+    "fifo": "needs FIFO channels",
+    "causal": "needs causal order",
+    "fails": "fails even with causal order",
+    "unknown": "is undecided",
+}
+
+
+@dataclass(frozen=True)
+class ReplicaAssumptions:
+    """A `Cell` for each fault ("" for none) and channel. A row is missing if the work was `interrupted` before it."""
+
+    problem: ReplicaProblem
+    rows: dict[str, dict[str, Cell]]
+    interrupted: bool
+    trace: None = None
+
+    def needs(self, fault: str = "") -> str:
+        """Return the weakest channel with which the properties hold, or "fails", or "unknown"."""
+        for channel in REPLICA_CHANNELS:
+            cell = self.rows.get(fault, {}).get(channel)
+            if cell is None or cell.verdict != "violated":
+                return channel if cell and cell.verdict == "holds" else "unknown"
+        return "fails"
+
+    @property
+    def exit_code(self) -> int:
+        """0 if the table is complete, whatever it says; else 3."""
+        return INCOMPLETE if self.interrupted or "unknown" in map(self.needs, self.rows) else HOLDS
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `--json`."""
+        cells = [cell.as_json() for row in self.rows.values() for cell in row.values()]
+        return ASSUMPTIONS.document(most_states=None, differences=None, cells=cells, needs=self.needs())
+
+    def lines(self) -> Iterator[object]:
+        """Yield the answer, the table, and the bound."""
+        style = STYLES[{"unordered": "holds", "fails": "violated"}.get(self.needs(), "incomplete")]
+        yield Text(f"{self.problem.replicas.source.name} {ANSWERS[self.needs()]}\n", style=style)
+        table: list[list[str | Text]] = [["", *REPLICA_CHANNELS, ""]]
+        for fault, row in self.rows.items():
+            cells = [_format_cell(row.get(channel)) for channel in REPLICA_CHANNELS]
+            table.append([f"1 {fault}" if fault else "no fault", *cells, ANSWERS[self.needs(fault)]])
+        yield from format_table(table)
+        yield f"\n  in all runs of {self.problem.bounds.describe_operations()}"
+        yield "  a number counts the steps of the shortest counterexample, which `precede check` shows with --channel"
+        notes = {cell.note for row in self.rows.values() for cell in row.values() if cell.verdict == "incomplete"}
+        yield from (f"incomplete: {note}" for note in sorted(notes))
+
+
+def _format_cell(cell: Cell | None) -> Text:
+    if cell is None:
+        return Text("")
+    return Text(f"{cell.property} {cell.trace_length}" if cell.property else cell.verdict, style=STYLES[cell.verdict])
+
+
+def find_replica_assumptions(
+    problem: ReplicaProblem, on_progress: Callable[[str, Progress], None] = lambda where, progress: None
+) -> ReplicaAssumptions:
+    """Check the problem with each channel and each fault. Raises ProgramError or PropertyError."""
+    rows: dict[str, dict[str, Cell]] = {}
+    for fault, changes in (SYNC_FAULTS if problem.interface.sync else FAULTS).items():
+        if fault == "reload" and not problem.interface.reload:
+            continue
+        row = rows[fault] = {}
+        weaker: Cell | None = None
+        for channel in REPLICA_CHANNELS:
+            bounds, switch = replace(problem.bounds, channel=channel, **changes), f"{channel}+{fault}".rstrip("+")
+            if weaker is not None and weaker.verdict == "holds":  # a stronger channel allows only some of those runs
+                row[channel] = replace(weaker, switch=switch, bound=bounds)
+                continue
+            show = partial(on_progress, switch)
+            result = check_replicas(replace(problem, bounds=bounds), on_progress=show).result
+            cell = Cell(problem.replicas.source.name, switch, result.verdict, bounds)
+            if worst := min(
+                (p for p in result.properties if p.witness), key=lambda p: p.trace_length or 0, default=None
+            ):
+                cell = replace(cell, property=worst.name, trace_length=worst.trace_length)
+            elif result.verdict != "holds":
+                cell = replace(cell, note=explain_incomplete(result))
+            weaker = row[channel] = cell
+            if is_interrupt(result.stopped):
+                return ReplicaAssumptions(problem, rows, True)
+    return ReplicaAssumptions(problem, rows, False)

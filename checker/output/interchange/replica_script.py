@@ -1,0 +1,135 @@
+"""Exports a trace of replicas as a Python script that shows the bug with the wrapper alone, for a bug report."""
+
+from __future__ import annotations
+
+import json
+import textwrap
+
+from precede.checker.core.programs import Program
+from precede.checker.core.replicas.execution import list_moves
+from precede.checker.core.replicas.invariants import NO_FAILURE
+from precede.checker.core.replicas.scripts import assemble_script
+from precede.checker.core.replicas.source import CLASS_MODEL, is_javascript, split_class_name
+from precede.checker.core.trace.data import Trace
+from precede.checker.core.trace.values import printable
+from precede.checker.support.errors import UsageError
+
+_DRIVER = '''
+class Replica:
+    """One process of the wrapper. It answers each line of JSON with one line, and prints its view after each step."""
+
+    def __init__(self, me):
+        self.me, pipe = me, subprocess.PIPE
+        environment = {"PYTHONHASHSEED": "0", **os.environ}
+        self.process = subprocess.Popen(COMMAND, stdin=pipe, stdout=pipe, encoding="utf-8", env=environment)
+        self.step("start", type="init", me=me, processes=REPLICAS)
+
+    def step(self, label, **event):
+        self.process.stdin.write(json.dumps(event) + "\\n")
+        self.process.stdin.flush()
+        watchdog = threading.Timer(60, self.process.kill)
+        watchdog.start()
+        line = self.process.stdout.readline()
+        watchdog.cancel()
+        answer = json.loads(line) if line else {"error": f"the process ended with code {self.process.wait()}"}
+        if answer.get("error"):
+            print(f"replica {self.me}: {label}: FAILED: {answer['error']}")
+            sys.exit(2 if label == "start" else 1)
+        self.view = answer.get("view")
+        print(f"replica {self.me}: {label:<24} {json.dumps(self.view, sort_keys=True)}", flush=True)
+        return [packet["body"] for packet in answer.get("packets") or ()] or answer.get("update")
+
+    def apply(self, name, value):
+        return self.step(name, type="operation", name=name, value=value)
+
+    def receive(self, body, sender):
+        return self.step(f"receive from {sender}", type="receive", body=body, **{"from": sender})
+
+    def reload(self):
+        return self.step("save and load", type="reload")
+'''
+
+
+def to_replica_script(trace: Trace, model: str | None = None) -> str:
+    """Return a script that needs only Python and the wrapper. It exits with 1 if the bug shows, and else with 0.
+
+    `model` is "path/to/file:Class", in place of the class that the trace names. Raises UsageError.
+    """
+    violation = trace.violation
+    summary = f"{violation.property} is violated: {violation.explanation}" if violation else "A run of replicas"
+    lines = [f"# {line}" for line in textwrap.wrap(printable(summary), 116)]
+    lines += [
+        "#",
+        "# Run this beside the wrapper and its library; arguments replace COMMAND. Exit code 1: the bug shows.",
+        "",
+        *(f"import {name}" for name in ("json", "os", "subprocess", "sys", "threading")),
+        "",
+        *_define_command(trace, model),
+        f"REPLICAS = {trace.bounds.processes}",
+        "",
+        _DRIVER,
+        "",
+        *_list_steps(trace),
+        "",
+        *_conclude(trace),
+    ]
+    return "\n".join(lines) + "\n"
+
+
+def _define_command(trace: Trace, model: str | None) -> list[str]:
+    if trace.model != CLASS_MODEL and model is None:
+        return [f"COMMAND = sys.argv[1:] or {Program(trace.title).words!r}"]
+    path, name = split_class_name(model or trace.title)
+    if "." not in path:
+        raise UsageError(f"the class {printable(path)[:100]} was in no file: save it, and give --model FILE:CLASS")
+    if is_javascript(path):
+        runner, start = assemble_script("load_class.js"), '"node", "-e", RUNNER, "--"'
+    else:
+        runner, start = assemble_script("load_class.py"), 'sys.executable, "-c", RUNNER'
+    return [f"RUNNER = r'''\n{runner}'''", f"COMMAND = sys.argv[1:] or [{start}, {path!r}, {name!r}]"]
+
+
+def _list_steps(trace: Trace) -> list[str]:
+    """Return a statement for each step. Updates are passed on as the wrapper makes them."""
+    inputs = {one.step: one.input for one in trace.program.exchanges} if trace.program else {}
+    lines = [
+        f"replica{me} = Replica({me})"
+        for me in sorted({p for s in trace.steps for p in s.processes} | {*trace.compared})
+    ]
+    bodies: dict[int, str] = {}
+    for number, (step, move) in enumerate(list_moves(trace), 1):
+        if move.kind in ("duplicate", "lose"):
+            bodies |= {packet.number: bodies[step.taken or 0] for packet in step.packets}
+            continue
+        if move.kind == "operation":
+            call = f"apply({move.what!r}, {str(json.loads(inputs[number]).get('value'))!r})"
+        else:
+            call = f"receive({bodies[step.taken or 0]}, {move.sender})" if move.sender else "reload()"
+        variable = f"update{number}" if step.is_send else f"packets{number}"
+        bodies |= {p.number: variable if step.is_send else f"{variable}[{i}]" for i, p in enumerate(step.packets)}
+        lines.append(f"{f'{variable} = ' if step.packets else ''}replica{move.replica}.{call}")
+    return lines
+
+
+def _conclude(trace: Trace) -> list[str]:
+    violation = trace.violation
+    if violation is None or violation.property == NO_FAILURE:
+        return ['print("nothing failed")']
+    if len(trace.compared) == 2:
+        a, b = trace.compared
+        test = f"json.dumps(replica{a}.view, sort_keys=True) != json.dumps(replica{b}.view, sort_keys=True)"
+        yes, no = f"BUG: the views of replicas {a} and {b} differ", "the views are equal"
+    else:
+        answers = {one.process: one.answer for one in (trace.program.exchanges if trace.program else ()) if one.step}
+        try:
+            views = {
+                me: json.loads(answer)["view"] for me, answer in answers.items() if violation.process in (me, None)
+            }
+        except (ValueError, LookupError, TypeError, RecursionError):
+            raise UsageError("the trace lacks the answers of the replicas: use the original trace") from None
+        test = " and ".join(f"replica{me}.view == {view!r}" for me, view in views.items()) or "True"
+        yes, no = (
+            f"BUG: these views violate {printable(violation.property)}",
+            "the views are not those that were recorded",
+        )
+    return [f"if {test}:", f"    sys.exit({yes!r})", f"print({no!r})"]

@@ -1,0 +1,52 @@
+"""The shortest violations that a search of replicas has found so far, and the bound that they put on the rest of it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from typing import NamedTuple, TypeVar
+
+from precede.checker.core.replicas.execution import Move
+from precede.checker.core.replicas.invariants import NO_FAILURE
+
+UNBOUNDED = 10**6
+Item = TypeVar("Item")
+
+
+class Finding(NamedTuple):
+    """A violating run, with the replicas where it shows: two for Convergence, none for an invariant on all views."""
+
+    moves: Sequence[Move]
+    replicas: tuple[int, ...]
+
+
+class Findings:
+    """The best `Finding` for each property, and counts. Only runs of fewer than `limit` steps still matter.
+
+    After a crash the search only looks for a shorter one, since each costs a restart of the program.
+    """
+
+    def __init__(self, properties: Sequence[str]) -> None:
+        self._properties = properties
+        self.best: dict[str, Finding] = {}
+        self.limit = UNBOUNDED
+        self.comparisons = 0
+        """How often replicas with at least one update were compared."""
+        self.operations: set[str] = set()
+        """The operations that were possible in some run."""
+        self.has_changed_view = False
+
+    def add(self, name: str, steps: int, replicas: tuple[int, ...], build_moves: Callable[[], Sequence[Move]]) -> None:
+        """Keep a violation of `steps` steps, if it is the shortest of its property."""
+        if steps < min(self.limit, self.length(name)):
+            self.best[name] = Finding(build_moves(), replicas)
+            lengths = map(self.length, [NO_FAILURE] if NO_FAILURE in self.best else self._properties)
+            self.limit = max(lengths, default=UNBOUNDED)
+
+    def length(self, name: str) -> int:
+        """Return the steps of the shortest known violation of a property; `UNBOUNDED` without one."""
+        return len(self.best[name].moves) if name in self.best else UNBOUNDED
+
+
+def replace_item(items: tuple[Item, ...], index: int, item: Item) -> tuple[Item, ...]:
+    """Return a tuple with one item replaced."""
+    return (*items[:index], item, *items[index + 1 :])

@@ -1,0 +1,182 @@
+"""Runs the search that suits a replica, and turns its findings into a result with a confirmed counterexample."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, replace
+from typing import Any
+
+from rich.text import Text
+
+from precede.checker.core.limits import Aborted, LimitMonitor, Limits
+from precede.checker.core.programs import ProgramError
+from precede.checker.core.programs.control import CLOCK, INCOMPLETE, NOTE, WARNING
+from precede.checker.core.programs.failures import NONDETERMINISM_ADVICE, RESET_ADVICE
+from precede.checker.core.programs.protocol import excerpt
+from precede.checker.core.replicas.execution import Execution, ImpossibleMove
+from precede.checker.core.replicas.histories import History, Replicas
+from precede.checker.core.replicas.invariants import CONVERGENCE, NO_FAILURE, describe_difference
+from precede.checker.core.replicas.problem import ReplicaProblem
+from precede.checker.core.report import result_lines
+from precede.checker.core.result import Counterexample, PropertyResult, Result
+from precede.checker.core.run_report import counterexample_lines
+from precede.checker.core.trace import Trace, Violation
+from precede.checker.support.errors import ModelError
+from precede.checker.support.portable import peak_memory
+from precede.checker.support.progress import Progress, join_with_and
+from precede.checker.support.stop_reason import OUT_OF_MEMORY, Stopped
+from .findings import Finding, Findings
+from .sync import SyncSearch
+from .updates import UpdateSearch
+
+MAX_SHOWN_VIEW = 600
+
+
+@dataclass(frozen=True)
+class ReplicaResult(Result):
+    """The result of checking replicas. `local_states` counts the histories that the program has answered."""
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code; after a crash, that of a program that fails."""
+        has_crashed = any(p.name == NO_FAILURE and p.verdict == "violated" for p in self.properties)
+        return ModelError.exit_code if has_crashed else super().exit_code
+
+
+@dataclass(frozen=True)
+class ReplicaOutcome:
+    """A result, with the `trace` of its failure or else of its shortest counterexample."""
+
+    result: ReplicaResult
+    trace: Trace | None = None
+    verbose: bool = False
+
+    @property
+    def exit_code(self) -> int:
+        """The exit code of the command."""
+        return self.result.exit_code
+
+    def as_json(self) -> dict[str, Any]:
+        """Return the versioned document of `--json`."""
+        return self.result.as_json()
+
+    def lines(self) -> list[Text]:
+        """Return the verdict, the counterexample if there is one, and what was covered."""
+        run = counterexample_lines(self.trace, self.verbose) if self.trace else []
+        return result_lines(self.result, self.result.program or "", self.verbose, run=run)
+
+
+def check_replicas(
+    problem: ReplicaProblem, limits: Limits | None = None, on_progress: Callable[[Progress], None] | None = None
+) -> ReplicaOutcome:
+    """Explore every run within the bounds. Raises ProgramError or PropertyError."""
+    findings = Findings(problem.properties)
+    with LimitMonitor(limits or Limits(), on_progress) as monitor:
+        search = (SyncSearch if problem.interface.sync else UpdateSearch)(problem, findings, monitor)
+        try:
+            search.run()
+        except Aborted as aborted:
+            monitor.record(aborted)
+        except MemoryError:
+            monitor.reason = OUT_OF_MEMORY
+        monitor.finished = True
+    replicas = problem.replicas
+    replicas.close()
+    # A longer counterexample than the crash may not be the shortest, since the search ended at that length.
+    names = sorted(findings.best, key=lambda name: (name != NO_FAILURE, findings.length(name)))
+    runs = {
+        name: _confirm(problem, name, findings.best[name]) for name in names if findings.length(name) <= findings.limit
+    }
+    stopped = monitor.reason
+    if stopped is None and findings.limit == max(map(findings.length, runs), default=None):
+        stopped = Stopped("a replica has failed" if NO_FAILURE in runs else "every property is violated")
+    unsure = sorted(remark.removeprefix(INCOMPLETE) for remark in replicas.remarks if remark.startswith(INCOMPLETE))
+    if stopped is None and unsure:
+        stopped = Stopped(unsure[0].partition(";")[0])
+    verdicts = [_judge(name, runs.get(name), findings, stopped) for name in (*problem.properties, NO_FAILURE)]
+    is_sync = problem.interface.sync
+    result = ReplicaResult(
+        engine="replicas", search="bfs", model=replicas.source.model, readings={}, bounds=problem.bounds,
+        complete=stopped is None, stopped=stopped, properties=tuple(verdicts),
+        distinct_states=search.states if is_sync else None, transitions=None, depth=None,
+        local_states=replicas.answered, packets=None, pairs=replicas.receipts, seconds=monitor.seconds,
+        peak_memory_bytes=peak_memory(), shortest=monitor.reason is None, program=replicas.source.name,
+        notes=tuple(_list_notes(problem, findings, stopped is None)),
+    )  # fmt: skip
+    return ReplicaOutcome(result, next(iter(runs.values()), None))
+
+
+def _judge(name: str, trace: Trace | None, findings: Findings, stopped: str | None) -> PropertyResult:
+    if trace is not None and (violation := trace.violation) is not None:
+        return PropertyResult(
+            name, "violated", Counterexample(trace.schedule, violation.explanation, violation.process)
+        )
+    verdict = PropertyResult(name, "holds" if stopped is None else "incomplete")
+    vacuous = ""
+    if not findings.operations:
+        vacuous = "no operation was ever possible"
+    elif not findings.has_changed_view and name != NO_FAILURE:
+        vacuous = "no operation ever changed a view, so there was nothing to check"
+    elif not findings.comparisons and name == CONVERGENCE:
+        vacuous = "no two replicas ever had the same updates, so no views were compared"
+    return replace(verdict, verdict="incomplete", note=vacuous, empty=True) if vacuous and stopped is None else verdict
+
+
+def _list_notes(problem: ReplicaProblem, findings: Findings, is_complete: bool) -> Iterator[str]:
+    bounds, replicas = problem.bounds, problem.replicas
+    if is_complete and (unused := [name for name in bounds.operations if name not in findings.operations]):
+        yield f"never possible within this bound: {join_with_and(unused)}"
+    if problem.interface.sync and replicas.roots[0].reply.state is not None:
+        yield 'this assumes that the "state" of a replica holds all that decides its behaviour'
+    if bounds.losses and not problem.interface.sync:
+        yield "a lost update is not sent again, so a replica that lacks it is compared only with others that lack it"
+    if CLOCK in replicas.remarks:
+        yield "the replica reads the clock, which advanced by 10 ms with each of its inputs and never jumped"
+    yield from sorted(remark.partition(" ")[2] for remark in replicas.remarks if remark.startswith((NOTE, WARNING)))
+    for symptom in dict.fromkeys(replicas.spurious):
+        yield f"the program failed once ({symptom}), but not on the same inputs in a new process"
+
+
+def _confirm(problem: ReplicaProblem, name: str, finding: Finding) -> Trace:
+    """Execute a finding again in a new process, and return its trace. Raises ProgramError."""
+    with Replicas(problem.replicas.source, problem.bounds.processes) as replicas:
+        run = Execution(replicas, problem.bounds)
+        try:
+            for move in finding.moves:
+                run.apply(move)
+            explanation = _explain(problem, name, [run.histories[me] for me in finding.replicas or run.histories])
+        except ImpossibleMove:
+            explanation = None
+    if explanation is None:
+        advice = f'{NONDETERMINISM_ADVICE}; {RESET_ADVICE}; and a "state" must be complete'
+        raise ProgramError(f"a run that violated {name} does not do so in a new process: {advice}")
+    last = run.steps[-1].process if run.steps else None
+    violation = Violation(name, explanation, last if last in finding.replicas else None)
+    return run.build_trace(violation, finding.replicas if name == CONVERGENCE else ())
+
+
+def _explain(problem: ReplicaProblem, name: str, ends: list[History]) -> str | None:
+    """Explain how the replicas with the histories `ends` violate a property; None if they do not."""
+    last, views = ends[-1], tuple(end.reply.view for end in ends)
+    if name == NO_FAILURE:
+        return None if last.reply.error is None else f"replica {last.me} fails: {last.reply.error}"
+    if any(end.reply.error is not None for end in ends):
+        return None
+    if name == CONVERGENCE:
+        premise = f"replicas {ends[0].me} and {last.me} have the same updates"
+        difference = describe_difference(views, [f"at replica {end.me}" for end in ends])
+        return (
+            f"{'nothing is in transit' if problem.interface.sync else premise}, but {difference}"
+            if difference
+            else None
+        )
+    invariant = next(one for one in problem.invariants if one.name == name)
+    if invariant.holds_for(views) if invariant.is_global else invariant.holds_after(last):
+        return None
+    shown = excerpt(", ".join(views), MAX_SHOWN_VIEW)
+    if invariant.is_global:
+        return f"{name} is false for the views {shown}"
+    if len(invariant.roles) == 1 or last.parent is None:
+        return f"{name} is false for the view of replica {last.me}, {shown}"
+    difference = describe_difference((last.parent.reply.view, views[0]), ("before it", "after it"))
+    return f"{name} is false for the last step of replica {last.me}: {difference or f'the view stays {shown}'}"

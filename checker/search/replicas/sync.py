@@ -1,0 +1,233 @@
+"""Explores a sync protocol, in which any step may send packets: a breadth-first search of global states.
+
+A state has one history for each replica, so interleavings that give all replicas the same inputs meet in one state, and
+the program runs each history once. If the program reports a `state`, histories with equal ones count as one.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import NamedTuple
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.programs.protocol import receive_line
+from precede.checker.core.replicas.execution import Move, require_valid_packets
+from precede.checker.core.replicas.histories import UNANSWERED, History
+from precede.checker.core.replicas.invariants import CONVERGENCE, NO_FAILURE
+from precede.checker.core.replicas.problem import ReplicaProblem
+from precede.checker.core.replicas.protocol import RELOAD_LINE, operation_line
+from precede.checker.support.stop_reason import Stopped
+from .findings import Findings, replace_item
+
+BATCH_STATES = 4000
+MAX_RECEIPTS_PER_CHANNEL = 25
+"""A protocol that is not silent after this many receipts, for each operation and channel, is taken to talk for ever."""
+
+Counts = tuple[int, ...]
+"""Under causal delivery: for each channel, how many of its packets in transit are in a causal past. Else empty."""
+Channel = tuple[tuple[bytes, Counts], ...]
+"""The packets in transit from one replica to another: the input line of each, and its causal past."""
+
+
+class State(NamedTuple):
+    """A global state. `channels[n * (sender - 1) + receiver - 1]` is a channel. The other tuples are by replica."""
+
+    histories: tuple[History, ...]
+    operations: tuple[int, ...]
+    channels: tuple[Channel, ...]
+    pasts: tuple[Counts, ...]
+    reloads: int
+    duplicates: int
+    losses: int
+
+
+class _Edge(NamedTuple):
+    """A step from `state`. It takes the packet at `place` of its channel, if any, and leads to `history`, if any."""
+
+    state: State
+    move: Move
+    place: int
+    history: History | None
+
+
+class SyncSearch:
+    """One search. `states` counts the global states."""
+
+    def __init__(self, problem: ReplicaProblem, findings: Findings, monitor: LimitMonitor) -> None:
+        self._problem, self._findings, self._monitor = problem, findings, monitor
+        self._bounds, self._replicas, self._n = problem.bounds, problem.replicas, problem.bounds.processes
+        self._parents: dict[State, tuple[State, Move] | None] = {}
+        self._representatives: dict[tuple[int, str, str], History] = {}
+        self._outcomes: dict[History, tuple[History, list[tuple[int, bytes]]]] = {}
+        self._max_steps = MAX_RECEIPTS_PER_CHANNEL * self._n * (self._n - 1)
+
+    @property
+    def states(self) -> int:
+        """The number of distinct states so far."""
+        return len(self._parents)
+
+    def run(self) -> None:
+        """Explore the states by their distance from the start, until the end or until the monitor stops the search."""
+        n, bounds, findings = self._n, self._bounds, self._findings
+        pasts = ((0,) * n * n if bounds.channel == "causal" else (),) * n
+        start = State(self._replicas.roots, (0,) * n, ((),) * n * n, pasts, bounds.reloads, *bounds.faults[:2])
+        self._parents[start] = None
+        for root in start.histories:
+            self._check_step(root, 0, list)
+        self._check_state(start, 0)
+        if not findings.best and self._talks_for_ever(start):
+            self._stop_endless_protocol()
+            return
+        level, depth = [start], 1
+        while level and depth < findings.limit:
+            if depth > self._max_steps * (bounds.sends + bounds.reloads + bounds.duplicates):
+                self._stop_endless_protocol()
+                return
+            following: list[State] = []
+            for first in range(0, len(level), BATCH_STATES):
+                if self._monitor.must_stop(self.states, self._replicas.answered, len(level) - first, depth):
+                    return
+                edges = [edge for state in level[first : first + BATCH_STATES] for edge in self._list_edges(state)]
+                self._replicas.answer([edge.history for edge in edges if edge.history], self._monitor.is_interrupted)
+                following += self._follow(edges, depth)
+                if depth >= findings.limit or self._monitor.is_interrupted():
+                    return
+            level, depth = following, depth + 1
+
+    def _stop_endless_protocol(self) -> None:
+        self._monitor.reason = Stopped(
+            "the protocol does not fall silent: sync must send nothing to a peer that is current"
+        )
+
+    def _talks_for_ever(self, state: State) -> bool:
+        """Try one run, so that the search does not drown in a protocol that answers every packet."""
+        kind = "operation"
+        for _ in range(self._max_steps):
+            edges = [edge for edge in self._list_edges(state) if edge.move.kind == kind and edge.history]
+            self._replicas.answer([edge.history for edge in edges if edge.history], self._monitor.is_interrupted)
+            replies = [(edge, edge.history.reply) for edge in edges if edge.history]
+            possible = [edge for edge, reply in replies if not (reply.skip or reply.error or reply is UNANSWERED)]
+            if not possible:
+                return False
+            state, kind = self._apply(possible[0]), "receive"
+        return True
+
+    def _list_edges(self, state: State) -> Iterator[_Edge]:
+        bounds, n = self._bounds, self._n
+        for me, history in enumerate(state.histories, 1):
+            count = state.operations[me - 1]
+            if me <= bounds.writers and count < bounds.per_process and sum(state.operations) < bounds.sends:
+                for name in bounds.operations:
+                    yield _Edge(
+                        state, Move("operation", me, name), 0, history.after(operation_line(name, me, count, n))
+                    )
+            if state.reloads:
+                yield _Edge(state, Move("reload", me), 0, history.after(RELOAD_LINE))
+            for sender in range(1, n + 1):
+                for place, (line, past) in enumerate(state.channels[n * (sender - 1) + me - 1]):
+                    if state.duplicates:
+                        yield _Edge(state, Move("duplicate", me, line, sender), place, None)
+                    if place == 0 or bounds.channel == "unordered":
+                        if state.losses:
+                            yield _Edge(state, Move("lose", me, line, sender), place, None)
+                        if not any(past[me - 1 :: n]):
+                            yield _Edge(state, Move("receive", me, line, sender), place, history.after(line))
+
+    def _follow(self, edges: list[_Edge], depth: int) -> Iterator[State]:
+        """Check the steps, and yield the states that are new."""
+        for edge in edges:
+            if edge.history is not None:
+                reply = edge.history.reply
+                if reply.error is not None:
+                    self._findings.add(
+                        NO_FAILURE, depth, (edge.move.replica,), partial(self._trace, edge.state, edge.move)
+                    )
+                if reply.skip or reply.error is not None or reply is UNANSWERED:
+                    continue
+                if self._problem.invariants:
+                    self._check_step(edge.history, depth, partial(self._trace, edge.state, edge.move))
+                if edge.move.kind == "operation":
+                    self._findings.operations.add(str(edge.move.what))
+                    self._findings.has_changed_view |= (
+                        reply.view != edge.state.histories[edge.history.me - 1].reply.view
+                    )
+            state = self._apply(edge)
+            if state not in self._parents:
+                self._parents[state] = edge.state, edge.move
+                self._check_state(state, depth)
+                yield state
+
+    def _apply(self, edge: _Edge) -> State:
+        (histories, operations, channels, pasts, reloads, duplicates, losses), move, place, history = edge
+        kind, me, n = move.kind, move.replica - 1, self._n
+        if move.sender:
+            index = n * (move.sender - 1) + me
+            channel = channels[index]
+            if kind == "duplicate":
+                channels = self._enqueue(channels, index, channel[place])
+            else:
+                channels = replace_item(channels, index, channel[:place] + channel[place + 1 :])
+                if pasts[me]:
+                    if kind == "receive":
+                        pasts = replace_item(pasts, me, tuple(map(max, pasts[me], channel[place][1])))
+                    pasts = tuple(_count_down(past, index) for past in pasts)
+                    channels = tuple(tuple((line, _count_down(p, index)) for line, p in each) for each in channels)
+        if history is not None:
+            representative, packets = self._outcomes.get(history) or self._summarise(history)
+            histories = replace_item(histories, me, representative)
+            if pasts[me]:  # as with a broadcast, whoever gets one packet of a step depends on all of them
+                added = Counter(index for index, _ in packets)
+                past = tuple(len(channels[i]) + added[i] if added[i] else old for i, old in enumerate(pasts[me]))
+                pasts = replace_item(pasts, me, past)
+            for index, line in packets:
+                past = pasts[me] and replace_item(pasts[me], index, len(channels[index]))
+                channels = self._enqueue(channels, index, (line, past))
+        if kind == "operation":
+            operations = replace_item(operations, me, operations[me] + 1)
+        spare = reloads - (kind == "reload"), duplicates - (kind == "duplicate"), losses - (kind == "lose")
+        return State(histories, operations, channels, pasts, *spare)
+
+    def _summarise(self, history: History) -> tuple[History, list[tuple[int, bytes]]]:
+        """Return the history that stands for this one, and the packets of its last step as (channel, line)."""
+        me, reply = history.me, history.reply
+        require_valid_packets(history, self._n, is_sync=True)
+        packets = [(self._n * (me - 1) + to - 1, receive_line(me, body)) for to, body in reply.packets]
+        same = (
+            history if reply.state is None else self._representatives.setdefault((me, reply.state, reply.view), history)
+        )
+        return self._outcomes.setdefault(history, (same, packets))
+
+    def _enqueue(self, channels: tuple[Channel, ...], index: int, packet: tuple[bytes, Counts]) -> tuple[Channel, ...]:
+        channel = (*channels[index], packet)
+        return replace_item(channels, index, tuple(sorted(channel)) if self._bounds.channel == "unordered" else channel)
+
+    def _check_step(self, history: History, depth: int, build_moves: Callable[[], list[Move]]) -> None:
+        for invariant in self._problem.invariants:
+            if not invariant.is_global and not invariant.holds_after(history):
+                self._findings.add(invariant.name, depth, (history.me,), build_moves)
+
+    def _check_state(self, state: State, depth: int) -> None:
+        views = tuple([history.reply.view for history in state.histories])
+        if self._problem.convergence and not any(state.channels):
+            self._findings.comparisons += any(state.operations)
+            for me, view in enumerate(views, 1):
+                if view != views[0]:
+                    self._findings.add(CONVERGENCE, depth, (1, me), partial(self._trace, state))
+        for invariant in self._problem.invariants:
+            if invariant.is_global and not invariant.holds_for(views):
+                self._findings.add(invariant.name, depth, (), partial(self._trace, state))
+
+    def _trace(self, state: State, *last: Move) -> list[Move]:
+        """Return the moves that lead to a state, followed by `last`."""
+        moves = list(last)
+        while (parent := self._parents[state]) is not None:
+            state = parent[0]
+            moves.append(parent[1])
+        return moves[::-1]
+
+
+def _count_down(past: Counts, channel: int) -> Counts:
+    """Return a causal past after the oldest packet of a channel has left it."""
+    return replace_item(past, channel, past[channel] - 1) if past[channel] else past

@@ -1,0 +1,325 @@
+"""Explores replicas whose operations broadcast updates, without enumerating interleavings.
+
+A receipt sends nothing, so it matters to other replicas only if an operation follows it. Every reachable state is thus
+a *cut*, in which each replica has just made its last operation, followed by an *extension* of each replica: receipts,
+reloads and faults. The extensions of different replicas are independent, so their numbers add and do not multiply.
+
+Sets of updates and of packets are bit masks, with one bit for each operation of the run.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from functools import lru_cache, partial
+from itertools import combinations, product
+from typing import NamedTuple
+
+from precede.checker.core.limits import LimitMonitor
+from precede.checker.core.programs.protocol import receive_line
+from precede.checker.core.replicas.execution import Move, require_valid_packets
+from precede.checker.core.replicas.histories import History
+from precede.checker.core.replicas.invariants import CONVERGENCE, NO_FAILURE
+from precede.checker.core.replicas.problem import ReplicaProblem
+from precede.checker.core.replicas.protocol import RELOAD_LINE, operation_line
+from .findings import UNBOUNDED, Findings, replace_item
+
+BATCH_HISTORIES = 12_000
+"""Cuts are explored in batches of about this many histories, so that the program gets many inputs at once."""
+
+Faults = tuple[int, int, int]
+"""Numbers of reloads, duplicates and losses."""
+
+
+class Packet(NamedTuple):
+    """What operation `number` of `sender` broadcast. It surely `carries` some updates, and contains or depends on at
+    most those in `past`. `after` has the packets that the channel delivers before it."""
+
+    sender: int
+    number: int
+    bit: int
+    carries: int
+    past: int
+    after: int
+
+
+class Knowledge(NamedTuple):
+    """What a replica has seen. The updates that it `has` are causally complete if they equal their `past`.
+
+    `settled` is the last such set. `own` are its own updates, with the causal past `own_past`. `taken` are the packets
+    that it has sent, received or lost.
+    """
+
+    has: int = 0
+    past: int = 0
+    settled: int = 0
+    own: int = 0
+    own_past: int = 0
+    taken: int = 0
+
+    def learn(self, carries: int, past: int, bit: int) -> Knowledge:
+        """Return the knowledge after a packet."""
+        has, past = self.has | carries, self.past | past
+        return Knowledge(has, past, has if has == past else self.settled, self.own, self.own_past, self.taken | bit)
+
+
+class Extension(NamedTuple):
+    """Steps of one replica after a cut: those of the extension with index `parent`, and one more.
+
+    That step gives the replica the input with index `input`: a packet, or after all packets the reload; None is a loss.
+    A duplicate appears in `moves` as a second receipt, and counts as two `steps`.
+    """
+
+    parent: int
+    input: int | None
+    moves: tuple[Move, ...]
+    steps: int
+    knowledge: Knowledge
+    faults: Faults
+
+
+class Cut(NamedTuple):
+    """A state in which each replica has just made its last operation, if any; `moves` lead to it in `steps` steps.
+
+    By replica, `pasts` has the moves, and `operations` the number of operations. `spare` are the faults still allowed.
+    """
+
+    moves: tuple[Move, ...]
+    steps: int
+    pasts: tuple[tuple[Move, ...], ...]
+    histories: tuple[History, ...]
+    knowledge: tuple[Knowledge, ...]
+    operations: tuple[int, ...]
+    packets: tuple[tuple[Packet, bytes], ...]
+    spare: Faults
+
+
+class _Branch(NamedTuple):
+    """The extensions of one replica, with their histories, and (extension, operation, history) for each next one."""
+
+    extensions: Sequence[Extension]
+    histories: list[History]
+    operations: list[tuple[Extension, str, History]]
+
+
+@lru_cache(maxsize=4096)
+def list_extensions(
+    me: int, knowledge: Knowledge, packets: tuple[Packet, ...], spare: Faults, may_skip: bool, max_steps: int
+) -> list[Extension]:
+    """Return all extensions of a replica, the empty one first. A loss is a step if later packets `may_skip` it."""
+    extensions = [Extension(-1, None, (), 0, knowledge, (0, 0, 0))]
+    for index, (_, _, moves, steps, known, faults) in enumerate(extensions):  # the list grows
+
+        def add(input: int | None, move: Move, cost: int, after: Knowledge, fault: int | None = None) -> None:
+            used = faults if fault is None else _add_faults(faults, (fault == 0, fault == 1, fault == 2))  # noqa: B023
+            if steps + cost <= max_steps and _fits(used, spare):  # noqa: B023
+                extensions.append(Extension(index, input, (*moves, move), steps + cost, after, used))  # noqa: B023
+
+        add(len(packets), Move("reload", me), 1, known, 0)
+        for i, packet in enumerate(packets):
+            receipt = Move("receive", me, packet.number, packet.sender)
+            informed = known.learn(packet.carries, packet.past, packet.bit)
+            if known.taken & packet.bit:
+                add(i, receipt, 2, informed, 1)
+            elif not packet.after & ~known.taken:
+                add(i, receipt, 1, informed)
+                if may_skip:
+                    add(None, receipt._replace(kind="lose"), 1, known._replace(taken=informed.taken), 2)
+    return extensions
+
+
+def _add_faults(one: Faults, other: Faults, sign: int = 1) -> Faults:
+    return one[0] + sign * other[0], one[1] + sign * other[1], one[2] + sign * other[2]
+
+
+def _fits(used: Faults, spare: Faults) -> bool:
+    return used[0] <= spare[0] and used[1] <= spare[1] and used[2] <= spare[2]
+
+
+def _linearise(cut: Cut, *extensions: Extension) -> list[Move]:
+    """Return the run of a cut and extensions, with a step that duplicates each packet that is taken repeatedly."""
+    moves = [*cut.moves, *(move for extension in extensions for move in extension.moves)]
+    uses = Counter(move[1:] for move in moves if move.sender)
+    run: list[Move] = []
+    for move in moves:
+        run += [move._replace(kind="duplicate")] * (uses.pop(move[1:], 1) - 1) + [move]
+    return run
+
+
+class UpdateSearch:
+    """One search. `states` counts the cuts."""
+
+    def __init__(self, problem: ReplicaProblem, findings: Findings, monitor: LimitMonitor) -> None:
+        self._problem, self._findings, self._monitor = problem, findings, monitor
+        self._bounds, self._replicas = problem.bounds, problem.replicas
+        self.states = 0
+
+    def run(self) -> None:
+        """Explore the cuts by their number of operations, until the end or until the monitor stops the search."""
+        bounds, n = self._bounds, self._bounds.processes
+        spare = bounds.reloads, bounds.duplicates, bounds.losses
+        level = [Cut((), 0, ((),) * n, self._replicas.roots, (Knowledge(),) * n, (0,) * n, (), spare)]
+        for depth in range(bounds.sends + 1):
+            following: dict[object, Cut] = {}
+            level.sort(key=lambda cut: cut.steps, reverse=True)
+            while level:
+                if self._monitor.must_stop(self.states, self._replicas.answered, len(level) + len(following), depth):
+                    return
+                batch = self._answer_batch(level)
+                if self._monitor.is_interrupted():
+                    return
+                for cut, branches in batch:
+                    self.states += 1
+                    self._check(cut, branches)
+                    for successor in self._list_successors(cut, branches):
+                        following.setdefault(successor.pasts, successor)
+            level = list(following.values())
+
+    def _answer_batch(self, level: list[Cut]) -> list[tuple[Cut, list[_Branch]]]:
+        """Take cuts from the level and get the replies in all their branches. After a new crash, put them back."""
+        batch: list[tuple[Cut, list[_Branch]]] = []
+        wanted: list[History] = []
+        while level and len(wanted) < BATCH_HISTORIES:
+            cut = level.pop()
+            if cut.steps < self._findings.limit:
+                batch.append((cut, [self._build_branch(cut, me) for me in range(1, self._bounds.processes + 1)]))
+                for branch in batch[-1][1]:
+                    wanted += branch.histories
+                    wanted += [history for _, _, history in branch.operations]
+        if not self._report_crashes(batch):
+            self._replicas.answer(wanted, self._monitor.is_interrupted)
+            if not self._report_crashes(batch):
+                return batch
+        level += [cut for cut, _ in reversed(batch)]
+        return []
+
+    def _build_branch(self, cut: Cut, me: int) -> _Branch:
+        bounds, limit = self._bounds, self._findings.limit
+        max_steps = UNBOUNDED if limit == UNBOUNDED else limit - 1 - cut.steps
+        foreign = [one for one in cut.packets if one[0].sender != me]
+        packets, lines = tuple([packet for packet, _ in foreign]), [*[line for _, line in foreign], RELOAD_LINE]
+        extensions = list_extensions(me, cut.knowledge[me - 1], packets, cut.spare, bounds.channel == "fifo", max_steps)
+        histories = [cut.histories[me - 1]]
+        for extension in extensions[1:]:
+            before = histories[extension.parent]
+            histories.append(before if extension.input is None else before.after(lines[extension.input]))
+        operations = []
+        count = cut.operations[me - 1]
+        if me <= bounds.writers and count < bounds.per_process and sum(cut.operations) < bounds.sends:
+            for name in bounds.operations:
+                line = operation_line(name, me, count, bounds.processes)
+                pairs = zip(extensions, histories, strict=True)
+                operations += [(one, name, history.after(line)) for one, history in pairs if one.steps < max_steps]
+        return _Branch(extensions, histories, operations)
+
+    def _report_crashes(self, batch: list[tuple[Cut, list[_Branch]]]) -> bool:
+        """Report the failed histories in a batch, and return whether there are any."""
+        runs = []
+        for cut, branches in batch if self._replicas.has_failed else ():
+            for me, (extensions, histories, operations) in enumerate(branches, 1):
+                pairs = zip(extensions, histories, strict=True)
+                runs += [_linearise(cut, one) for one, history in pairs if history.reply.error is not None]
+                failed = [(one, name) for one, name, history in operations if history.reply.error is not None]
+                runs += [[*_linearise(cut, one), Move("operation", me, name)] for one, name in failed]
+        if runs:
+            run = min(runs, key=len)
+            self._findings.add(NO_FAILURE, len(run), (run[-1].replica,), lambda: run)
+        return bool(runs)
+
+    def _check(self, cut: Cut, branches: list[_Branch]) -> None:
+        if self._problem.convergence:
+            self._check_convergence(cut, branches)
+        for invariant in self._problem.invariants:
+            if invariant.is_global:
+                for choice in product(*(_find_shortest(zip(*branch[:2], strict=True)) for branch in branches)):
+                    extensions = [extension for extension, _ in choice]
+                    if _are_compatible(cut, extensions) and not invariant.holds_for(tuple(view for _, view in choice)):
+                        self._report(invariant.name, cut, extensions, ())
+                continue
+            for me, branch in enumerate(branches, 1):
+                for extension, history in zip(branch.extensions, branch.histories, strict=True):
+                    if not invariant.holds_after(history):
+                        self._report(invariant.name, cut, [extension], (me,))
+
+    def _check_convergence(self, cut: Cut, branches: list[_Branch]) -> None:
+        """Compare the views of all replicas that can have the same causally complete set of updates."""
+        groups: dict[int, list[tuple[Extension, History]]] = {}
+        for branch in branches:
+            for pair in zip(branch.extensions, branch.histories, strict=True):
+                known = pair[0].knowledge
+                if known.has == known.past:
+                    groups.setdefault(known.has, []).append(pair)
+        for updates, group in groups.items():
+            if group[0][1].me == group[-1][1].me:
+                continue
+            self._findings.comparisons += bool(updates)
+            if len({history.reply.view for _, history in group}) == 1:
+                continue
+            options = {me: _find_shortest(p for p in group if p[1].me == me) for me in {p[1].me for p in group}}
+            for a, b in combinations(sorted(options), 2):
+                for (one, view), (other, other_view) in product(options[a], options[b]):
+                    if view != other_view and _are_compatible(cut, [one, other]):
+                        self._report(CONVERGENCE, cut, [one, other], (a, b))
+
+    def _report(self, name: str, cut: Cut, extensions: list[Extension], replicas: tuple[int, ...]) -> None:
+        steps = cut.steps + sum(extension.steps for extension in extensions)
+        self._findings.add(name, steps, replicas, partial(_linearise, cut, *extensions))
+
+    def _list_successors(self, cut: Cut, branches: list[_Branch]) -> Iterator[Cut]:
+        for index, branch in enumerate(branches):
+            me, number = index + 1, cut.operations[index]
+            for extension, name, history in branch.operations:
+                if history.reply.skip:
+                    continue
+                require_valid_packets(history, self._bounds.processes, is_sync=False)
+                knowledge, packet = self._describe_operation(extension.knowledge, name, number, history)
+                packets = cut.packets
+                if history.reply.update is not None:
+                    packets = tuple(sorted((*packets, (packet, receive_line(me, history.reply.update)))))
+                moves = (*extension.moves, Move("operation", me, name))
+                yield Cut(
+                    cut.moves + moves,
+                    cut.steps + extension.steps + 1,
+                    replace_item(cut.pasts, index, cut.pasts[index] + moves),
+                    replace_item(cut.histories, index, history),
+                    replace_item(cut.knowledge, index, knowledge),
+                    replace_item(cut.operations, index, number + 1),
+                    packets,
+                    _add_faults(cut.spare, extension.faults, -1),
+                )
+
+    def _describe_operation(
+        self, known: Knowledge, name: str, number: int, history: History
+    ) -> tuple[Knowledge, Packet]:
+        """Return what a replica knows after an operation, and the packet that the operation sends, if it sends any."""
+        bounds, interface, me = self._bounds, self._problem.interface, history.me
+        assert history.parent is not None
+        changes_view, sends = history.reply.view != history.parent.reply.view, history.reply.update is not None
+        self._findings.operations.add(name)
+        self._findings.has_changed_view |= changes_view
+        bit = 1 << ((me - 1) * bounds.sends + number)
+        own_packets = ((1 << bounds.sends) - 1) << ((me - 1) * bounds.sends)
+        after = {"causal": known.taken, "fifo": known.taken & own_packets}.get(bounds.channel, 0)
+        if name in interface.snapshots:
+            carries, past = known.settled, known.past
+        elif name in interface.batches:
+            carries, past = known.own, known.own_past
+        elif sends or changes_view:
+            carries, past = bit, known.past | bit
+            known = known._replace(own=known.own | bit, own_past=past)
+        else:
+            carries = past = 0
+        return known.learn(carries, past, bit if sends else 0), Packet(me, number, bit, carries, past, after)
+
+
+def _find_shortest(pairs: Iterator[tuple[Extension, History]]) -> list[tuple[Extension, str]]:
+    """Return (extension, view) with the shortest extension for each view and number of faults."""
+    best: dict[tuple[str, Faults], Extension] = {}
+    for extension, history in sorted(pairs, key=lambda pair: pair[0].steps):
+        best.setdefault((history.reply.view, extension.faults), extension)
+    return [(extension, view) for (view, _), extension in best.items()]
+
+
+def _are_compatible(cut: Cut, extensions: list[Extension]) -> bool:
+    """Return whether extensions of different replicas stay within the bound on faults together."""
+    return all(sum(extension.faults[i] for extension in extensions) <= cut.spare[i] for i in range(3))
