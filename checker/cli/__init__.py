@@ -29,7 +29,7 @@ from precede.checker.support.hooks import before_first_file, notice_handlers
 from precede.checker.support.portable import available_signals
 from precede.checker.support.version import VERSION
 from .check import ALIASES, check
-from .help_pages import GroupedCommands
+from .help_pages import GroupedCommands, improve_help
 from .supervisor import fork_supervised, report_exit_code
 
 INTERRUPTED = 130
@@ -75,6 +75,8 @@ def _load_commands() -> dict[str, click.Command]:
         list_models, check, node, tlc, trace, step, teach, demo, bench, growth, ablate, assumptions, compare, prove,
         minimal, claims, readings, findings, audit, study, explore, query, *ALIASES.values(),
     )  # fmt: skip
+    for command in commands:
+        improve_help(command, str(command.name))
     return {str(command.name): command for command in commands}
 
 
@@ -97,8 +99,11 @@ def cli() -> None:
     """A laboratory for causal message ordering.
 
     Explores an algorithm exhaustively within a bound, draws the shortest counterexample, and compares with TLC.
-    Start with `precede demo`, or `precede list` and `precede check ks`.
     """
+
+
+improve_help(cli, "")
+improve_help(check, "check")
 
 
 def run(arguments: Sequence[str] | None = None) -> int:

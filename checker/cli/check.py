@@ -10,7 +10,6 @@ import click
 
 from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
-from .help_pages import GroupedOptions
 from .options import apply_options, json_option, limit_options, parse_values, problem_options, trace_option
 from .programs import program_options, reload_option, replica_options
 from .result_output import run_and_report
@@ -59,7 +58,7 @@ check_options = apply_options(
 
 
 @program_options("merge_states", "timers")
-@click.command(cls=GroupedOptions)
+@click.command()
 @check_options
 def check(trace_target: str | None, json_target: str | None, **values: Any) -> int:
     """Explore every run of MODEL within a bound and check its properties.
@@ -72,7 +71,7 @@ def check(trace_target: str | None, json_target: str | None, **values: Any) -> i
 
 def _make_alias(name: str, flag: str, **defaults: Any) -> click.Command:
     summary = f"Run `precede check {flag}`."
-    return GroupedOptions(name, {"default_map": defaults}, check.callback, check.params, summary, hidden=True)
+    return click.Command(name, {"default_map": defaults}, check.callback, check.params, summary, hidden=True)
 
 
 ALIASES = {

@@ -164,11 +164,10 @@ def _run_session(session: Session) -> tuple[list[DecidedRow], bool]:
 
 
 def _print_registry(rows: Sequence[RegistryRow], out: Console) -> None:
-    """Print the expected verdict of each row."""
-    from precede.checker.core.report import format_table
-    from precede.checker.papers.report import style_verdict
+    """Print the expected verdict of each row, by paper, with totals."""
+    from precede.checker.papers.listing import listing_lines
 
-    for line in format_table([[row.id, row.about, style_verdict(row.verdict), row.statement] for row in rows]):
+    for line in listing_lines(rows):
         out.print(line)
 
 

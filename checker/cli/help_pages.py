@@ -1,6 +1,8 @@
-"""Grouped help pages: the commands of `precede --help`, and the options of `precede check --help`."""
+"""Help pages: the groups of commands, the groups of options, and the examples at the top."""
 
 from __future__ import annotations
+
+from functools import partial
 
 import click
 
@@ -40,26 +42,59 @@ COMMAND_GROUPS = {
 }
 
 OPTION_GROUPS = {
-    "Model and properties": "--set --reading --property --program --merge-states --timers",
+    "Model and properties": "--set --reading --property --program --merge-states --timers --hint",
     "Bounds": "--processes --sends --sends-per-process --dests --groups --channel --self --scenario",
     "Faults": "--duplicate --lose --crash --restart --partial-sends",
     "Replicas": "--replica --operations --writers --reload",
-    "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry",
+    "Search": "--engine --steps --search --runs --walks --seed --fingerprints --symmetry --assume-symmetry "
+    "--workers --simulate --depth",
     "Measurements": "--sizes --silence",
-    "Limits": "--max-states --time-limit --memory-limit --answer-limit",
-    "Output": "--verbose --trace --open --ascii --json --help",
+    "Reading the log": "--format --parser --delimiter --field --send --receive --deliver --other --order --together",
+    "Spark": "--master --memory",
+    "Limits": "--max-states --time-limit --memory-limit --answer-limit --condition-limit --parse-limit",
+    "Output": "--verbose --trace --open --ascii --json --html --out --trace-dir --traces --help",
 }
 
 
-class GroupedOptions(click.Command):
-    """A command whose help lists the options in the sections of `OPTION_GROUPS`."""
+MAX_UNGROUPED = 15
+"""A command with more options than this lists them in the sections of `OPTION_GROUPS`."""
 
-    def format_options(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """Write one section for each group."""
-        records = {flag: each.get_help_record(ctx) for each in self.get_params(ctx) for flag in each.opts}
-        for title, flags in OPTION_GROUPS.items():
+
+def improve_help(command: click.Command, name: str) -> None:
+    """Begin the help of the command `precede NAME`, and of those below it, with its examples, and group its options."""
+    command.format_help_text = partial(_write_examples_and_text, command, name)  # type: ignore[method-assign]
+    if len(command.params) > MAX_UNGROUPED:
+        command.format_options = partial(_write_grouped_options, command)  # type: ignore[method-assign]
+    if name and isinstance(command, click.Group):
+        for word, subcommand in command.commands.items():
+            improve_help(subcommand, f"{name} {word}")
+
+
+def _write_examples_and_text(
+    command: click.Command, name: str, ctx: click.Context, formatter: click.HelpFormatter
+) -> None:
+    from .help_examples import EXAMPLES
+
+    if examples := EXAMPLES.get(name):
+        width = max(map(len, examples))
+        lines = [f"  precede {line:<{width}}  # {comment}" for line, comment in examples.items()]
+        if max(map(len, lines)) > formatter.width + 2:
+            lines = [f"  # {comment}\n  precede {line}" for line, comment in examples.items()]
+        formatter.write("\n".join(["", "Examples:", *lines, ""]))
+    type(command).format_help_text(command, ctx, formatter)
+
+
+def _write_grouped_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
+    """Write a section for each group. The options that are in no group are the command's own, and come first."""
+    group_of = {flag: title for title, flags in OPTION_GROUPS.items() for flag in flags.split()}
+    sections: dict[str, list[tuple[str, str]]] = {title: [] for title in ("Options", *OPTION_GROUPS)}
+    for parameter in command.get_params(ctx):
+        if isinstance(parameter, click.Option) and (record := parameter.get_help_record(ctx)):
+            sections[next(filter(None, map(group_of.get, parameter.opts)), "Options")].append(record)
+    for title, records in sections.items():
+        if records:
             with formatter.section(title):
-                formatter.write_dl([record for flag in flags.split() if (record := records[flag])], col_max=24)
+                formatter.write_dl(records, col_max=24)
 
 
 class GroupedCommands(click.Group):

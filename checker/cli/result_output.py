@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 from precede.checker.api.results import Report, save_trace
 from precede.checker.api.validation import Options
@@ -63,4 +63,6 @@ def report(result: Report, trace_target: str | None, json_target: str | None) ->
 
 def _has_run(result: Report, trace_target: str | None) -> bool:
     is_violated = result.exit_code in (VIOLATED, STUCK, UNFAIR_CYCLE)
-    return (is_violated or trace_target is not None) and result.trace is not None
+    with suppress(PrecedeError):  # a run that cannot be recorded has no page
+        return (is_violated or trace_target is not None) and result.trace is not None
+    return False

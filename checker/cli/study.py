@@ -290,9 +290,6 @@ def compare(
     A MODEL is built-in or path.py:Class. Readings and parameters follow it after plus signs, as in sa+K=20 or
     ks+KS-10b. Every model gets the same sends and delays. Prints a table, and writes it with a figure into --out.
 
-    \b
-    precede study compare mine.py:Mine ks --processes 10,50 --delay 0.1,1 --seeds 5
-
     Exit code 12: a model delivered too early or twice; 11: it never delivered a message; 3: the comparison was stopped.
     """
     from precede.checker.simulation.compare.report import LoadComparison, prepare_folder

@@ -18,6 +18,7 @@ from precede.checker.api.tlc_check import (
 )
 from precede.checker.support.errors import EnvironmentProblem, UsageError
 from precede.checker.support.progress import ProgressLine
+from .help_pages import improve_help
 from .options import (
     Size,
     apply_options,
@@ -182,3 +183,6 @@ def tlc_all(wanted: tuple[str, ...], jar: Path | None, time_limit: float | None,
         out.print(f"\n{done}{interrupted}")
         write_json(json_target, manifest_runs.runs_json(outcomes))
     return manifest_runs.exit_code(outcomes, len(runs))
+
+
+improve_help(tlc_all, "tlc --all")

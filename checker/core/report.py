@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shutil
 import sys
@@ -62,7 +63,10 @@ class _SanitizingConsole(Console):
 
 def make_console() -> Console:
     """Return a console for standard output: colour on a terminal unless NO_COLOR is set, plain text in a pipe."""
-    return _SanitizingConsole(highlight=False, markup=False, emoji=False, soft_wrap=True)
+    return _SanitizingConsole(
+        highlight=False, markup=False, emoji=False, soft_wrap=True,
+        color_system=None if os.environ.get("NO_COLOR") else "auto",  # rich alone would still send bold and dim
+    )  # fmt: skip
 
 
 def output_width() -> int:
@@ -192,6 +196,7 @@ def result_lines(
 
     `verbose` adds the default readings of `model`, the tables of counts and labels, and the notes on the engine.
     """
+    title = credit_title(title, model.status if model else "")
     title = f"{result.model}: {qualify_title(title, result.readings)}" if title else result.model
     title += readings_suffix(result.readings, None if verbose else model)
     heading = Text(f"{title}, with {', '.join(result.settings)}" if result.settings else title)
@@ -217,6 +222,12 @@ def arrange_report(
     if not run:
         return [Text(line) if isinstance(line, str) else line for line in (heading, *verdict, *summary)]
     return [*fit_lines(verdict), *run, *fit_lines(["", heading, *summary])]
+
+
+def credit_title(title: str, status: str) -> str:
+    """Return a model's title, "Authors: idea". If its `status` is "reconstructed", say so beside the authors."""
+    authors, colon, idea = title.partition(": ")
+    return f"{authors} (reconstructed){colon}{idea}" if title and status.startswith("reconstructed") else title
 
 
 def readings_suffix(readings: Mapping[str, str], model: Model | type[Model] | None = None) -> str:

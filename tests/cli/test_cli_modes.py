@@ -78,7 +78,8 @@ def test_claims_and_readings_are_decided_together(capsys):
     claims, readings, both = (
         run_and_capture(f"claims --list {flag}", capsys)[1] for flag in ("", "--readings", "--all")
     )
-    assert both.count("\n") == claims.count("\n") + readings.count("\n") > 600
+    rows = [len(re.findall(r"^  [A-Z]+-", text, re.MULTILINE)) for text in (claims, readings, both)]
+    assert rows[2] == rows[0] + rows[1] > 600 and f"in total {rows[0]} claims and {rows[1]} readings: " in both
     document = json.loads(run_and_capture("claims RST-1b C-KS-V2 --quick --json -", capsys)[1])
     assert {row["id"] for row in document["rows"]} >= {"RST-1b", "C-KS-V2"}
 

@@ -14,7 +14,8 @@ from dataclasses import dataclass, replace
 from ..causal_past import MessageId
 from ..semantics.event_text import DisplayNames
 from ..trace.data import Trace, TraceStep
-from ..trace.lifetimes import hold_intervals, packet_lifetimes
+from ..trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
+from ..trace.signals import name_packet
 from ..trace.values import printable
 from .style import RING_RADIUS, violation_position
 from .svg import average_char_width, shorten_name, text_width
@@ -45,6 +46,8 @@ LOOP_HEIGHT = 34
 LOST_ARROW_FRACTION = 0.6
 """The fraction of its arrow that is drawn for a lost packet."""
 SELF_ARROW_HEIGHT = 30
+BEND = 22
+MIN_CLEARANCE = 8
 Point = tuple[float, float]
 
 
@@ -88,7 +91,7 @@ class Bar:
     until: int | None
     is_held: bool
     number: int = 0
-    """The number of the waiting packet."""
+    """The number of the waiting packet; 0 for a held message, and for one that waits at its sender."""
     is_lost: bool = False
     lane: int = 0
 
@@ -168,6 +171,18 @@ class Layout:
         """Return the arrow of the packet with this number."""
         return self.arrows[number - 1]
 
+    def bend(self, arrow: Arrow) -> float:
+        """Return how far the middle of an arrow lies below the straight line.
+
+        An arrow bends around the mark of a third process, which would otherwise seem to receive it.
+        """
+        (x1, y1), (x2, y2) = self.arrow_start(arrow), self.arrow_end(arrow)
+        passed = [m for m in self.marks if m.shape != "none" and m.process not in (arrow.sender, arrow.to)]
+        points = [(self.x(mark.step), self.y(mark.process)) for mark in passed if x1 < self.x(mark.step) < x2]
+        is_hit = any(abs(y1 + (x - x1) / (x2 - x1) * (y2 - y1) - y) < MIN_CLEARANCE for x, y in points)
+        is_copied = any(other.copied_from == arrow.number for other in self.arrows)  # copies branch off a straight line
+        return -BEND * (1 if y2 > y1 else -1) if is_hit and not is_copied else 0
+
     def bar_edges(self, bar: Bar) -> tuple[float, float, float]:
         """Return the left x, the right x and the upper y of a bar."""
         stop = self.end if bar.until is None else self.x(bar.until)
@@ -220,7 +235,8 @@ def find_bars(trace: Trace) -> list[Bar]:
         for t in packet_lifetimes(trace)
         if t.waits_after is not None
     ]
-    return waits + [Bar(hold.message, hold.process, hold.since, hold.until, True) for hold in hold_intervals(trace)]
+    waits += [Bar(hold.message, hold.process, hold.since, hold.until, True) for hold in hold_intervals(trace)]
+    return waits + [Bar(hold.message, hold.process, hold.since, hold.until, False) for hold in sender_waits(trace)]
 
 
 def wrap_caption(caption: str, column: float) -> list[str]:
@@ -289,7 +305,13 @@ class StepMark:
 
 def find_marks(trace: Trace) -> tuple[StepMark, ...]:
     """Return the marks of a trace in the order of its steps; in a rendezvous the sender comes first."""
-    return tuple(mark for i, step in enumerate(trace.steps) for mark in _marks_of_step(i, step, trace.names))
+    kinds = {packet.number: name_packet(trace, packet) for step in trace.steps for packet in step.packets}
+    marks = (mark for i, step in enumerate(trace.steps) for mark in _marks_of_step(i, step, trace.names))
+    return tuple(_name_signal(mark, kinds.get(trace.steps[mark.step].taken or 0, "signal")) for mark in marks)
+
+
+def _name_signal(mark: StepMark, kind: str) -> StepMark:
+    return replace(mark, text=shorten_name(kind)) if mark.shape == "signal" and kind != "signal" else mark
 
 
 def _marks_of_step(i: int, step: TraceStep, names: DisplayNames) -> list[StepMark]:

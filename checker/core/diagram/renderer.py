@@ -9,6 +9,7 @@ import textwrap
 
 from precede.checker.support.errors import UsageError
 from ..trace.data import Trace, TraceStep
+from ..trace.signals import name_packet
 from ..trace.text import describe_loop, heading_lines
 from ..trace.values import diff_values, format_record
 from .layout import (
@@ -103,7 +104,7 @@ def _draw_loop(trace: Trace, layout: Layout, first: float, last: float) -> list[
     ]
 
 
-def draw_diagram(trace: Trace) -> str:
+def draw_diagram(trace: Trace, heading: bool = True) -> str:
     """Return the diagram as a deterministic, self-contained SVG document, with all text from the trace escaped.
 
     Raises UsageError for a run of more than `MAX_STEPS_DRAWN` steps, which would be illegible.
@@ -111,10 +112,10 @@ def draw_diagram(trace: Trace) -> str:
     if len(trace.steps) > MAX_STEPS_DRAWN:
         raise UsageError(
             f"a diagram of {len(trace.steps)} steps would not be legible, at most {MAX_STEPS_DRAWN} are drawn; "
-            "`precede trace show FILE --differences` prints longer runs"
+            "`precede trace show FILE` prints longer runs"
         )
     layout = compute_layout(trace)
-    head, top = _draw_heading(trace, layout.width)
+    head, top = _draw_heading(trace, layout.width) if heading else ([], 0.0)
     legend, legend_height = draw_legend(trace, layout)
     height = top + layout.bottom + legend_height + MARGIN
     svg = element(
@@ -180,6 +181,10 @@ def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels
             turn = ((x1 + x2) / 2, y1 - SELF_ARROW_HEIGHT)
         shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
         head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
+    elif bend := layout.bend(arrow):
+        turn = ((x1 + x2) / 2, (y1 + y2) / 2 + 2 * bend)
+        shaft = element("path", d=f"M{x1:g} {y1:g} Q{turn[0]:g} {turn[1]:g} {x2:g} {y2:g}", fill="none", **style)
+        head = arrow_head(*turn, x2, y2, role, _tip_gap(arrow), hollow)
     else:
         shaft = line(x1, y1, x2, y2, **style)
         head = arrow_head(x1, y1, x2, y2, role, _tip_gap(arrow), hollow)
@@ -193,7 +198,7 @@ def _draw_arrow(trace: Trace, layout: Layout, arrow: Arrow, labels: PlacedLabels
 
 def _draw_bar(trace: Trace, layout: Layout, bar: Bar) -> str:
     role = role_of(trace, bar.message, bar.process)
-    title = _arrow_tooltip(trace, layout.arrow_of(bar.number)) if not bar.is_held else _held_tooltip(trace, bar)
+    title = _arrow_tooltip(trace, layout.arrow_of(bar.number)) if bar.number else _held_tooltip(trace, bar)
     name = shorten_name(trace.names.message(bar.message))
     parts = wait_bar(*layout.bar_edges(bar), layout.y(bar.process), bar, role, name)
     return group(title, *parts, class_="held" if bar.is_held else "wait")
@@ -269,7 +274,7 @@ def _tip_gap(arrow: Arrow) -> float:
 def _arrow_tooltip(trace: Trace, arrow: Arrow) -> str:
     packet = next(p for p in trace.steps[arrow.sent].packets if p.number == arrow.number)
     verb = "sent" if arrow.copied_from is None else "duplicated"
-    what, process_name = trace.names.message(arrow.message), trace.names.place
+    what, process_name = name_packet(trace, packet), trace.names.place
     lines = [f"{what} from {process_name(arrow.sender)} to {process_name(arrow.to)}: {verb} in step {arrow.sent + 1}"]
     if arrow.waits_after is not None:
         lines.append(f"has to wait after step {arrow.waits_after + 1}")
@@ -291,6 +296,8 @@ def _describe_packet_end(trace: Trace, arrow: Arrow) -> str:
 def _held_tooltip(trace: Trace, bar: Bar) -> str:
     until = "to the end" if bar.until is None else f"to step {bar.until + 1}"
     what, where = trace.names.message(bar.message), trace.names.place(bar.process)
+    if not bar.is_held:
+        return f"{what} waits at its sender {where}: from step {int(bar.since) + 1} {until}"
     return f"{what} has arrived at {where}: held from step {int(bar.since) + 1} {until}"
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from ..trace.data import Trace, TracePacket, TraceStep
 from ..trace.lifetimes import hold_intervals, packet_lifetimes, sender_waits
-from ..trace.text import name_packet
+from ..trace.signals import name_packet
 from .chart import Arrow, Chart, Mark, Row, Wait
 
 
@@ -24,7 +24,7 @@ def chart_of(trace: Trace) -> Chart:
             life.packet.to - 1,
             life.sent,
             life.ended,
-            name_packet(life.packet, names),
+            name_packet(trace, life.packet),
             control=life.packet.message is None,
             highlighted=life.packet.message in culprits and scene in (None, life.packet.to),
             waits_from=life.waits_after,
@@ -48,7 +48,7 @@ def chart_of(trace: Trace) -> Chart:
 
 def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_withheld: bool) -> Row:
     names = trace.names
-    taken = "" if step.taken is None else name_packet(packets[step.taken], names)
+    taken = "" if step.taken is None else name_packet(trace, packets[step.taken])
     if step.kind in ("lose", "duplicate"):
         return Row((), f"{taken} is {'lost' if step.kind == 'lose' else 'duplicated'}")
     columns = tuple(p - 1 for p in step.processes)
@@ -65,7 +65,7 @@ def _row(trace: Trace, step: TraceStep, packets: Mapping[int, TracePacket], is_w
         places = ["" if at == step.process else f" at {names.place(at)}" for _, at in step.delivered]
         copies = [names.message(message) + place for (message, _), place in zip(step.delivered, places, strict=True)]
         parts.append(f"deliver {', '.join(copies)}")
-    others = [name_packet(p, names) for p in step.packets if not step.is_send or p.message != step.id]
+    others = [name_packet(trace, p) for p in step.packets if not step.is_send or p.message != step.id]
     if others:
         parts.append(f"send {', '.join(dict.fromkeys(others))}")
     mark: Mark = "event" if step.is_send or step.delivered or trace.is_of_replicas else "minor"

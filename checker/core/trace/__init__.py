@@ -1,6 +1,6 @@
 """Traces: one run, recorded so that it can be read, drawn, replayed and checked again years later.
 
-- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `values`.
+- The data and how it is recorded: `data`, `recorder`, `lifetimes`, `signals`, `values`.
 - The JSON file: `file`, `parser`, `fields`, `consistency`.
 - Printing and replay: `text`, `replay`.
 

@@ -94,11 +94,12 @@ def sender_waits(trace: Trace) -> tuple[HoldInterval, ...]:
     """
     intervals: list[HoldInterval] = []
     since: dict[MessageId, int] = {}
+    dests = {step.id: step.message.dests for step in trace.steps if step.message}
     for i, step in enumerate(trace.steps):
         if step.is_send and step.message and step.id and any((step.id, d) not in step.held for d in step.message.dests):
             since[step.id] = i
         gone = {message for packet in step.packets for message in (packet.message, *packet.carries)}
-        gone |= {m for m, at in step.delivered if at != m[0] or (step.message and step.message.dests == {at})}
+        gone |= {m for m, at in step.delivered if at != m[0] or len(dests.get(m, ())) == 1}
         for message in [m for m in since if m in gone or (step.kind == "crash" and step.process == m[0])]:
             if (start := since.pop(message)) < i:
                 intervals.append(HoldInterval(message, message[0], start, i))

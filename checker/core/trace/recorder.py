@@ -20,6 +20,7 @@ from ..scenario import Scenario
 from ..semantics import Run, StepTaken, Transit
 from ..semantics.event_text import DisplayNames
 from .data import MAX_STEPS, Trace, TracePacket, TraceState, TraceStep, Violation, Waiting
+from .signals import classes_as_kinds
 from .values import encode, find_ambiguous_classes
 
 
@@ -51,6 +52,8 @@ def record_trace(
     if classes is None:
         controls = (transit.packet.control for step in steps for transit in step.transmitted)
         classes = find_ambiguous_classes(() if calls.loaded.built_in or calls.program else chain(*states, controls))
+        if not (calls.loaded.built_in or calls.program):
+            classes |= classes_as_kinds(t.packet.control for s in steps for t in s.transmitted if t.message is None)
     names = DisplayNames(messages={m.id: m.name for m in scenario.messages} if scenario else {})
     return Trace(
         tool=TOOL,

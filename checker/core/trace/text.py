@@ -7,14 +7,13 @@ from collections.abc import Iterable
 from precede.checker.support.errors import UsageError
 from precede.models.catalog import CATALOG
 from ..bounds import Bounds, ReplicaBounds, describe_send_atomicity
-from ..report import readings_suffix
+from ..departures import qualify_title
+from ..report import credit_title, readings_suffix
 from ..semantics.event_text import NO_NAMES, DisplayNames, clarify_quiescence, format_message_id
 from .data import Delivery, Trace, TracePacket, TraceStep, Violation, Waiting
 from .lifetimes import in_transit_at_end
+from .signals import name_packet
 from .values import Value, diff_values, format_fields, format_record, format_value, printable
-
-KIND_FIELDS = ("kind", "type", "tag")
-MAX_KIND_LENGTH = 24
 
 
 def format_trace(trace: Trace, differences: bool = False, process: int | None = None) -> str:
@@ -60,7 +59,7 @@ def run_lines(
 def heading_lines(trace: Trace, default_readings: bool = True, violation: bool = True) -> list[str]:
     """Format the heading of a trace: model, readings (interpretations of the paper), bounds, violated property."""
     model = None if default_readings else CATALOG.get(trace.model.partition("@")[0])
-    lines = [f"{printable(trace.title) or 'model'} ({printable(trace.model)})"]
+    lines = [f"{printable(display_title(trace)) or 'model'} ({printable(trace.model)})"]
     if readings := readings_suffix(trace.readings, model):
         lines.append(printable(readings.removeprefix(", ")))
     if trace.settings:
@@ -74,6 +73,14 @@ def heading_lines(trace: Trace, default_readings: bool = True, violation: bool =
         lines.append(f"violates {printable(trace.violation.property)}: {_explanation(trace.violation)}")
     lines.append(f"{pluralize(len(trace.steps), 'step')}, found by {printable(trace.source)}, {printable(trace.tool)}")
     return lines
+
+
+def display_title(trace: Trace) -> str:
+    """Return the title of a trace. That of a built-in model says what is reconstructed, or switched off."""
+    model = CATALOG.get(trace.model.partition("@")[0])
+    if model is None or not trace.title.startswith(model.title):
+        return trace.title
+    return qualify_title(credit_title(trace.title, model.status), trace.readings)
 
 
 def format_trace_bounds(trace: Trace) -> str:
@@ -109,24 +116,6 @@ def pluralize(count: int, noun: str) -> str:
     return f"{count} {noun}" if count == 1 else f"{count} {noun}s"
 
 
-def signal_kind(control: Value) -> str | None:
-    """Return the kind of a control message, such as "ack", if its content names one.
-
-    That is a string in a field such as `kind` or `type`, the name of its class, or a string that comes first.
-    """
-    if isinstance(control, dict):
-        named = [value for name, value in control.items() if name.lower() in KIND_FIELDS]
-        control = [*named, *(value for name, value in control.items() if name not in ("int", "text"))]
-    kind = control[0] if isinstance(control, list) and control else control
-    return printable(kind) if isinstance(kind, str) and 0 < len(kind) <= MAX_KIND_LENGTH else None
-
-
-def name_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
-    """Name a packet by its message or, for a control message, by its kind or batch: "1.2", "ack", "[1.1 1.2]"."""
-    batch = f"[{' '.join(map(names.message, packet.carries))}]" if packet.carries else None
-    return (packet.message is None and (signal_kind(packet.control) or batch)) or names.message(packet.message)
-
-
 def describe_packet(packet: TracePacket, names: DisplayNames = NO_NAMES) -> str:
     """Describe a packet: "packet to 3" or "signal to 1"."""
     return f"{'signal' if packet.message is None else 'packet'} to {names.place(packet.to)}"
@@ -142,7 +131,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     names = trace.names
     label = trace.label(step)
     if taken is not None and taken.message is None:
-        label = label.replace("signal", name_packet(taken), 1)
+        label = label.replace("signal", name_packet(trace, taken), 1)
     lines = [f"{number:>3}  {printable(label)}{_format_alternative(step)}"]
     if trace.is_of_log:
         return [*lines, *(f"       {format_record(state.state)}" for state in step.states if state.state)]

@@ -40,7 +40,7 @@ def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Va
     if depth > MAX_DEPTH:
         raise ModelError(f"a state or packet is nested deeper than {MAX_DEPTH} levels and cannot be written to a trace")
     encoded = _encode_content(value, depth, classes)
-    if not classes or (name := _class_name(type(value))) not in classes:
+    if not classes or (name := class_name(type(value))) not in classes:
         return encoded
     return {CLASS: name, **({"value": encoded} if _fields(value) is None else encoded or {})}
 
@@ -86,7 +86,8 @@ def _fields(value: Any) -> dict[str, Any] | None:
     return None
 
 
-def _class_name(kind: type) -> str:
+def class_name(kind: type) -> str:
+    """Return the name under which a trace stores a class."""
     return kind.__qualname__.rpartition("<locals>.")[2]
 
 
@@ -116,7 +117,7 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
     for kinds in alike.values():
         if len(kinds) > 1:
             ambiguous |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
-    return frozenset(_class_name(kind) for kind in ambiguous if not kind.__module__.startswith("precede."))
+    return frozenset(class_name(kind) for kind in ambiguous if not kind.__module__.startswith("precede."))
 
 
 def stored_classes(value: Value) -> frozenset[str]:

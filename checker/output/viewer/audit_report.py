@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
@@ -9,6 +10,7 @@ from typing import Any
 from precede.checker.audit import report
 from precede.checker.audit.execution_audit import AuditOutcome
 from precede.checker.audit.tables import shorten
+from precede.checker.core.diagram import draw_diagram
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.parser import parse_trace
 from precede.checker.support.errors import INCOMPLETE, VIOLATED
@@ -38,6 +40,7 @@ def render_audit_page(audited: AuditOutcome) -> str:
     return render_html(f"precede audit: {verdict}", policy, style, [
         f'<div class="audit"><section class="card audit-{verdict}"><h1>{headline}</h1>',
         _render_paragraphs(f"incomplete: {doubt}" for doubt in report.further_doubts(audited)[:MAX_LISTED]),
+        _render_picture(audited),
         _render_table(report.COLUMNS, rows),
         _render_paragraphs(cut),
         '</section><section class="card"><h2>What was read</h2>',
@@ -48,6 +51,14 @@ def render_audit_page(audited: AuditOutcome) -> str:
         "<noscript>Stepping through a violation needs JavaScript.</noscript>" if runs else "",
         f'<script type="application/json" id="data">{embed_json(documents)}</script><script>{script}</script>',
     ])  # fmt: skip
+
+
+def _render_picture(audited: AuditOutcome) -> str:
+    """Return the diagram of the violation that the headline names, as an image; "" if there is none."""
+    if (trace := report.headline_trace(audited)) is None:
+        return ""
+    source = base64.b64encode(draw_diagram(trace, heading=False).encode()).decode()
+    return f'<img class="audit-picture" alt="The violation as a diagram" src="data:image/svg+xml;base64,{source}">'
 
 
 def _render_execution(execution: dict[str, Any], traces: Sequence[Trace], runs: list[Trace]) -> Iterator[str]:

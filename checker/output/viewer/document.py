@@ -18,7 +18,8 @@ from precede.checker.core.departures import is_literal
 from precede.checker.core.diagram.style import violation_position
 from precede.checker.core.semantics.event_text import format_message_id, format_message_or_signal
 from precede.checker.core.trace.data import Trace
-from precede.checker.core.trace.text import heading_lines
+from precede.checker.core.trace.signals import usual_kind
+from precede.checker.core.trace.text import display_title, heading_lines
 from .descriptions import apply_names, describe_property, non_default_readings
 from .html_builder import embed_json
 from .neighbourhood import build_neighbourhood
@@ -68,8 +69,9 @@ def _common_fields(trace: Trace, called: str, pool: Pool) -> Document:
         violation = violation_record(trace.violation.property, trace.violation) | where
     states = [*trace.initial, *(new.state for step in trace.steps for new in step.states)]
     return {
-        "called": called or trace.title or trace.model,
-        "title": trace.title,
+        "called": called or display_title(trace) or trace.model,
+        "title": display_title(trace),
+        "signalKind": usual_kind(trace),
         "about": heading_lines(replace(trace, violation=None)),
         "isOfProgram": trace.program is not None and not trace.is_of_replicas,
         **({"compared": trace.compared} if trace.is_of_replicas else {}),

@@ -20,7 +20,7 @@ from precede.checker.core.diagram.style import role_of, violation_position
 from precede.checker.core.trace import read_trace
 from precede.checker.core.trace.data import Trace
 from precede.checker.core.trace.lifetimes import hold_intervals
-from precede.checker.core.trace.text import pluralize
+from precede.checker.core.trace.text import display_title, pluralize
 from precede.checker.core.trace.values import printable
 from precede.checker.papers.loader import load_registry
 from precede.checker.papers.rows import RegistryRow
@@ -137,7 +137,7 @@ class Exhibit:
         authors = [part.split()[-1] for part in model.source.split(", ") if part[1:2] == "."] if model else []
         if len(authors) > 1:
             return f"{', '.join(authors[:-1])} and {authors[-1]}"
-        return self.trace.title or self.trace.model
+        return display_title(self.trace) or self.trace.model
 
     @property
     def failure(self) -> str:
@@ -188,7 +188,7 @@ def _render_card(run: Exhibit, headline: str = "") -> str:
     readings = " ".join(f"{one.question} Here: {one.answer}." for one in non_default_readings(trace))
     title = headline or run.shows or readings or run.name
     more = [run.why, violation and f"{violation.property}: {violation.explanation}.", title != readings and readings]
-    more.append(f"{trace.title} ({trace.model}). Run {run.name}.")
+    more.append(f"{display_title(trace)} ({trace.model}). Run {run.name}.")
     anchor = "" if headline else f' id="{escape_html(run.name)}"'
     paper, link = escape_html(run.paper), quote(run.page, errors="surrogateescape")
     return (

@@ -21,6 +21,7 @@ from precede.checker.core.semantics.event_text import clarify_quiescence, format
 from precede.checker.core.semantics.local_steps import LocalState
 from precede.checker.core.trace.data import TracePacket, TraceStep, Violation
 from precede.checker.core.trace.recorder import record_step
+from precede.checker.core.trace.signals import stated_kind
 from precede.models import State
 from .blockers import find_blockers
 from .statements import ExecutedLabel, TracedCalls, statement_texts
@@ -47,9 +48,10 @@ class Pool:
         return self._indices[key]
 
     def add_packet(self, packet: TracePacket) -> int:
-        """Store a packet as [message, sender, to, control, units, bytes] and return its index."""
+        """Store a packet as [message, sender, to, control, units, bytes], a signal with its kind; return its index."""
         message, control = _optional_name(packet.message), self.intern(packet.control)
-        return self.intern([message, packet.sender, packet.to, control, packet.units, packet.bytes])
+        kind = [] if message else [stated_kind(packet.control)]
+        return self.intern([message, packet.sender, packet.to, control, packet.units, packet.bytes, *kind])
 
     def add_move(
         self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None

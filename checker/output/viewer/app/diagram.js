@@ -87,6 +87,7 @@ export class Diagram {
     const parts = [];
     const line = (x1, x2, kind) => svg("line", { x1, y1: y, x2, y2: y, class: classes("process", kind, !this.shown(process) && "collapsed") });
     parts.push(line(0, layout.end), line(layout.end, layout.right, "after"), svg("text", { x: 4, y: y - 20, class: "print-name" }, run.who(process)));
+    if (run.stamp && this.shown(process)) parts.push(svg("text", { x: 4, y: y + 17, class: "name stamp" }, run.stamp.ofState(run.values[run.initial[process - 1]])));
     for (const { kind, number } of run.steps.filter((step) => step.process === process && ["crash", "restart"].includes(step.kind))) {
       parts.push(this.from(number, line(layout.x(number), layout.end, kind === "crash" && "down")));
     }
@@ -131,14 +132,19 @@ export class Diagram {
     const { run, layout } = this;
     return svg("g", {}, run.bars.filter((one) => this.shown(one.process)).map((one) => {
       const { x1, x2, y } = layout.edges(one);
-      const name = layout.lane < LANE ? null : shortName(run, one.message);
+      const name = layout.lane < LANE ? null : shortName(run, one.message, one.kind) + this.carried(run.packets[one.packet - 1]);
       const select = () => this.on.select(one.packet ? `p${one.packet}` : `e${one.since}.${one.process}`);
-      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message)} waits at ${run.who(one.process)}`),
+      const element = svg("g", { class: "wait", onclick: select }, svg("title", {}, `${run.name(one.message, one.kind)} waits at ${run.who(one.process)}${one.held || one.packet ? "" : ", its sender"}`),
         bar(x1, x2, y, layout.y(one.process), { ...one, ink: run.ink(one.message), name, height: layout.lane - 3 }));
       for (const part of element.querySelectorAll("line, rect, path")) part.setAttribute("clip-path", "url(#bars)");
       this.bars.push({ element, packet: one.packet });
       return this.from(Math.floor(one.since), element);
     }));
+  }
+
+  // What a lesson writes on a packet, such as its vector clock.
+  carried(packet) {
+    return packet && this.run.stamp ? ` ${this.run.stamp.ofPacket(this.run.values[packet.control])}` : "";
   }
 
   arrows() {
@@ -166,13 +172,13 @@ export class Diagram {
       },
       svg("title", {}, label), svg("path", { d, class: "hit" }), svg("path", { d, class: "halo" }), svg("path", { d, class: `shaft ink-${packet.ink}` }),
       head(bx, by, x2, y2, packet.ink, gap, hollow),
-      name && svg("text", { x: name.x, y: name.y, class: `name ink-${packet.ink}` }, shortName(run, packet.message)),
+      name && svg("text", { x: name.x, y: name.y, class: `name ink-${packet.ink}` }, shortName(run, packet.message, packet.kind)),
       waits && svg("circle", { cx: x2, cy: y2, r: 3.4, class: `mark hollow ink-${packet.ink}` }),
       packet.lost !== null && !waits && cross(x2, y2, 4.5, "fault"),
     );
     this.packets.set(packet.number, element);
     if (!this.tight) this.tokens.set(packet, svg("g", { class: "token away", "aria-hidden": "true", onclick: () => this.on.select(`p${packet.number}`) }, envelope(0, 0, packet.ink),
-      run.packets.length <= MOST_ADDRESSED && svg("text", { x: 10, y: -3, class: `name small ink-${packet.ink}` }, `to ${run.names.processes[packet.to - 1] ?? packet.to}`)));
+      run.packets.length <= MOST_ADDRESSED && svg("text", { x: 10, y: -3, class: `name small ink-${packet.ink}` }, `${packet.message || !packet.kind ? "" : `${shortName(run, null, packet.kind)} `}to ${run.names.processes[packet.to - 1] ?? packet.to}${this.carried(packet)}`)));
     return this.from(packet.sent, element);
   }
 
@@ -185,6 +191,7 @@ export class Diagram {
       const isDelivery = happening.shape === "delivery";
       const squares = happening.delivered.slice(0, MOST_SQUARES).map((message, k) => square(x + SQUARES * (k + (isDelivery ? 0 : 1)), y, run.ink(message)));
       const name = this.names && this.names.marks[i];
+      const stamp = this.names && this.names.stamps[i];
       const step = run.steps[happening.step - 1];
       const label = `step ${happening.step}: ${plain(aboutStep(run, step))}`;
       const element = svg("g",
@@ -194,6 +201,7 @@ export class Diagram {
         },
         svg("title", {}, label), svg("circle", { cx: x, cy: y, r: 13, class: "hit" }), shape(happening.shape, x, y, happening.ink), squares,
         name && svg("text", { x: name.x, y: name.y, class: `name ink-${happening.ink}` }, happening.text),
+        stamp && svg("text", { x: stamp.x, y: stamp.y, class: "name stamp" }, stamp.text),
         happening.caption && !this.tight && svg("text", { x, y: y - 12 - (happening.text ? 15 : 0), "text-anchor": "middle", class: "caption" }, shortened(happening.caption, layout.column)),
         step.kind === "duplicate" && this.twice(step),
       );
@@ -237,15 +245,16 @@ export class Diagram {
     const flying = [];
     for (const [packet, token] of this.tokens) {
       const lands = packet.waitsAfter ?? packet.received ?? packet.lost ?? run.steps.length;
-      if (!token.classList.toggle("away", step < packet.sent || step >= lands)) flying.push([token, ...layout.onWay(packet, step + 0.5)]);
+      if (!token.classList.toggle("away", step < packet.sent || step >= lands)) flying.push([token, ...layout.onWay(packet, step + 0.5), packet]);
       else if (step === packet.sent - 1) put(token, ...layout.start(packet));
       else if (step === lands) put(token, ...layout.landing(packet));
     }
     let free = 0;
-    for (const [token, x, y] of flying.sort((a, b) => a[2] - b[2])) {
+    for (const [token, x, y, packet] of flying.sort((a, b) => a[2] - b[2])) {
       const stacked = Math.min(Math.max(y, free), y + 2 * ENVELOPE);
-      put(token, x, stacked);
-      free = stacked + ENVELOPE;
+      const clear = layout.offLines(stacked, packet);
+      put(token, x, clear);
+      free = clear + ENVELOPE;
     }
   }
 

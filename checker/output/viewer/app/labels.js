@@ -23,11 +23,16 @@ export function placeNames(run, layout) {
   });
   const inTransit = new Map();
   for (const packet of run.packets) {
-    if (packet.message && shown(packet.to) && isLeft(packet)) {
-      inTransit.set(packet.number, best(around(shortName(run, packet.message), ...layout.landing(packet), 6, false).filter(fits), near));
+    if ((packet.message || packet.kind) && shown(packet.to) && isLeft(packet)) {
+      inTransit.set(packet.number, best(around(shortName(run, packet.message, packet.kind), ...layout.landing(packet), 6, false).filter(fits), near));
     }
   }
-  return { marks, inTransit };
+  const stamps = run.happenings.map(({ step, process }) => {
+    const state = run.stamp && shown(process) && run.at(step).states.find(([at]) => at === process);
+    const text = state && run.stamp.ofState(run.values[state[1]]);
+    return text && { text, ...best(around(text, layout.x(step), layout.y(process), 7, false).filter(fits), near) };
+  });
+  return { marks, inTransit, stamps };
 }
 
 // Arrows and bars, [x1, y1, x2, y2], found by the part of the picture, from left to right, that they cross.

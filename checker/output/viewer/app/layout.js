@@ -17,7 +17,9 @@ export const LABEL = 13;
 export const SQUARES = 13;
 export const NARROWEST = 28;
 const MOST_WIDE_LANES = 4;
-const BEND = 20;
+const BENDS = [0, -15, 15, -22, 22, 30];
+const LONGEST_BENT = 60;
+const CLEAR = 13;
 const NEAR = 9;
 const WIDEST = 150;
 
@@ -82,18 +84,30 @@ export class Layout {
     return [x, y1 + t * (y2 - y1) + 4 * t * (1 - t) * this.bend(packet)];
   }
 
-  // How far the middle of an arrow lies below the straight line. An arrow bends around an event of a third process,
-  // which would otherwise seem to receive it; a message to oneself is an arc.
+  // How far the middle of an arrow lies below the straight line; a message to oneself is an arc. An arrow bends so that
+  // neither its envelope nor an event lies where it crosses the line of a third process, which would seem to receive it.
   bend(packet) {
     const [[x1, y1], [x2, y2]] = [this.start(packet), this.landing(packet)];
     if (y1 === y2) return -CURVE;
     if (this.column < NARROWEST || x1 === x2) return 0;
-    const isHit = this.rows.some((y, i) => {
-      if ((y - y1) * (y - y2) >= 0) return false;
-      const step = Math.round((x1 + ((y - y1) / (y2 - y1)) * (x2 - x1) - this.x(0)) / this.column);
-      return this.run.at(step)?.process === i + 1 && Math.abs(y1 + ((this.x(step) - x1) / (x2 - x1)) * (y2 - y1) - y) < NEAR;
-    });
-    return isHit ? Math.sign(y2 - y1) * BEND : 0;
+    const crossed = this.rows.flatMap((y, i) => ((y - y1) * (y - y2) < 0 ? [[y, i + 1]] : []));
+    const steps = Array.from({ length: Math.min(Math.ceil((x2 - x1) / this.column), LONGEST_BENT) }, (_, i) => packet.sent + i);
+    const meets = (bend, step, row, near) => {
+      const t = (this.x(step) - x1) / (x2 - x1);
+      return t < 1 && Math.abs(y1 + t * (y2 - y1) + 4 * t * (1 - t) * bend - row) < near;
+    };
+    const clashes = (bend) => crossed.reduce((sum, [row, process]) => sum
+      + 3 * steps.filter((step) => this.run.at(step)?.process === process && meets(bend, step, row, NEAR)).length
+      + steps.filter((step) => meets(bend, step + 0.5, row, CLEAR)).length, 0);
+    const bends = BENDS.map((bend) => Math.sign(y2 - y1) * bend);
+    const counts = bends.map(clashes);
+    return bends[counts.indexOf(Math.min(...counts))] || 0;
+  }
+
+  // The height for an envelope near `y` that is clear of the lines of processes that have nothing to do with it.
+  offLines(y, { sender, to }) {
+    const row = this.rows.find((one, i) => i + 1 !== sender && i + 1 !== to && Math.abs(one - y) < CLEAR);
+    return row === undefined ? y : row + (Math.sign(y - row) || Math.sign(to - sender)) * CLEAR;
   }
 
   packet(number) {

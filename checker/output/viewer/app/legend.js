@@ -18,6 +18,7 @@ const OFFENDERS = {
   Integrity: "delivered twice",
 };
 
+const MOST_KINDS = 5;
 const LIGHTS = [["self", "selected"], ["in-past", "its causal past"], ["in-past-open", "sent in its past, not delivered in it"], ["in-future", "its causal future"], ["dim", "unrelated to it"]];
 
 export function legend(run, step, isLit) {
@@ -25,16 +26,18 @@ export function legend(run, step, isLit) {
   const shapes = new Set(happenings.map((happening) => happening.shape));
   const packets = run.packets.filter((packet) => packet.sent <= step);
   const bars = run.bars.filter((one) => one.since < step + 1);
+  const kinds = [...new Set(packets.flatMap(({ message, kind }) => (!message && kind ? [kind] : [])))].slice(0, MOST_KINDS);
   const isOver = step === run.steps.length;
   const { violation } = run;
   const entries = [
     [shape("send", 22, 10, "plain"), "send"],
     [square(22, 10, "plain"), "delivery to the application"],
     !isOver && [envelope(22, 10, "plain"), "on its way"],
-    (shapes.has("arrival") || shapes.has("signal") || bars.length > 0) && [shape("arrival", 22, 10, "plain"), "arrival"],
-    packets.some((packet) => packet.message === null) && [arrow("signal", "", true), "signal: a packet of the algorithm itself"],
+    (shapes.has("arrival") || shapes.has("signal") || bars.some((one) => one.packet || one.held)) && [shape("arrival", 22, 10, "plain"), "arrival"],
+    packets.some((packet) => packet.message === null) && [arrow("signal", "", true), `${kinds.join(", ") || "signal"}: a control message of the algorithm`],
     ...Object.entries(STEPS).map(([kind, text]) => shapes.has(kind) && [shape(kind, 22, 10, "plain"), text]),
-    bars.some((one) => !one.held) && [sample(false), "has to wait"],
+    bars.some((one) => one.packet) && [sample(false), "has to wait"],
+    bars.some((one) => !one.held && !one.packet) && [sample(false), "waits at its sender"],
     bars.some((one) => one.held) && [sample(true), "received, and kept until its delivery"],
     packets.some((packet) => packet.lost && packet.lost <= step) && [cross(22, 10, 4.5, "fault"), "a packet is lost"],
     packets.some((packet) => packet.copiedFrom) && [svg("text", { x: 18, y: 14, class: "digit fault" }, "2"), "a packet is duplicated"],

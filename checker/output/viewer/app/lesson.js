@@ -2,7 +2,7 @@
 
 import { goTo, open } from "./app.js";
 import { html } from "./dom.js";
-import { MEANINGS, notationOf } from "./meanings.js";
+import { MEANINGS, STAMPS, notationOf } from "./meanings.js";
 import { nextPanel } from "./panels.js";
 import { count } from "./sentences.js";
 import { notation } from "./values.js";
@@ -83,7 +83,10 @@ function switches(view) {
 }
 
 open(documents, {
-  onRun: (run) => Object.assign(notation, notationOf(run)),
+  onRun: (run) => {
+    Object.assign(notation, notationOf(run));
+    run.stamp = STAMPS[lesson.algorithm];
+  },
   limit: (run) => (answer === null && !run.switch ? lesson.ask_after : Infinity),
   address: () => ({ answer }),
   inWords: (run, state) => html("p", { class: "meaning" }, MEANINGS[lesson.algorithm](run, state)),

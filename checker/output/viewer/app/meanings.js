@@ -31,6 +31,13 @@ export const MEANINGS = {
   ks: log,
 };
 
+const vector = (counters) => `(${counters.join(",")})`;
+
+// What the diagram itself shows of states and packets, where that is short.
+export const STAMPS = {
+  bss: { ofState: ({ V }) => vector(V), ofPacket: vector },
+};
+
 // Names in place of numbers. The only sets in the course are the logs of KS, whose entries are ((sender, number), receivers).
 export function notationOf(run) {
   return {

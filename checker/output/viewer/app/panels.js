@@ -38,7 +38,7 @@ export function sentPanel(run, other, step) {
   const packets = run.at(step).packets ?? [];
   const alike = !other && packets.length > 1 && packets.every((one) => one.message && one.message === packets[0].message && one.control === packets[0].control);
   const shown = packets.slice(0, alike ? 1 : MOST_CARRIED).map((packet) =>
-    carried(run, other, packet, step, alike ? ["every copy of ", named(run, packet.message)] : [named(run, packet.message), ` to ${run.who(packet.to)}`]));
+    carried(run, other, packet, step, alike ? ["every copy of ", named(run, packet.message)] : [named(run, packet.message, packet.kind), ` to ${run.who(packet.to)}`]));
   return shown.some(Boolean) && [html("h2", {}, "What travels with it"), shown, !alike && packets.length > MOST_CARRIED && note("Click an arrow for the other packets.")];
 }
 

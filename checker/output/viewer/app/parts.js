@@ -5,8 +5,8 @@ import { isLeft } from "./layout.js";
 const MOST_NAMES = 2;
 const LONGEST_NAME = 16;
 
-export function shortName(run, message) {
-  const name = message ? run.name(message) : "signal";
+export function shortName(run, message, kind) {
+  const name = run.name(message, kind ?? "signal");
   return name.length > LONGEST_NAME ? `${name.slice(0, 8)}…${name.slice(9 - LONGEST_NAME)}` : name;
 }
 
@@ -19,16 +19,17 @@ export function placeInSlots(packets) {
   }
 }
 
-// A bar for each packet that waits and each message that a process keeps; bars that overlap get different lanes.
+// A bar for each packet that waits and each message that its receiver or its sender keeps; bars that overlap get different lanes.
 export function barsOf(run) {
-  const bars = run.packets.filter((packet) => packet.waitsAfter !== null).map(({ message, to, waitsAfter, received, lost, number }) =>
-    ({ message, process: to, since: waitsAfter + 0.5, until: received ?? lost, held: false, packet: number, lost: lost !== null }));
+  const bars = run.packets.filter((packet) => packet.waitsAfter !== null).map(({ message, to, waitsAfter, received, lost, number, kind }) =>
+    ({ message, kind, process: to, since: waitsAfter + 0.5, until: received ?? lost, held: false, packet: number, lost: lost !== null }));
   let open = new Map();
   for (const step of run.steps) {
     const now = new Map();
-    for (const [message, process] of step.held) {
-      const key = `${message} ${process}`;
-      now.set(key, open.get(key) ?? { message, process, since: step.number, until: null, held: true, packet: null, lost: false });
+    const kept = [...step.held.map((one) => [...one, true]), ...step.withheld.map((message) => [message, run.sends.get(message).process, false])];
+    for (const [message, process, held] of kept) {
+      const key = `${message} ${process} ${held}`;
+      now.set(key, open.get(key) ?? { message, process, since: step.number, until: null, held, packet: null, lost: false });
       if (!open.delete(key)) bars.push(now.get(key));
     }
     for (const bar of open.values()) bar.until = step.number;
@@ -49,7 +50,8 @@ export function happeningsOf(run) {
       const delivered = step.delivered.filter((one) => one[1] === process).map((one) => one[0]);
       const named = shape !== "send" && delivered.length ? delivered : message ? [message] : [];
       const hasBar = shape === "arrival" && !delivered.length && step.held.some((one) => one[0] === message && one[1] === process);
-      const text = hasBar ? "" : named.slice(0, MOST_NAMES).map((one) => shortName(run, one)).join(",") + (named.length > MOST_NAMES ? "..." : "");
+      const kind = step.kind === "receive" && !named.length && step.signal;
+      const text = hasBar ? "" : kind ? shortName(run, null, kind) : named.slice(0, MOST_NAMES).map((one) => shortName(run, one)).join(",") + (named.length > MOST_NAMES ? "..." : "");
       if (shape === "arrival") shape = delivered.length ? "delivery" : message ? "arrival" : "signal";
       return { step: step.number, process, shape, delivered, text, caption, ink: run.ink(named[0]) };
     };

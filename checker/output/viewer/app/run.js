@@ -10,7 +10,7 @@ export class Run {
   constructor(source, branch = []) {
     Object.assign(this, source, { source, branch, steps: [], packets: [], sends: new Map(), deliveries: new Map(), inTransit: new Set() });
     this.clocks = Array.from({ length: this.processes + 1 }, () => new Array(this.processes + 1).fill(0));
-    this.atStart = { ...source.atStart, node: this.graph?.recorded[0], waiting: [], held: [] };
+    this.atStart = { ...source.atStart, node: this.graph?.recorded[0], waiting: [], held: [], withheld: [] };
     source.steps.slice(0, branch[0]).forEach((step, i) => this.add({ ...step, node: this.graph?.recorded[i + 1] }));
     if (branch.length) this.follow(branch);
     this.hues = huesOf(source, this.sends.keys());
@@ -26,8 +26,13 @@ export class Run {
     return step === 0 ? this.atStart : this.steps[step - 1];
   }
 
-  name(message) {
-    return message ? this.names.messages[message] ?? message : "a signal";
+  // A signal (message null) is named by its kind, if that is known.
+  name(message, kind) {
+    return message ? this.names.messages[message] ?? message : kind ?? "a signal";
+  }
+
+  kindOf(content) {
+    return this.values[content]?.[6] ?? this.signalKind;
   }
 
   who(process) {
@@ -80,7 +85,7 @@ export class Run {
 
   action(move) {
     const [action, taken] = this.values[move];
-    return { delivered: [], met: [], message: null, ...this.values[action], from: this.values[taken]?.[1] };
+    return { delivered: [], met: [], message: null, ...this.values[action], from: this.values[taken]?.[1], signal: this.kindOf(taken) };
   }
 
   add(record) {
@@ -103,6 +108,7 @@ export class Run {
     });
     this.arrive(number, reasons);
     this.tick(step);
+    step.withheld = this.withheld(step);
     this.steps.push(step);
     return step;
   }
@@ -118,6 +124,16 @@ export class Run {
     }
   }
 
+  // The messages that wait at their senders after a step: they are sent, but no packet has carried them yet.
+  withheld(step) {
+    const isNew = step.kind === "send" && step.dests.some((to) => !step.held.some(([message, at]) => message === step.message && at === to));
+    return [...(this.steps.at(-1)?.withheld ?? []), ...(isNew ? [step.message] : [])].filter((message) => {
+      const { process, dests } = this.sends.get(message);
+      const isDelivered = step.delivered.some(([one, at]) => one === message && (at !== process || dests.length === 1));
+      return !isDelivered && !step.packets.some((packet) => packet.message === message) && !(step.kind === "crash" && step.process === process);
+    });
+  }
+
   statements(index) {
     return this.values[index].map((one) => this.values[one]);
   }
@@ -125,7 +141,7 @@ export class Run {
   transmit(content, step, isMet) {
     const [message, sender, to, control, units, bytes] = this.values[content];
     const packet = {
-      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, sent: step.number,
+      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, sent: step.number, kind: this.kindOf(content),
       waitsAfter: null, received: isMet ? step.number : null, lost: null, copiedFrom: step.kind === "duplicate" ? step.taken : null,
     };
     this.packets.push(packet);

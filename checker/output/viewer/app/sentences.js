@@ -13,8 +13,8 @@ export function plain(sentence) {
   return [sentence].flat(Infinity).map((part) => part.textContent ?? part).join("");
 }
 
-export function named(run, message) {
-  return message ? html("span", { class: `message ink-${run.ink(message)}` }, run.name(message)) : "a signal";
+export function named(run, message, kind) {
+  return message || kind ? html("span", { class: `message ink-${run.ink(message)}` }, run.name(message, kind)) : "a signal";
 }
 
 export function listed(parts) {
@@ -42,10 +42,13 @@ function some(run, messages) {
 
 export function aboutStep(run, step) {
   if (step.sentence) return [step.sentence];
-  const [who, message] = [subject(run, step.process), named(run, step.message)];
+  const [who, message] = [subject(run, step.process), named(run, step.message, step.signal)];
   const here = step.delivered.filter(([, at]) => at === step.process).map(([one]) => one);
   const there = step.delivered.filter(([, at]) => at !== step.process).map(([one, at]) => words`; ${run.who(at)} delivers ${named(run, one)} at once`);
-  const delivers = [here.length ? words`, and delivers ${some(run, here)}` : "", there];
+  const signals = (step.packets ?? []).filter((packet) => !packet.message && packet.kind && step.kind !== "duplicate");
+  const answers = [...new Set(signals.map(({ kind }) => kind))].map((kind) =>
+    words`, and sends ${named(run, null, kind)} to ${whom(run, [...new Set(signals.filter((one) => one.kind === kind).map(({ to }) => to))])}`);
+  const delivers = [here.length ? words`, and delivers ${some(run, here)}` : "", answers, there];
   switch (step.kind) {
     case "send": {
       if (run.compared) return words`${who} does ${message}, and sends the update.`;
@@ -53,7 +56,7 @@ export function aboutStep(run, step) {
       return words`${who} sends ${message} to ${whom(run, step.dests)}${delivers}${depends}.`;
     }
     case "receive":
-      if (here.length === 1 && here[0] === step.message) return words`${who} delivers ${message}.`;
+      if (here.length === 1 && here[0] === step.message) return words`${who} delivers ${message}${answers}.`;
       return words`${who} receives ${message} from ${run.who(step.from)}${delivers}.`;
     case "internal":
       if (run.compared) return step.called === "reload" ? words`${who} is saved and loaded.` : words`${who} does ${step.called}.`;
@@ -70,7 +73,7 @@ export function whyItWaits(run, step, message, at) {
   const place = run.who(at);
   const refused = run.at(step).waiting.filter(({ packet }) => packet.message === message && packet.to === at);
   const verb = refused.length && !refused.some(({ packet }) => hasArrived(packet, step)) ? "is on its way, and would have to wait" : "waits";
-  if (!message) return words`A signal ${verb} at ${place}: the algorithm does not take it yet.`;
+  if (!message) return words`${refused[0]?.packet.kind ? words`The ${named(run, null, refused[0].packet.kind)}` : "A signal"} ${verb} at ${place}: the algorithm does not take it yet.`;
   const waits = words`${named(run, message)} ${verb} at ${place}`;
   const send = run.sends.get(message);
   if (!send.dests.includes(at)) return words`${waits}, which is none of its destinations: the algorithm does not take it yet.`;
@@ -90,6 +93,19 @@ export function whyItWaits(run, step, message, at) {
   return words`${waits}: ${named(run, first)}, ${link}, ${whereabouts(run, step, first, at)}.${more}`;
 }
 
+// Why a message has not left its sender after so many steps.
+export function whyItIsWithheld(run, step, message) {
+  const { process } = run.sends.get(message);
+  const waits = words`${named(run, message)} waits at its sender, ${run.who(process)}`;
+  const open = run.before(message).flatMap((other) => run.sends.get(other).dests.filter((at) => !run.isDelivered(other, at, step)).map((at) => [other, at]));
+  if (open.length) return words`${waits}: ${named(run, open.at(-1)[0])}, which came before it, has not been delivered at ${run.who(open.at(-1)[1])} yet.`;
+  const flying = run.packets.filter(({ sent, received, lost }) => sent <= step && (received ?? lost ?? Infinity) > step);
+  const news = flying.find((packet) => packet.to === process && !packet.message) ?? flying.find((packet) => !packet.message);
+  const why = news ? words`, but ${news.kind && "the "}${named(run, null, news.kind)} from ${run.who(news.sender)} to ${run.who(news.to)} has not been received yet`
+    : ", and no control message is on its way: the algorithm does not release it";
+  return words`${waits}. Every message before it has been delivered${why}.`;
+}
+
 function hasArrived(packet, step) {
   return (packet.waitsAfter ?? packet.received ?? Infinity) <= step;
 }
@@ -106,16 +122,24 @@ function whereabouts(run, step, message, at) {
 export function aboutPacket(run, packet, step) {
   const events = [[packet.sent, packet.copiedFrom === null ? "sent in" : "duplicated in"], [packet.waitsAfter, "has to wait after"], [packet.lost, "lost in"], [packet.received, "received in"]];
   const known = events.filter(([when]) => when && when <= Math.max(step, packet.sent)).map(([when, what]) => `${what} step ${when}`);
-  return `${run.name(packet.message)} from ${run.who(packet.sender)} to ${run.who(packet.to)}: ${known.join(", ")}`;
+  return `${run.name(packet.message, packet.kind)} from ${run.who(packet.sender)} to ${run.who(packet.to)}: ${known.join(", ")}`;
+}
+
+// The violation in one sentence.
+export function whatIsWrong(run) {
+  const { property, message, before, process, explanation } = run.violation;
+  if (property !== "CausalOrder" || !message || !before || !process) return explanation;
+  return words`${named(run, message)} is too early: ${named(run, before)} came before it, and has not been delivered at ${run.who(process)}.`;
 }
 
 // How the violation comes about: [sentence, its step or null].
 export function storyOf(run) {
   const { property, message, before, process, chain, step, reasons } = run.violation;
   if (property !== "CausalOrder" || !chain.length || !process) {
-    const left = [...run.inTransit].map((packet) => words`${named(run, packet.message)} to ${run.who(packet.to)}`);
+    const left = [...run.inTransit].map((packet) => words`${named(run, packet.message, packet.kind)} to ${run.who(packet.to)}`);
     return [
       ...reasons.map((reason) => [reason, null]),
+      ...run.at(step).withheld.filter((one) => one === message).map((one) => [words`${named(run, one)} has never left its sender.`, run.sends.get(one).number]),
       run.loop !== null && [`Everything from step ${run.loop + 1} on repeats for ever.`, run.loop + 1],
       property === "Delivery" && left.length > 0 && step === run.steps.length && [words`Still in transit: ${listed(left)}.`, null],
     ].filter(Boolean);

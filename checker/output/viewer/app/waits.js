@@ -1,7 +1,7 @@
 // Why does it wait? The sentence, the values that hold the packet back, and the statement that tested them.
 
 import { html } from "./dom.js";
-import { named, whyItWaits } from "./sentences.js";
+import { named, whatIsWrong, whyItIsWithheld, whyItWaits } from "./sentences.js";
 import { statementList } from "./statements.js";
 import { notation, partAt, render, show } from "./values.js";
 import { link, note } from "./widgets.js";
@@ -14,25 +14,47 @@ export function explainedWait(run, view) {
   return waiting.find(({ packet }) => view.selected === `p${packet.number}`) ?? waiting.find(({ packet }) => packet.role === "offender") ?? waiting.at(-1);
 }
 
-// What is held back after this step, as [message, process, packet]; the wait that is explained in full comes first.
+// What is held back after this step, as { message, number of the packet, why }. The selected packet comes first, then
+// the message that the violation is about, then the wait that is explained in full.
 function heldBack(run, view) {
-  const { waiting, held } = run.at(view.step);
+  const { step } = view;
+  const { waiting, held, withheld } = run.at(step);
   const first = explainedWait(run, view);
-  return [...(first ? [first, ...waiting.filter((one) => one !== first)] : []).map(({ packet }) => [packet.message, packet.to, packet.number]), ...held];
+  const all = [
+    ...(first ? [first, ...waiting.filter((one) => one !== first)] : []).map(({ packet }) => ({ ...packet, why: () => whyItWaits(run, step, packet.message, packet.to) })),
+    ...held.map(([message, at]) => ({ message, why: () => whyItWaits(run, step, message, at) })),
+    ...withheld.map((message) => ({ message, why: () => whyItIsWithheld(run, step, message) })),
+  ];
+  const rank = (one) => (view.selected === `p${one.number}` ? 0 : isAtFault(run, step, one) ? 1 : 2);
+  return all.sort((a, b) => rank(a) - rank(b));
+}
+
+function isAtFault(run, step, { message }) {
+  return run.violation?.step === step && ["Delivery", "NoNeedlessDelay"].includes(run.violation.property) && message === run.violation.message;
+}
+
+// [the wait that is told under the diagram, the others]. Under the verdict, only a wait that it is about is told.
+function split(run, view) {
+  const all = heldBack(run, view);
+  const isTold = all.length > 0 && (run.violation?.step !== view.step || isAtFault(run, view.step, all[0]));
+  return isTold ? [all[0], all.slice(1)] : [null, all];
 }
 
 export function firstReason(run, view) {
-  return heldBack(run, view).slice(0, 1).map(([message, at]) => html("p", { class: "reason" }, whyItWaits(run, view.step, message, at)));
+  const [told] = split(run, view);
+  if (told) return html("p", { class: "reason" }, told.why());
+  return run.violation?.step === view.step && html("p", { class: "reason" }, whatIsWrong(run));
 }
 
 // What `firstReason` leaves to say: its evidence, and the other waits.
 export function waitDetails(run, view, goTo) {
   const wait = explainedWait(run, view);
-  const others = heldBack(run, view).slice(1);
+  const [told, others] = split(run, view);
+  const found = wait ? evidence(run, view.step, wait) : [];
+  const reasons = others.slice(0, MOST_TOLD).map(({ why, number }) =>
+    html("p", {}, html("span", { class: "reason" }, why()), " ", number && link("show", () => goTo({ selected: `p${number}` }))));
   return [
-    ...(wait ? evidence(run, view.step, wait) : []),
-    ...others.slice(0, MOST_TOLD).map(([message, at, number]) =>
-      html("p", {}, html("span", { class: "reason" }, whyItWaits(run, view.step, message, at)), " ", number && link("show", () => goTo({ selected: `p${number}` })))),
+    ...(told ? [...found, ...reasons] : [reasons[0], ...found, ...reasons.slice(1)]),
     others.length > MOST_TOLD && note(`${others.length - MOST_TOLD} more wait. Select one in the diagram to see why.`),
   ].filter(Boolean);
 }
@@ -51,7 +73,7 @@ function evidence(run, step, { packet, tests, blockers }) {
     return [isEntry && "the entry ", html("mark", {}, isEntry ? notation.entry(part) : name ? `${name} = ${show(part)}` : show(part)), isEntry && name && ` in ${name}`];
   };
   const compared = blockers.map(([carried, stored]) =>
-    html("p", {}, named(run, packet.message), " carries ", lit(control, carried), stored ? [`, but ${run.who(packet.to)} has `, lit(state, stored), "."] : ", which holds it back."));
+    html("p", {}, named(run, packet.message, packet.kind), " carries ", lit(control, carried), stored ? [`, but ${run.who(packet.to)} has `, lit(state, stored), "."] : ", which holds it back."));
   return [
     blockers.length > 0 && html("div", { class: "evidence" }, html("div", { class: "value" }, render(control, { lit: blockers.map(([carried]) => carried) })), html("div", {}, compared)),
     run.values[tests].length > 0 && statementList(run, run.statements(tests), "tested"),

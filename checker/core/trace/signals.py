@@ -1,0 +1,53 @@
+"""Names signals (control messages) by their kind, such as "ack" or "permit"."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import is_dataclass
+
+from .data import Trace, TracePacket
+from .values import CLASS, Value, class_name, encode, printable
+
+KIND_FIELDS = ("kind", "type", "tag", "op")
+MAX_KIND_LENGTH = 24
+BUILT_IN_KINDS = {
+    "birman-joseph-stable": "ack",
+    "lamport": "ack",
+    "mostefaoui-raynal": "null",
+    "psync-requests": "request",
+    "sa": "extra",
+    "sa-mixed": "extra",
+    "sa-phases": "extra",
+    "serialised-broadcast": "token",
+    "serialised-multicast": "token",
+    "synchronous": "ack",
+}
+"""For the built-in models whose signals do not name their kind."""
+
+
+def stated_kind(control: Value) -> str | None:
+    """Return the kind that a signal's content states: in a field such as `kind`, as its class, or as a first string."""
+    if isinstance(control, dict):
+        pairs = control["map"] if list(control) == ["map"] and isinstance(control["map"], list) else control.items()
+        fields = {str(pair[0]).lower(): pair[1] for pair in pairs if isinstance(pair, list | tuple) and len(pair) == 2}
+        control = next((fields[name] for name in (*KIND_FIELDS, CLASS) if isinstance(fields.get(name), str)), None)
+    kind = control[0] if isinstance(control, list) and control else control
+    return printable(kind) if isinstance(kind, str) and 0 < len(kind) <= MAX_KIND_LENGTH else None
+
+
+def usual_kind(trace: Trace) -> str | None:
+    """Return the kind of those signals of a trace that state none; None if it is unknown."""
+    return BUILT_IN_KINDS.get(trace.model.partition("@")[0])
+
+
+def name_packet(trace: Trace, packet: TracePacket) -> str:
+    """Name a packet by its message or, for a signal, by its kind: "1.2", "ack", or else "signal"."""
+    if packet.message is not None:
+        return trace.names.message(packet.message)
+    return stated_kind(packet.control) or usual_kind(trace) or "signal"
+
+
+def classes_as_kinds(controls: Iterable[object]) -> frozenset[str]:
+    """Return the names of the classes that alone tell the kind of these signals' contents, as in `Ack(number=1)`."""
+    records = (control for control in controls if is_dataclass(control) or hasattr(control, "_fields"))
+    return frozenset(class_name(type(record)) for record in records if stated_kind(encode(record)) is None)

@@ -1,0 +1,53 @@
+"""The text of `precede claims --list`: the registered verdicts by paper, with totals."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from rich.text import Text
+
+from precede.checker.core.report import credit_title, format_table
+from precede.models.catalog import CATALOG
+from .report import spell_out_verdict, style_verdict
+from .rows import RegistryRow
+
+PAPERS = {
+    "KS": "Kshemkalyani and Singhal, 1998",
+    "J": "Jang, Park, Cho and Yoon, 1997",
+    "GK": "Gambhire and Kshemkalyani, 2000",
+    "SA": "Sanchez and Alvarez, 2000",
+}
+"""The papers that we read, by the prefix of their ids. The others are named by the title of their model."""
+MIXED = {"B": "Earlier algorithms, as these papers describe them", "X": "Questions that concern several papers"}
+VERDICT_ORDER = ("proved", "holds up to", "no effect", "refuted", "open")
+
+
+def listing_lines(rows: Sequence[RegistryRow]) -> Iterator[Text]:
+    """Yield a heading, the rows and their totals for each paper; for several papers, also the totals of all."""
+    groups: dict[str, list[RegistryRow]] = {prefix: [] for prefix in PAPERS}
+    for row in rows:
+        groups.setdefault(row.id.removeprefix("C-").partition("-")[0], []).append(row)
+    groups = {prefix: groups[prefix] for prefix in sorted(groups, key=MIXED.__contains__) if groups[prefix]}
+    for prefix, group in groups.items():
+        yield Text(PAPERS.get(prefix) or MIXED.get(prefix) or _model_title(group[0]), style="bold")
+        yield from format_table([row.id, row.about, style_verdict(row.verdict), row.statement] for row in group)
+        yield Text(f"  {format_totals(group)}", style="bold")
+        if len(groups) > 1:
+            yield Text()
+    if len(groups) > 1:
+        yield Text(f"in total {format_totals(rows)}", style="bold")
+
+
+def format_totals(rows: Sequence[RegistryRow]) -> str:
+    """Format the number of rows, and of each verdict: "5 claims: 3 proved, 2 open"."""
+    kinds = Counter("claim" if row.is_claim else "reading" for row in rows)
+    verdicts = Counter(row.verdict for row in rows)
+    counted = " and ".join(f"{count} {kind}{'s' * (count != 1)}" for kind, count in sorted(kinds.items()))
+    order = [verdict for verdict in dict.fromkeys([*VERDICT_ORDER, *verdicts]) if verdicts[verdict]]
+    return f"{counted}: {', '.join(f'{verdicts[verdict]} {spell_out_verdict(verdict)}' for verdict in order)}"
+
+
+def _model_title(row: RegistryRow) -> str:
+    model = CATALOG[row.about.partition("@")[0]]
+    return credit_title(model.title, model.status)

@@ -1,0 +1,127 @@
+"""What a user sees of a violation in the terminal, and the help pages."""
+
+from __future__ import annotations
+
+import shlex
+import subprocess
+import sys
+import webbrowser
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import urlparse
+
+import click
+import pytest
+
+from precede.checker.cli import cli, run
+from precede.checker.cli.help_examples import EXAMPLES
+from precede.checker.papers.counterexample_files import FOLDER
+
+BROKEN = "check rst --reading RST-1b --sends 2"
+
+
+def printed(command: str, capsys, code: int = 12) -> str:
+    assert run(shlex.split(command)) == code
+    return capsys.readouterr().out
+
+
+def test_the_parts_of_a_violation_come_in_order_and_fit_80_columns(capsys):
+    text = printed(f"{BROKEN} --processes 5", capsys)
+    parts = ["violated: CausalOrder", "although", "process 5\n", "✗", "SENT[", f"precede {BROKEN} --processes 5 --open"]
+    places = [text.index(part) for part in parts]
+    assert places == sorted(places) and places[0] == 0 and text.endswith("--open\n")
+    assert max(map(len, text.splitlines())) <= 80
+
+
+@pytest.mark.parametrize("detail", ["Initial states", "RST-2a", "light pasts"])
+def test_details_need_verbose(capsys, detail):
+    command = "check rst --reading RST-1b"
+    assert detail not in printed(command, capsys) and detail in printed(f"{command} -v", capsys)
+
+
+def test_a_note_that_limits_the_verdict_needs_no_verbose(capsys):
+    assert "64-bit fingerprints" in printed("check rst --sends 2 --engine states --fingerprints", capsys, 0)
+
+
+def test_ascii_lasts_for_one_command(capsys):
+    assert printed(f"{BROKEN} --ascii", capsys).isascii() and not printed(BROKEN, capsys).isascii()
+
+
+def test_colours_respect_no_color(capsys, monkeypatch):
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("TERM", "xterm")
+    monkeypatch.delenv("NO_COLOR", raising=False)
+    assert "31m" in printed(BROKEN, capsys)
+    monkeypatch.setenv("NO_COLOR", "1")
+    assert "\x1b" not in printed(BROKEN, capsys)
+
+
+def test_the_printed_command_opens_the_page(capsys, monkeypatch, tmp_path):
+    opened = []
+    monkeypatch.setattr(webbrowser, "open", lambda address: opened.append(address) or True)
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path))
+    for command, code in ((BROKEN, 12), (f"{BROKEN} --trace '{tmp_path}/a run.json'", 0)):
+        offer = printed(command, capsys).partition("browser:\n  precede")[2]
+        assert "opened file:" in printed(offer.replace("\\\n", ""), capsys, code)
+        assert '"property":"CausalOrder"' in Path(urlparse(opened.pop()).path).read_text("utf-8")
+    assert "no counterexample" in printed("check rst --sends 2 --open", capsys, 0) and not opened
+
+
+def test_changes_in_nested_states_are_named(capsys):
+    text = printed(f"trace show {FOLDER / 'C-KS-V2.json'}", capsys, 0)
+    assert "ks.SR[1]: 0 -> 1" in text and "buffer: + (packet=(sender=3, to=2, message=3.2," in text
+
+
+@pytest.mark.sweep
+def test_every_stored_counterexample_fits_80_columns(capsys):
+    for file in FOLDER.glob("*.json"):
+        assert max(map(len, printed(f"trace show {file}", capsys, 0).splitlines())) <= 80, file.name
+
+
+@pytest.mark.sweep
+def test_pytest_shows_the_diagram_of_a_failed_assertion(tmp_path):
+    (tmp_path / "test_mine.py").write_text(
+        "from precede import check\n"
+        "def test_named():\n    result = check('null', sends=2)\n    assert result.holds\n"
+        "def test_inline():\n    assert check('null', sends=2).holds\n"
+        "def test_with_message():\n    result = check('null', sends=2)\n    assert result.holds, result\n"
+    )
+    command = [sys.executable, "-m", "pytest", "-p", "no:precede", "-p", "precede.pytest_plugin", "-rN"]
+    output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+    assert output.count("- precede -") == 2 and output.count("too early: before 1.1\n") == 3, output
+
+
+def visible_commands(command: click.Command = cli, name: str = "") -> Iterator[str]:
+    yield name
+    for word, below in getattr(command, "commands", {}).items():
+        if not below.hidden:
+            yield from visible_commands(below, f"{name} {word}".strip())
+
+
+def test_every_help_begins_with_two_examples(capsys):
+    for name in (*visible_commands(), "tlc --all"):
+        heading, *lines = printed(f"{name} --help", capsys, 0).split("\n\n")[1].splitlines()
+        assert heading == "Examples:" and sum(line.startswith(f"  precede {name[:3]}") for line in lines) == 2, name
+        assert max(map(len, lines)) <= 80, name
+
+
+def test_every_example_can_be_parsed():
+    for line in (line for examples in EXAMPLES.values() for line in examples):
+        command, words = cli, shlex.split(line.partition(" | ")[0])
+        while isinstance(command, click.Group):
+            command = command.commands[words.pop(0)]
+        command.make_context(command.name, words)
+
+
+def test_every_option_of_check_is_in_a_group(capsys):
+    text = printed("check --help", capsys, 0)
+    assert "\nOptions:" not in text
+    assert all(f"\n{title}:" in text for title in ("Bounds", "Faults", "Search", "Limits", "Output"))
+
+
+def test_claims_are_listed_by_paper_with_totals(capsys):
+    *papers, total = printed("claims --list", capsys, 0).split("\n\n")
+    assert papers[0].startswith("Kshemkalyani and Singhal, 1998\n  C-KS-")
+    counts = [len(paper.splitlines()) - 2 for paper in papers]
+    assert [int(paper.splitlines()[-1].split()[0]) for paper in papers] == counts
+    assert total.startswith(f"in total {sum(counts)} claims: ")
