@@ -10,7 +10,7 @@ import click
 
 from precede.checker.api.model_check import CheckOptions, Engine, SearchOrder, run_check
 from precede.checker.core.problem import DEFAULT_RUNS, DEFAULT_STARVATION_SENDS, DEFAULT_STEPS
-from .options import apply_options, json_option, limit_options, parse_values, problem_options, trace_option
+from .options import apply_options, json_option, limit_options, parse_values, problem_options, run_options
 from .programs import program_options, reload_option, replica_options
 from .result_output import run_and_report
 
@@ -52,7 +52,7 @@ check_options = apply_options(
     click.option("-v", "--verbose", is_flag=True,
                  help="Also show initial states, default readings, all counts, how often each labelled step ran, and "
                       "notes on the engine."),
-    trace_option,
+    run_options,
     json_option,
 )  # fmt: skip
 

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from precede.checker.api.exploration import ExploreOptions, run_exploration
-from .options import Size, apply_options, json_option, problem_options, time_limit_option, trace_option
+from .options import Size, apply_options, json_option, problem_options, run_options, time_limit_option
 from .result_output import run_and_report
 
 spark_options = apply_options(
@@ -29,7 +29,7 @@ spark_options = apply_options(
 @click.option("--to-the-end", is_flag=True, help="Explore all states, even after every property is decided.")
 @click.option("--max-states", type=int, metavar="N", help="Stop after the level with the N-th state.")
 @time_limit_option
-@trace_option
+@run_options
 @json_option
 def explore(trace_target: str | None, json_target: str | None, **values: Any) -> int:
     """Explore every run of MODEL within a bound on Spark, into Parquet tables for `precede query`.

@@ -86,11 +86,10 @@ def _write_examples_and_text(
 
 def _write_grouped_options(command: click.Command, ctx: click.Context, formatter: click.HelpFormatter) -> None:
     """Write a section for each group. The options that are in no group are the command's own, and come first."""
-    group_of = {flag: title for title, flags in OPTION_GROUPS.items() for flag in flags.split()}
-    sections: dict[str, list[tuple[str, str]]] = {title: [] for title in ("Options", *OPTION_GROUPS)}
-    for parameter in command.get_params(ctx):
-        if isinstance(parameter, click.Option) and (record := parameter.get_help_record(ctx)):
-            sections[next(filter(None, map(group_of.get, parameter.opts)), "Options")].append(record)
+    options = [parameter for parameter in command.get_params(ctx) if isinstance(parameter, click.Option)]
+    left = {max(option.opts, key=len): record for option in options if (record := option.get_help_record(ctx))}
+    groups = {title: [left.pop(f) for f in flags.split() if f in left] for title, flags in OPTION_GROUPS.items()}
+    sections = {"Options": list(left.values()), **groups}
     for title, records in sections.items():
         if records:
             with formatter.section(title):

@@ -82,8 +82,11 @@ def _select_ascii(ctx: click.Context, param: click.Parameter, is_given: bool) ->
 
 ascii_option = click.option("--ascii", is_flag=True, expose_value=False, callback=_select_ascii,
                             help="Draw the diagram with ASCII characters only, as PRECEDE_ASCII=1 does.")  # fmt: skip
-trace_option = apply_options(
-    click.option("--trace", "trace_target", metavar="FILE", help="Write the shortest counterexample, if there is one."),
+trace_option = click.option(
+    "--trace", "trace_target", metavar="FILE", help="Write the shortest counterexample, if there is one."
+)
+run_options = apply_options(
+    trace_option,
     click.option(OPEN, is_flag=True, expose_value=False, callback=_remember_open,
                  help="Open the counterexample in the browser, as a page to step through."),
     ascii_option,

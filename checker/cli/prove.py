@@ -20,8 +20,8 @@ from .options import (
     json_option,
     probe_folder,
     probe_targets,
+    run_options,
     time_limit_option,
-    trace_option,
 )
 from .result_output import report
 
@@ -46,7 +46,7 @@ prove_options = apply_options(
     click.option("--effort", default=ProveOptions.effort, show_default=True, metavar="N",
                  help="Multiply the resource limits by N before the result is open."),
     time_limit_option,
-    trace_option,
+    run_options,
     click.option("--seeds", type=click.IntRange(1, MAX_SEEDS), default=ProveOptions.seeds, show_default=True,
                  metavar="N", help="Run Z3 with N seeds. For a claim, each must prove every verification condition."),
     click.option("--condition-limit", type=Seconds(), default=30.0, show_default=True, metavar="SECONDS",

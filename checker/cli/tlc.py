@@ -27,8 +27,8 @@ from .options import (
     message_options,
     probe_targets,
     problem_options,
+    run_options,
     time_limit_option,
-    trace_option,
     write_json,
 )
 from .result_output import run_and_report
@@ -79,7 +79,7 @@ tlc_options = apply_options(
     click.option("--seed", type=int, metavar="S", help="Seed of --simulate.  [default: 0]"),
     time_limit_option,
     click.option("--memory-limit", type=Size(), metavar="SIZE", help="Java's heap, such as 2G."),
-    trace_option,
+    run_options,
     json_option,
 )  # fmt: skip
 

@@ -67,8 +67,8 @@ def test_prove_accepts_every_channel_that_the_function_accepts(capsys):
 
 
 def test_the_help_of_check_lists_every_option_in_one_group(capsys):
-    grouped = " ".join(OPTION_GROUPS.values()).split()
     flags = [each.opts[-1] for each in cli.commands["check"].params if each.name != "model"]
+    grouped = [flag for flag in " ".join(OPTION_GROUPS.values()).split() if flag in (*flags, "--help")]
     assert sorted(grouped) == sorted([*flags, "--help"])
     _, sections = run_and_capture("check --help", capsys)[1].split("Model and properties:")
     assert re.findall(r"^  (?:-\w, )?(--[a-z-]+)", sections, re.MULTILINE) == grouped

@@ -82,9 +82,9 @@ def test_every_stored_counterexample_fits_80_columns(capsys):
 def test_pytest_shows_the_diagram_of_a_failed_assertion(tmp_path):
     (tmp_path / "test_mine.py").write_text(
         "from precede import check\n"
-        "def test_named():\n    result = check('null', sends=2)\n    assert result.holds\n"
-        "def test_inline():\n    assert check('null', sends=2).holds\n"
-        "def test_with_message():\n    result = check('null', sends=2)\n    assert result.holds, result\n"
+        "def test_named():\n    result = check('null', sends=2, property='CausalOrder')\n    assert result.holds\n"
+        "def test_inline():\n    assert check('null', sends=2, property='CausalOrder').holds\n"
+        "def test_with_message():\n    result = check('null', sends=2, property='CausalOrder')\n    assert result.holds, result\n"
     )
     command = [sys.executable, "-m", "pytest", "-p", "no:precede", "-p", "precede.pytest_plugin", "-rN"]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
@@ -111,12 +111,6 @@ def test_every_example_can_be_parsed():
         while isinstance(command, click.Group):
             command = command.commands[words.pop(0)]
         command.make_context(command.name, words)
-
-
-def test_every_option_of_check_is_in_a_group(capsys):
-    text = printed("check --help", capsys, 0)
-    assert "\nOptions:" not in text
-    assert all(f"\n{title}:" in text for title in ("Bounds", "Faults", "Search", "Limits", "Output"))
 
 
 def test_claims_are_listed_by_paper_with_totals(capsys):

@@ -41,10 +41,11 @@ def usual_kind(trace: Trace) -> str | None:
 
 
 def name_packet(trace: Trace, packet: TracePacket) -> str:
-    """Name a packet by its message or, for a signal, by its kind: "1.2", "ack", or else "signal"."""
+    """Name a packet by its message or, for a signal, by its kind or batch: "1.2", "ack", "[1.1 1.2]", "signal"."""
     if packet.message is not None:
         return trace.names.message(packet.message)
-    return stated_kind(packet.control) or usual_kind(trace) or "signal"
+    batch = f"[{' '.join(map(trace.names.message, packet.carries))}]" if packet.carries else None
+    return stated_kind(packet.control) or batch or usual_kind(trace) or "signal"
 
 
 def classes_as_kinds(controls: Iterable[object]) -> frozenset[str]:

@@ -48,9 +48,12 @@ class Pool:
         return self._indices[key]
 
     def add_packet(self, packet: TracePacket) -> int:
-        """Store a packet as [message, sender, to, control, units, bytes], a signal with its kind; return its index."""
+        """Store a packet as [message, sender, to, control, units, bytes] and return its index.
+
+        A signal also has its kind, and the messages that it carries as a batch.
+        """
         message, control = _optional_name(packet.message), self.intern(packet.control)
-        kind = [] if message else [stated_kind(packet.control)]
+        kind = [] if message else [stated_kind(packet.control), list(map(format_message_id, packet.carries))]
         return self.intern([message, packet.sender, packet.to, control, packet.units, packet.bytes, *kind])
 
     def add_move(

@@ -70,7 +70,7 @@ def test_all_steps_and_packets_are_drawn_and_no_labels_or_bars_overlap(model, bo
 def test_a_signal_is_thinner_and_dashed_and_a_packet_is_not():
     trace = trace_of(toys.Ack(), send(1, 2), ReceiveEvent(2, (1, 1), 0, 1, 0), ReceiveEvent(1, None, 0, 2, 0))
     ((tooltip, signal),) = svg_groups(trace, "signal")
-    assert tooltip.startswith("signal from 2 to 1: sent in step 2\nreceived in step 3\ncontrol information: ack")
+    assert tooltip.startswith("ack from 2 to 1: sent in step 2\nreceived in step 3\ncontrol information: ack")
     ((_, packet),) = svg_groups(trace, "message")
     dashed, plain = signal.find(f"{SVG}line"), packet.find(f"{SVG}line")
     assert dashed.get("stroke-dasharray") == SIGNAL.dashes and plain.get("stroke-dasharray") is None

@@ -26,7 +26,7 @@ def command():
 
 def test_looking_at_a_trace_runs_nothing(command, capsys):
     Path("node.py").write_text("open('ran', 'w')")
-    for words in ("show", "draw -o x.svg", "html -o x.html", "scenario -o x.txt", "export --to itf -o x.itf.json"):
+    for words in ("show -v", "draw -o x.svg", "html -o x.html", "scenario -o x.txt", "export --to itf -o x.itf.json"):
         assert run(["trace", *words.split(), "run.json"]) == 0
     assert "received  = (" in capsys.readouterr().out
     for words in ("replay", "shrink -o small.json"):

@@ -8,11 +8,16 @@ the sender, and the index in the channel.
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import NamedTuple
+
+import pytest
 
 import toy_models as toys
 from precede.checker.core.result import FaultEvent, InternalEvent, JointEvent, ReceiveEvent
 from precede.checker.core.trace import Violation
+from precede.checker.core.trace.signals import classes_as_kinds, stated_kind
 from precede.checker.core.trace.text import format_trace
+from precede.checker.core.trace.values import encode
 from toy_models import send, trace_of
 
 
@@ -108,3 +113,15 @@ def test_the_steps_that_repeat_for_ever_are_marked():
     assert "  1  send 1.1" in before and after.lstrip().startswith("2  process 1: pass the token to 2")
     assert text.rstrip().endswith("Steps 2 to 3 repeat, for ever\nStill in transit: 1.1 at 2")
     assert "Step 3 repeats, for ever" in format_run(toys.Deaf(), *events, violation=Violation("Delivery", "x", loop=2))
+
+
+class Receipt(NamedTuple):
+    number: int
+
+
+@pytest.mark.parametrize(
+    ("control", "kind"),
+    [("ack", "ack"), (("permit", 3), "permit"), ({"n": 1, "type": "ping"}, "ping"), (Receipt(1), "Receipt"), (7, None)],
+)
+def test_a_signal_states_its_kind(control, kind):
+    assert stated_kind(encode(control, classes=classes_as_kinds([control]))) == kind

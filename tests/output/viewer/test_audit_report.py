@@ -19,4 +19,6 @@ def test_each_violation_has_its_run_and_markup_stays_text(browser, tmp_path):
     link.click()
     WebDriverWait(browser, 60).until(lambda _: browser.title.startswith("invoice was delivered"))
     assert "invoice" in text(browser, ".narration") and "process 1" not in text(browser, "body").lower()
-    assert not find(browser, "img") and console_messages(browser) == []
+    (picture,) = find(browser, "img")
+    assert picture.get_attribute("naturalWidth") != "0" and picture.rect["y"] < 200  # on the first screen
+    assert picture.get_attribute("src").startswith("data:image/svg+xml") and console_messages(browser) == []

@@ -76,3 +76,13 @@ def test_an_unwritable_folder_gives_a_one_line_error(tmp_path, capsys):
     (tmp_path / "file").touch()
     assert run(["teach", "-o", str(tmp_path / "file")]) == 153
     assert capsys.readouterr().err.count("\n") == 1
+
+
+@pytest.mark.sweep
+def test_lesson_4_draws_its_vectors_and_keeps_envelopes_off_other_lines(browser, course):
+    browser.get(f"{course}/lesson-4.html#step=2")
+    stamps = [stamp.text for stamp in find(browser, ".canvas .stamp") if stamp.is_displayed()]
+    assert stamps == ["(0,0,0)"] * 3 + ["(1,0,0)"] * 2
+    (envelope,) = find(browser, ".canvas .token:not(.away) .envelope")
+    bob = find(browser, ".canvas line.process:not(.after)")[1].rect["y"]
+    assert not envelope.rect["y"] <= bob <= envelope.rect["y"] + envelope.rect["height"]

@@ -25,6 +25,7 @@ from precede.checker.output.viewer.comparison import build_view
 from precede.checker.output.viewer.enabled import enabled_steps
 from precede.checker.output.viewer.gallery import bundled_trace_files
 from precede.checker.output.viewer.html_builder import bundle_script, embed_json
+from precede.checker.papers.counterexample_files import FOLDER
 from schedules import TRIANGLE, calls_of, random_trace, start_scenario
 
 
@@ -39,11 +40,7 @@ def test_the_page_opens_at_the_start_and_plays_to_the_violation(opened, rst_1b):
 
     browser = opened(rst_1b)
     assert current_step(browser) == 0 and not any(e.is_displayed() for e in find(browser, ".packet, .event, .ring"))
-    assert not [
-        word
-        for word in ("violated", "too early", "RST-1b", "Selected")
-        if word in browser.title + text(browser, "body")
-    ]
+    assert not [word for word in ("violated", "too early", "Selected") if word in browser.title + text(browser, "body")]
     states, diagram = (find(browser, card)[0].rect for card in (".states-card", ".diagram-card"))
     assert states["y"] == diagram["y"]
     press(browser, ">>> ")
@@ -258,3 +255,24 @@ def test_every_committed_run_plays_to_its_end_and_into_a_branch(opened, browser)
             opened(build_view(trace, ahead=100), fragment="#beside=1")
             assert browser.execute_script(walk, len(trace.steps)) == [trace.violation is not None, None], file.stem
             assert not overflows(browser, "html"), file.stem
+
+
+def stored(name):
+    return read_trace(FOLDER / f"{name}.json")
+
+
+def test_signals_have_kinds_and_a_message_that_waits_at_its_sender_has_a_reason(opened):
+    browser = opened(build_document(stored("IB-1a"), ahead=0), fragment="#step=8")
+    assert text(browser, "h1") == "Patel-Kshemkalyani (reconstructed): isolated buffers"
+    assert text(browser, ".reason") == (
+        "2.1 waits at its sender, process 2. Every message before it has been delivered, but the permit from "
+        "process 3 to process 2 has not been received yet."
+    )
+    assert len(find(browser, ".canvas .wait")) == 1 and "signal" not in text(browser, "main")
+    assert "Process 3 receives ack from process 2, and sends permit to process 2." in text(browser, ".steps")
+
+
+def test_the_sentence_under_the_verdict_is_about_the_violation(opened):
+    browser = opened(build_document(stored("C-KS-V2"), ahead=0), fragment="#step=end")
+    assert text(browser, ".narration .reason").startswith("m4 is too early: m2 came before it")
+    assert text(browser, ".waits-card .reason").startswith("m3 waits at process 2: m1")

@@ -32,7 +32,8 @@ export class Run {
   }
 
   kindOf(content) {
-    return this.values[content]?.[6] ?? this.signalKind;
+    const [kind, carries] = this.values[content]?.slice(6) ?? [];
+    return kind ?? (carries?.length ? `[${carries.map((one) => this.name(one)).join(" ")}]` : this.signalKind);
   }
 
   who(process) {
@@ -130,7 +131,7 @@ export class Run {
     return [...(this.steps.at(-1)?.withheld ?? []), ...(isNew ? [step.message] : [])].filter((message) => {
       const { process, dests } = this.sends.get(message);
       const isDelivered = step.delivered.some(([one, at]) => one === message && (at !== process || dests.length === 1));
-      return !isDelivered && !step.packets.some((packet) => packet.message === message) && !(step.kind === "crash" && step.process === process);
+      return !isDelivered && !step.packets.some((packet) => packet.message === message || packet.carries.includes(message)) && !(step.kind === "crash" && step.process === process);
     });
   }
 
@@ -139,9 +140,9 @@ export class Run {
   }
 
   transmit(content, step, isMet) {
-    const [message, sender, to, control, units, bytes] = this.values[content];
+    const [message, sender, to, control, units, bytes, , carries = []] = this.values[content];
     const packet = {
-      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, sent: step.number, kind: this.kindOf(content),
+      number: this.packets.length + 1, content, message, sender, to, control, units, bytes, carries, sent: step.number, kind: this.kindOf(content),
       waitsAfter: null, received: isMet ? step.number : null, lost: null, copiedFrom: step.kind === "duplicate" ? step.taken : null,
     };
     this.packets.push(packet);
