@@ -82,9 +82,10 @@ def test_every_stored_counterexample_fits_80_columns(capsys):
 def test_pytest_shows_the_diagram_of_a_failed_assertion(tmp_path):
     (tmp_path / "test_mine.py").write_text(
         "from precede import check\n"
-        "def test_named():\n    result = check('null', sends=2, property='CausalOrder')\n    assert result.holds\n"
-        "def test_inline():\n    assert check('null', sends=2, property='CausalOrder').holds\n"
-        "def test_with_message():\n    result = check('null', sends=2, property='CausalOrder')\n    assert result.holds, result\n"
+        "def run():\n    return check('null', sends=2, property='CausalOrder')\n"
+        "def test_named():\n    result = run()\n    assert result.holds\n"
+        "def test_inline():\n    assert run().holds\n"
+        "def test_with_message():\n    result = run()\n    assert result.holds, result\n"
     )
     command = [sys.executable, "-m", "pytest", "-p", "no:precede", "-p", "precede.pytest_plugin", "-rN"]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout

@@ -140,7 +140,7 @@ def _step_lines(trace: Trace, number: int, step: TraceStep, taken: TracePacket |
     lines += _packet_lines(step, names) if step.kind != "duplicate" and not trace.is_of_replicas else []
     if step.cut:
         cut = [p for earlier in trace.steps[:number] for p in earlier.packets if p.number in step.cut]
-        listed = ", ".join(f"{name_packet(p, names)} to {names.place(p.to)}" for p in cut)
+        listed = ", ".join(f"{name_packet(trace, p)} to {names.place(p.to)}" for p in cut)
         lines.append(f"       never transmitted: {listed}")
     if not trace.is_of_replicas and (delivers := _format_deliveries(step, names)):
         lines.append(f"       {delivers}")
