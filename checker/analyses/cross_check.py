@@ -164,7 +164,8 @@ class CrossCheck(JobResult):
         trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
         outcome = replay(trace, calls.loaded).violation
         if outcome == "there" and violated in BUILT_IN_PROPERTIES and tlc.loop is None:  # say which message is at fault
-            counterexample = replay_and_explain(Run(calls, bounds), violated, schedule)
+            found = replay_and_explain(Run(calls, bounds), violated, schedule)
+            counterexample = replace(found, explanation=f"{counterexample.explanation}: {found.explanation}")
             trace = record_trace(calls, bounds, schedule, property=violated, witness=counterexample, source="TLC")
         return trace, outcome
 

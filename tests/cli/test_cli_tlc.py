@@ -49,7 +49,7 @@ def test_random_walks_are_evidence_and_a_violation_is_executed_by_the_python_mod
     assert "never taken so far: SendAndDeliverOwn" in out and "distinct states" not in out
     assert run([*arguments, "--reading", "RST-1c", "--trace", trace, "--json", str(tmp_path / "result.json")]) == 12
     out = capsys.readouterr().out
-    assert "the counterexample, to CausalOrder: TLC found that invariant CausalOrder does not hold here" in out
+    assert "TLC found that invariant CausalOrder does not hold here: process" in out and "too early" in out
     assert "takes the same steps, and CausalOrder is violated there too" in out and "steps tried" not in out
     document = json.loads((tmp_path / "result.json").read_text())
     assert (document["precede"], document["comparison"], document["executed"]) == (None, [], "there")
