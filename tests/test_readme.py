@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from importlib import resources
 from pathlib import Path
 
 import click
@@ -18,7 +17,6 @@ from precede.checker.cli import cli
 from precede.checker.core.loading.labels import LABEL
 from precede.checker.spark import session
 from precede.checker.spark.explore.jobs import SPARK_SETTINGS
-from precede.checker.support.java import find_jar
 from precede.models.catalog import CLASSES
 
 ROOT = Path(__file__).parent.parent
@@ -67,10 +65,6 @@ def folders(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
         found[page] = tmp_path_factory.mktemp("reader")
         for name, content in extract_files(text).items():
             (found[page] / name).write_text(content, encoding="utf-8")
-    for path in Path(str(resources.files("precede.tla"))).iterdir():
-        if path.suffix in (".tla", ".cfg") or path.name == "configurations":
-            (found["docs/guides/tlc.md"] / path.name).symlink_to(path)
-    (found["docs/guides/tlc.md"] / "tla2tools.jar").symlink_to(find_jar())
     return found
 
 

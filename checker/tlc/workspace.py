@@ -45,7 +45,8 @@ UNIT_START = re.compile(
     r"-{4}|={4}|(?:ASSUME|ASSUMPTION|AXIOM|CONSTANTS?|VARIABLES?|LOCAL|INSTANCE|RECURSIVE)\b"
     r"|(?!<|DEFINE\b|LET\b)[^=]*(?:==|≜)"
 )
-BEFORE_SEQUENT = re.compile(r"(?:==|≜|SUFFICES|THEOREM|LEMMA|COROLLARY|PROPOSITION|<\d+>\w*\.?)$")
+BEFORE_SEQUENT = re.compile(r"(?:==|≜|SUFFICES|THEOREM|LEMMA|COROLLARY|PROPOSITION|^<\d+>\w*\.?)$")
+STATEMENT = re.compile(r"\s*\w+\s+(\w+)\s*==.*?(?=<\d+>|\b(?:PROOF|BY|OBVIOUS|OMITTED)\b|\Z)", re.DOTALL)
 
 
 @dataclass
@@ -171,10 +172,18 @@ class Workspace:
             extends = f"EXTENDS {PROOF_LIBRARIES[name]}" if PROOF_LIBRARIES[name] else ""
             (self.folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{extends}\n====\n", encoding="utf-8")
         for name, module in self.modules.items():
-            text = blank_spans(module.text, _find_proofs(module.code)) if self.missing_proof_libraries else module.text
-            (self.folder / f"{name}.tla").write_text(text, encoding="utf-8")
+            skipped = self._list_skipped_spans(module.code) if self.missing_proof_libraries else ()
+            (self.folder / f"{name}.tla").write_text(blank_spans(module.text, skipped), encoding="utf-8")
             for string in set(STRING.findall(module.code)):
                 self._copy_data_file(Path(string))
+
+    def _list_skipped_spans(self, code: str) -> Iterator[tuple[int, int]]:
+        """Yield the theorems with their proofs. Keep the statements that a definition uses, as in `Lemma!:`."""
+        outside = (blank_spans(module.code, _find_theorems(module.code)) for module in self.modules.values())
+        used = {name for text in outside for name in re.findall(r"\b(\w+)\s*!", text)}
+        for start, end in _find_theorems(code):
+            statement = STATEMENT.match(code, start, end)
+            yield statement.end() if statement and statement[1] in used else start, end
 
     def _copy_data_file(self, name: Path) -> None:
         source, target = self.folders[0] / name, self.folder / name
@@ -216,22 +225,24 @@ def _has_module(jar: Path, name: str) -> bool:
     return False
 
 
-def _find_proofs(code: str) -> Iterator[tuple[int, int]]:
+def _find_theorems(code: str) -> Iterator[tuple[int, int]]:
     """Yield the span of each theorem with its proof: up to the next declaration that is indented no further."""
     start, indent, offset, previous = None, 0, 0, ""
     for line in code.split("\n"):
         content = line.strip()
         column = len(line) - len(line.lstrip())
-        if start is None and PROOF_START.match(content):
-            start, indent = offset, column
-        elif start is not None and column <= indent and _starts_declaration(content, previous):
+        if start is not None and column <= indent and _starts_declaration(content, previous):
             yield start, offset
             start = None
+        if start is None and PROOF_START.match(content):
+            start, indent = offset, column
         offset, previous = offset + len(line) + 1, content or previous
     if start is not None:
         yield start, len(code)
 
 
 def _starts_declaration(line: str, previous: str) -> bool:
-    """Return whether a line ends the theorems before it. An ASSUME may also continue the `previous` line."""
-    return bool(UNIT_START.match(line)) and not PROOF_START.match(line) and not BEFORE_SEQUENT.search(previous)
+    """Return whether a line ends the theorem before it. An ASSUME may also continue the `previous` line."""
+    if line.startswith("ASSUME") and BEFORE_SEQUENT.search(previous):
+        return False
+    return bool(PROOF_START.match(line) or UNIT_START.match(line))

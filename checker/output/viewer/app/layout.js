@@ -33,6 +33,7 @@ export class Layout {
     this.slots = Math.max(0, ...run.packets.filter(isLeft).map((packet) => packet.slot + 1));
     this.bars = new Map(run.bars.filter((bar) => bar.packet).map((bar) => [bar.packet, bar]));
     this.rows = [];
+    this.below = FIRST_ROW;
     let y = FIRST_ROW;
     for (let process = 1; process <= run.processes; process += 1) {
       const lanes = Math.max(0, ...run.bars.filter((bar) => bar.process === process).map((bar) => bar.lane + 1));
