@@ -12,6 +12,7 @@ import re
 from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
+from functools import lru_cache
 from itertools import pairwise
 from typing import NamedTuple
 
@@ -32,7 +33,8 @@ MAX_FIELDS = 30
 MAX_PROCESSES = 60
 MAX_COPIES = 20_000
 MAX_LABEL = 32
-MAX_RECEIPTS_SEARCHED = 200
+MAX_SEARCHED = 200
+"""The most candidates that a search among the messages tries, so that none grows quadratically."""
 
 
 @dataclass(eq=False)
@@ -284,7 +286,7 @@ def _take_step(
     is_network_step = changed == [channel.path[0]]
     ended = []
     for envelope in removed:
-        rewritten = next((new for new in added if _is_rewritten(envelope, new)), None)
+        rewritten = next((new for new in added[:MAX_SEARCHED] if _is_rewritten(envelope, new)), None)
         if in_transit[envelope] and rewritten:
             added.remove(rewritten)
             in_transit[rewritten].append(in_transit[envelope].popleft())
@@ -326,7 +328,7 @@ def _is_receiver_first(
 ) -> bool:
     """Return whether queue [a][b] leads from b to a, judging by the process that acts when the queue changes."""
     votes = 0
-    for step, indices, _, count in [one for one in differences if one[0] and len(one[1]) == 2][:MAX_RECEIPTS_SEARCHED]:
+    for step, indices, _, count in [one for one in differences if one[0] and len(one[1]) == 2][:MAX_SEARCHED]:
         actor = _find_actor(trace, step, channel.processes, {channel.path[0]})
         votes += count * ((actor == name_of(indices[1])) - (actor == name_of(indices[0])))
     return votes > 0
@@ -338,8 +340,8 @@ def _address(
     """Return an envelope for each receiver of a message, and whether its own fields name both ends."""
     fields = {str(name): part for name, part in list_pairs(member)} if is_record(member) or any(hints[1:]) else {}
     known = {f"index{number}": index for number, index in enumerate(indices, 1)} | fields
-    sender_key = hints.sender or _find_field(fields, SENDER_FIELDS)
-    receiver_key = hints.receiver or _find_field(fields, RECEIVER_FIELDS)
+    sender_key = hints.sender or _find_field(tuple(fields), SENDER_FIELDS)
+    receiver_key = hints.receiver or _find_field(tuple(fields), RECEIVER_FIELDS)
     if any(key and key not in known for key in (sender_key, receiver_key)):
         return [], False
     sender, receiver = (known[key] if key else None for key in (sender_key, receiver_key))
@@ -365,7 +367,8 @@ def _address(
     ], has_fields
 
 
-def _find_field(fields: dict[str, Value], names: Sequence[str]) -> str | None:
+@lru_cache(maxsize=256)
+def _find_field(fields: tuple[str, ...], names: tuple[str, ...]) -> str | None:
     """Return the field with the first of these names, which may be decorated as in mdest, from_id or srcNode."""
     plain = {name.lower().replace("_", ""): name for name in fields}
     return next((plain[key] for name in names for key in plain if re.fullmatch(DECORATED.format(name), key)), None)
@@ -430,7 +433,7 @@ def _format_content(content: Value) -> str:
     if not isinstance(content, tuple | Function):
         return name_of(content)
     fields = {str(name): name_of(part) for name, part in list_pairs(content)}
-    kind = _find_field(fields, KIND_FIELDS) or (next(iter(fields)) if len(fields) == 1 else None)
+    kind = _find_field(tuple(fields), KIND_FIELDS) or (next(iter(fields)) if len(fields) == 1 else None)
     rest = ",".join(text for name, text in fields.items() if name != kind)
     return (fields[kind] if kind else "") + (f"({rest})" if rest else "")
 
@@ -450,7 +453,7 @@ def _find_overtaking(messages: Messages) -> Overtaking | None:
             if not copy.original:
                 latest[copy.sender][copy.sender] = step
                 pasts[copy.message] = dict(latest[copy.sender])
-    for early in reversed(receipts[-MAX_RECEIPTS_SEARCHED:]):
+    for early in reversed(receipts[-MAX_SEARCHED:]):
         for late in messages.copies:
             is_pending = late.ended is None or (late.ended > (early.ended or 0) and not late.lost)
             is_earlier = 0 < late.sent < early.sent and late.sent <= pasts[early.message].get(late.sender, 0)

@@ -20,6 +20,7 @@ COMMUNITY_MODULES = re.compile(
 NEWER_FEATURES = re.compile(r'TLCGet\("?(?:config|spec|stats|revision|action|generated|all|-1)\b[^)]*\)|TLCSet\("\w+"')
 """Uses of TLCGet and TLCSet that the TLC of January 2020 does not know."""
 CONFIGURATION_CODES = frozenset([*range(2222, 2244), 2245, *range(2272, 2275), 2281, *range(5001, 5007)])
+INCOMPLETE_SUCCESSOR = 2109
 MISSING_MODULE = re.compile(r"Cannot find source file for module (\w+)")
 PARSED_FILE = re.compile(r"Parsing file (?:.*[/\\])?(\w+)\.tla")
 POSITION = re.compile(r"\bline (\d{1,9}), col(?:umn)? \d+")
@@ -103,7 +104,8 @@ def explain_configuration_error(output: TlcOutput, file: Path | None, config: Co
 def explain_evaluation_error(output: TlcOutput, workspace: Workspace, jar: Jar) -> tuple[str, str]:
     """Return the message of TLC's first error, and its place."""
     error = output.errors[0]
-    spans = [span for span in SPAN.finditer(" ".join([*output.actions[-1:], error])) if span[5] in workspace.modules]
+    action = "".join(output.actions[-1:]) if INCOMPLETE_SUCCESSOR in output.codes else ""
+    spans = [span for span in SPAN.finditer(f"{action} {error}") if span[5] in workspace.modules]
     formula = re.search(r"(?:invariant|property) (\w+)", error)
     place = locate_error(output, workspace.locate, workspace.modules.__contains__)
     place = place or (workspace.locate(spans[-1][5], int(spans[-1][1])) if spans else "")

@@ -79,7 +79,8 @@ CASES = {
     "PlusCal": (ALGORITHM, None, "", 12, "the assertion at M.tla:5 fails after step 1"),
     "after PlusCal": (ALGORITHM + "I == z", None, "", 150, "M.tla:6: Unknown operator"),
     "bad PlusCal": (ALGORITHM.replace(":=", "="), None, "", 150, "M.tla:4: PlusCal"),
-    "proofs": (COUNTER + PROOF + "\nLEMMA L == 1 < 2 BY Z3\nASSUME L!:", ENDS + "INVARIANT Big", "", 0, "proofs were skipped"),
+    "proofs": (COUNTER + PROOF + "\nLEMMA L == 1 < 2 BY Z3\nASSUME L!:", ENDS + "INVARIANT Big", "", 0,
+               "proofs were skipped"),
     "syntax": (COUNTER + "I == (1 +)\nJ == 2", ENDS, "", 150, "M.tla:8: syntax error"),
     "lexical": (COUNTER + 'I == "open', ENDS, "", 150, "M.tla:8: syntax error"),
     "missing module": (COUNTER + "INSTANCE Other", ENDS, "", 150, "M.tla:8: the module Other is missing"),
@@ -109,7 +110,7 @@ def test_python_checks_a_specification_with_a_library():
     write_module("CONSTANT S\nVARIABLE y\nINSTANCE Counter WITH x <- y, N <- 3\nASSUME S = {1, 2}")
     result = precede.tlc("M.tla", constant={"S": {1, 2}}, invariant="Small", library="lib", workers=2)
     assert not result and result.failure.name == "Small" and result.trace.states[-1] == {"y": 2}
-    assert result.trace.actions[0].location == "Counter.tla:6" and "<iframe" in result.trace._repr_html_()
+    assert result.trace.actions[0].location == "M.tla:5" and "<iframe" in result.trace._repr_html_()
 
 
 @needs_java
