@@ -157,6 +157,8 @@ def format_verdict(result: Result) -> str:
     runs = describe_bounds(result.bounds, result.scenario)
     if result.order == "semantic":
         runs += ", ordering only messages that depend on each other"
+    if result.restriction:
+        runs += f", {result.restriction}"
     if result.symmetry == "assumed":
         runs += ", assuming process symmetry"
     if result.verdict == "holds" and isinstance(result.bounds, ReplicaBounds):

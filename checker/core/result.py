@@ -230,6 +230,8 @@ class Result:
     """Blocked senders and unreached sends (`add_sending_report`); None if they were not checked."""
     symmetry: str | None = None
     """With symmetry reduction: `verified` on every call, or `assumed` after a test of some calls."""
+    restriction: str | None = None
+    """What else restricts the runs that were searched, such as "timers that fire only when no packet is in transit"."""
     caveats: tuple[str, ...] = ()
     """For a program: what precede could not control. In JSON they are among the warnings."""
 

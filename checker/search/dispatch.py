@@ -15,7 +15,6 @@ from math import log
 from precede.checker.core.limits import Limits
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.problem import AUTO_SEARCH, STATE_SEARCH, Problem
-from precede.checker.core.programs import ProgramError
 from precede.checker.core.properties import is_global, property_name
 from precede.checker.core.result import Detail, Result
 from precede.checker.support.errors import ModelError, PropertyError, UsageError
@@ -28,7 +27,7 @@ from .histories.applicability import explain_hand_over, explain_unsupported, nee
 from .histories.confirmation import MAX_SHORTENING_STATES
 from .histories.explore import INEXACT_NOTE, UnconfirmedCallError, explore_histories
 from .outcome import CheckOutcome
-from .program_confirmation import confirm_program_result, require_unreachable_failure
+from .program_search import search_program
 from .vacuity_checks import OnProgress, add_sending_report, downgrade_unfinished_scenario
 
 CALLED_IN_NO_RUN = Detail(
@@ -65,15 +64,12 @@ def model_check(problem: Problem, on_progress: OnProgress = None) -> Result:
             if problem.search.assume_symmetry and str(error).startswith("--symmetry"):
                 raise UsageError(f"--assume-{str(error).removeprefix('--')}") from None
             raise
+
+    def search(problem: Problem) -> Result:
+        return downgrade_unfinished_scenario(problem, _search_short_runs_first(problem, on_progress), on_progress)
+
     with program:
-        try:
-            result = _search_short_runs_first(problem, on_progress)
-        except ProgramError as error:
-            if not error.is_step_failure:
-                raise
-            require_unreachable_failure(error, problem, program, on_progress)
-            result = _search_short_runs_first(problem, on_progress)
-        return confirm_program_result(downgrade_unfinished_scenario(problem, result, on_progress), problem, program)
+        return search_program(problem, program, search, on_progress)
 
 
 def _search_short_runs_first(problem: Problem, on_progress: OnProgress) -> Result:

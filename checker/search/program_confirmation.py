@@ -13,16 +13,13 @@ from precede.checker.core.programs import control
 from precede.checker.core.programs.failures import ProgramError
 from precede.checker.core.programs.model import Program
 from precede.checker.core.programs.nodes import Node
-from precede.checker.core.properties import LIVENESS, NO_FAILURE_PROPERTY, depends_on_delivery_order, property_name
+from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
 from precede.checker.core.result import Detail, PropertyResult, Result
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.explanations import replay_and_explain
 from precede.checker.core.semantics.monitor import Monitor
 from precede.checker.core.semantics.system import ImpossibleStep
 from precede.checker.core.semantics.violations import LoopMonitor
-from .explicit.explore import explore
-from .outcome import CheckOutcome
-from .vacuity_checks import OnProgress
 
 MERGED_STATES_NOTE = (
     'states with the same "state" were counted as one: the verdict is right only if that is all the program keeps'
@@ -42,29 +39,6 @@ MAELSTROM_NOTE = (
     "a timer lets time pass until the node transmits, or has been silent for 10 s; before the node has a message, a "
     "timer that transmits counts twice"
 )
-
-
-def require_unreachable_failure(
-    error: ProgramError, problem: Problem, program: Program, on_progress: OnProgress
-) -> None:
-    """Search for the shortest run in which the program fails, and raise `error` with it as its `report`.
-
-    Returns if there is no such run: an engine may try inputs that the channels rule out.
-    """
-    program.answers.tolerate_failures()
-    problem = replace(problem, properties=(NO_FAILURE_PROPERTY,))
-    try:
-        result = explore(
-            problem.calls, problem.bounds, problem.properties, limits=problem.limits, scenario=problem.scenario,
-            on_progress=on_progress,
-        )  # fmt: skip
-        if result.verdict == "violated":
-            error.report = CheckOutcome(problem, confirm_program_result(result, problem, program), verbose=False)
-            _ = error.trace  # recording it needs the program
-    except ProgramError:
-        raise error from None
-    if result.verdict != "holds":
-        raise error
 
 
 def confirm_program_result(result: Result, problem: Problem, program: Program) -> Result:
@@ -106,7 +80,7 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
 
 def _qualify_by_control(result: Result, remarks: set[str]) -> Result:
     """Add a warning for all that was not controlled. With real timers nothing holds, and no run is surely stuck."""
-    caveats = _texts(remarks, control.WARNING)
+    caveats = [*result.caveats, *_texts(remarks, control.WARNING)]
     if control.CONTROLLED not in remarks:
         is_declared = control.CLOCK in remarks
         caveats.append(

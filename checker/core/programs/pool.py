@@ -50,6 +50,7 @@ class Pool:
     def __init__(self, command: Callable[[], str], start: Callable[[], ChildProcess]) -> None:
         self._command, self._start = command, start
         self.survives_exits = False
+        self.requests_per_child = REQUESTS_PER_CHILD
         self._instances: list[_Instance] = []
         self.repeated = 0
 
@@ -62,7 +63,7 @@ class Pool:
         self, requests: Sequence[Request], on_reply: ReplyHandler, interrupted: Callable[[], bool] = lambda: False
     ) -> None:
         """Pass the reply to each request to `on_reply`, in any order, until `interrupted`. Raises ProgramError."""
-        target = 1 + len(requests) // REQUESTS_PER_CHILD
+        target = 1 + len(requests) // self.requests_per_child
         while requests and (count := len(self._instances)) < target and count < min(MAX_CHILDREN, portable.cpu_count()):
             self._instances.append(_Instance(self._start()))
         index = 0
@@ -72,7 +73,7 @@ class Pool:
                     self.close()
                     return
                 for instance in self._instances:
-                    batch = requests[index : index + MAX_PENDING - len(instance.pending)]
+                    batch = requests[index : index + min(MAX_PENDING, self.requests_per_child) - len(instance.pending)]
                     index += len(batch)
                     self._write(instance, batch)
                 busy = [instance for instance in self._instances if instance.pending]

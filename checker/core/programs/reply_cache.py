@@ -29,6 +29,7 @@ from .nodes import (
 )
 from .pool import Pool, ReplyHandler, require_same_reply
 from .protocol import (
+    MAELSTROM,
     TIMER_LINE,
     ProtocolViolation,
     Reply,
@@ -45,6 +46,8 @@ RECHECK_DELAY_SECONDS = 1.05
 """The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
 RECHECK_SAMPLE_SIZE = 100
 """This many of the first requests are repeated at the end, and about as many of the later ones."""
+MAELSTROM_REQUESTS_PER_CHILD = 16
+"""A Maelstrom node is started anew for each request, so that a few of them already keep a core busy."""
 MAX_IDLE_INPUTS = 150
 """After this many inputs in a row, plus n^2, without a send or a delivery, a process is assumed to loop for ever."""
 
@@ -68,6 +71,7 @@ class ReplyCache:
         self._lines: dict[Input, bytes] = {None: TIMER_LINE}
         self._representatives: dict[Node, Node] = {}
         self._first_replies_time = 0.0
+        self._is_always_fresh = False
 
     @property
     def command(self) -> str:
@@ -93,6 +97,8 @@ class ReplyCache:
             reply = self._parse_and_cache(line)
             if reply.error is not None:
                 raise ReportedFailure(reply.error)
+            if reply.workload == MAELSTROM:
+                self.pool.requests_per_child, self._is_always_fresh = MAELSTROM_REQUESTS_PER_CHILD, True
             if reply.packets or reply.delivered:
                 advice = 'answer init with {"timer": true}, and send the first packets when the timer fires'
                 raise ProtocolViolation("sent or delivered something at its start", advice)
@@ -142,7 +148,7 @@ class ReplyCache:
 
     def recheck_determinism(self, important: Iterable[Node] = ()) -> None:
         """Have a fresh instance of the program repeat, after a delay, the `important` states and a sample of all."""
-        steps = list(self.steps.values())
+        steps = [] if self._is_always_fresh else list(self.steps.values())  # then each request was such a test
         sample = [*steps[:RECHECK_SAMPLE_SIZE], *steps[RECHECK_SAMPLE_SIZE :: 1 + len(steps) // RECHECK_SAMPLE_SIZE]]
         nodes = [*important, *(node_of(step) for step in reversed(sample))]
         first = {(id(node.parent), node.line): node.reply.line for node in nodes}

@@ -11,13 +11,11 @@ precede puts a host into a node in Python or JavaScript, which controls its time
 import json
 import math
 import os
-import queue
 import re
+import select
 import subprocess
 import sys
-import threading
 import time
-from collections import deque
 from contextlib import suppress
 
 BASE = 1000  # Maelstrom's messages are numbers: "2.1" is 2001
@@ -39,15 +37,8 @@ class Process:
             self.child = subprocess.Popen(words, stdin=pipe, stdout=pipe, stderr=pipe, env=environment)
         except OSError as error:
             sys.exit(f"error: cannot start {words[0]}: {error.strerror}")
-        self.lines, self.log = queue.SimpleQueue(), deque(maxlen=40)
-        threading.Thread(target=self.pump, args=(self.child.stdout, self.lines.put), daemon=True).start()
-        self.logger = threading.Thread(target=self.pump, args=(self.child.stderr, self.log.append), daemon=True)
-        self.logger.start()
-
-    def pump(self, stream, take):
-        for line in stream:
-            take(line.decode(errors="replace"))
-        take("")
+        self.output = self.log = b""
+        self.pipes = [self.child.stdout, self.child.stderr]
 
     def write(self, line):
         with suppress(OSError):  # it has ended, which the next read shows
@@ -55,25 +46,39 @@ class Process:
 
     def read(self, seconds=None):
         """Return the next line; "" if the node has ended, and None if it is silent."""
-        try:
-            return self.lines.get(timeout=seconds)
-        except queue.Empty:
-            return None
+        end = seconds and time.monotonic() + seconds
+        while b"\n" not in self.output and self.child.stdout in self.pipes:
+            if not self.pump(end and max(0, end - time.monotonic())):
+                return None
+        line, newline, self.output = self.output.partition(b"\n")
+        return (line + newline).decode(errors="replace")
+
+    def pump(self, seconds):
+        """Read what the node has written; return False if that is nothing."""
+        ready = select.select(self.pipes, [], [], seconds)[0]
+        for pipe in ready:
+            if not (data := os.read(pipe.fileno(), 1 << 16)):
+                self.pipes.remove(pipe)
+            elif pipe is self.child.stdout:
+                self.output += data
+            else:
+                self.log = (self.log + data)[-4000:]
+        return bool(ready)
 
     def explain_end(self, how="", cause=None):
         """End the process, and return the failure with the node's own last error."""
+        while self.pipes and self.pump(0.05):
+            pass
         self.close()
-        self.logger.join(1)
-        lines = [line.rstrip() for line in list(self.log) if line.strip()]
+        lines = [line.rstrip() for line in self.log.decode(errors="replace").splitlines() if line.strip()]
         print(*lines, sep="\n", file=sys.stderr)
         errors = [line.strip(" |") for line in lines if re.match(r"(?i)[ |]*[\w.]*(error|exception|panic)\b", line)]
         cause = cause or (errors or lines or [""])[-1]
         return Failure(f"the node ended{how}" + (f": {cause[:300]}" if cause else ""))
 
     def close(self):
-        self.child.stdin.close()
-        self.child.kill()
-        self.child.wait()
+        with self.child:
+            self.child.kill()
 
 
 class HostedNode:
@@ -89,7 +94,7 @@ class HostedNode:
             if json.loads(self.process.read() or '{"last": true}').get("last"):
                 self.close()
         if self.process:
-            self.process.log.clear()
+            self.process.log = b""
             self.ask(new=seed)
             return True
         self.process = Process(self.words, "maelstrom")

@@ -7,6 +7,7 @@ until it blocks. When all are blocked, the adapter gets the node's output, and g
 from __future__ import annotations
 
 import _thread
+import gc
 import json
 import os
 import select
@@ -42,7 +43,7 @@ class _Waiter:
 
 
 _waiters: list[_Waiter] = []
-_empty_polls = 0
+_empty_polls = _reads_at_poll = 0
 _driver = iter(())
 """Advancing it makes something happen when all threads are blocked."""
 
@@ -60,11 +61,12 @@ def _pass_turn() -> None:
 
 def _block(is_ready: Callable[[], object], timeout: float | None = None) -> bool:
     """Let the other threads run until `is_ready()` or the timeout; return whether it is ready."""
-    if not is_ready():
-        waiter = _Waiter(is_ready, timeout)
-        _waiters.append(waiter)
-        _pass_turn()
-        waiter.turn.acquire()
+    if is_ready():
+        return True
+    waiter = _Waiter(is_ready, timeout)
+    _waiters.append(waiter)
+    _pass_turn()
+    waiter.turn.acquire()
     return bool(is_ready())
 
 
@@ -157,13 +159,20 @@ def _patch_threads() -> None:
     virtual.after_import("queue", lambda queue: setattr(queue, "SimpleQueue", queue._PySimpleQueue))
 
 
+def _descriptor(file) -> int:
+    return file if isinstance(file, int) else file.fileno()
+
+
 def _select_in_turn(reading, writing, exceptional, timeout: float | None = None):
-    global _empty_polls
+    global _empty_polls, _reads_at_poll
     if timeout is not None and timeout <= 0:
         _empty_polls += 1
         if _empty_polls > (500 if virtual.caller() == "selectors" else 2):  # an event loop polls between its callbacks
-            _empty_polls, timeout = 0, POLL_SECONDS
-    _block(lambda: any(_select(reading, writing, exceptional, 0)), timeout)
+            watches_clock = virtual.reads > _reads_at_poll or 0 not in map(_descriptor, reading)
+            _empty_polls, timeout = 0, POLL_SECONDS if watches_clock or virtual.caller() == "selectors" else None
+        _reads_at_poll = virtual.reads
+    if timeout is None or timeout > 0:
+        _block(lambda: any(_select(reading, writing, exceptional, 0)), timeout)
     ready = _select(reading, writing, exceptional, 0)
     if any(ready):
         _empty_polls = 0
@@ -264,6 +273,7 @@ def install() -> None:
     virtual.after_import("asyncio", _patch_asyncio)
     virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, ALARMS))
     while line := commands.readline():
+        gc.freeze()  # else a collection in the child copies all pages
         child = os.fork()
         if child == 0:
             (reading, node_input), (node_output, writing) = os.pipe(), os.pipe()

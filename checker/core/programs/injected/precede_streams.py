@@ -147,7 +147,7 @@ def _watch_threads(threading) -> None:
 
 def install() -> None:
     """Take over the clocks, the random numbers, and the standard input and output."""
-    virtual.real_time_callers |= {"asyncio", "concurrent", "multiprocessing", "queue", "subprocess", "threading"}
+    virtual.real_time_callers |= virtual.SCHEDULERS
     virtual.install()
     virtual.replace_input(_read_input)
     virtual.replace_output(_Output)

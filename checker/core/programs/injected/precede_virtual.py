@@ -18,6 +18,8 @@ from _functools import partial
 EPOCH_NS = 1_800_000_000 * 10**9
 UPTIME_NS = 1000 * 10**9
 """The value of the monotonic clocks at `EPOCH_NS`."""
+SCHEDULERS = {"asyncio", "concurrent", "multiprocessing", "queue", "subprocess", "threading"}
+"""The packages that read the clock only to know how long to wait."""
 BUSY_READS = 1000
 """A program that reads the clock this often in one step is waiting for it, so each further read takes a millisecond."""
 
@@ -139,7 +141,7 @@ def _patch_clock(name: str, origin: int) -> None:
             if package in real_time_callers:
                 return real(*arguments)
             start = EPOCH_NS - UPTIME_NS if any(arguments) else origin  # clock_gettime(0) is the time of day
-            value = (now if package == "asyncio" else read_clock()) - start
+            value = (now if package in SCHEDULERS else read_clock()) - start
             return value if unit == 1 else value / unit
 
         return Function(clock)

@@ -1,0 +1,91 @@
+"""Searches that only programs need: for the run to a failure, and in the runs of a Maelstrom node with slow timers."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+
+from precede.checker.core.limits import Limits
+from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.problem import AUTO_SEARCH, Problem
+from precede.checker.core.programs import Program, ProgramError
+from precede.checker.core.programs.slow_timers import SlowTimerProgram
+from precede.checker.core.properties import NO_FAILURE_PROPERTY
+from precede.checker.core.result import JointEvent, PropertyResult, Result
+from .explicit.explore import explore
+from .outcome import CheckOutcome
+from .program_confirmation import confirm_program_result
+from .vacuity_checks import OnProgress
+
+Search = Callable[[Problem], Result]
+
+ANY_TIMER_STATES = 2_000
+"""For a Maelstrom node: the number of global states to search with timers that fire at any moment."""
+SLOW_TIMER_PROPERTIES = ("CausalOrder", "Delivery", "Integrity", "Agreement", "TotalOrder", NO_FAILURE_PROPERTY)
+"""The properties that the extra steps of `SlowTimerProgram` cannot violate."""
+SLOW_TIMERS = "timers that fire only when no packet is in transit"
+SLOW_TIMERS_WARNING = (
+    "of the runs in which a timer overtakes a packet, only short ones were tried; --engine states tries all"
+)
+
+
+def search_program(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
+    """Run `search`, and confirm its result. Raises ProgramError, with the shortest run to a failure as its `report`."""
+
+    def search_states(problem: Problem) -> Result:
+        calls, limits, scenario = problem.calls, problem.limits, problem.scenario
+        return explore(
+            calls, problem.bounds, problem.properties, limits=limits, scenario=scenario, on_progress=on_progress
+        )
+
+    try:
+        return confirm_program_result(_search_slow_timers_first(problem, program, search), problem, program)
+    except ProgramError as error:
+        if not error.is_step_failure:
+            raise
+        program.answers.tolerate_failures()
+        failing = replace(problem, properties=(NO_FAILURE_PROPERTY,))
+        try:
+            result = _search_slow_timers_first(failing, program, search_states)
+            if result.verdict == "violated":
+                error.report = CheckOutcome(failing, confirm_program_result(result, failing, program), verbose=False)
+                _ = error.trace  # recording it needs the program
+        except ProgramError:
+            raise error from None
+        if result.verdict != "holds" or result.restriction:
+            raise
+    # no run leads to the failure: an engine may try inputs that the channels rule out
+    return confirm_program_result(_search_slow_timers_first(problem, program, search), problem, program)
+
+
+def _search_slow_timers_first(problem: Problem, program: Program, search: Search) -> Result:
+    """Search a Maelstrom node with slow timers, and then briefly with any timers. Search other programs as they are."""
+    bounds, limits = problem.bounds, problem.limits or Limits()
+    is_plain = problem.search == AUTO_SEARCH and not bounds.crashes and bounds.channel != "rendezvous"
+    is_plain = is_plain and all(item in SLOW_TIMER_PROPERTIES for item in problem.properties)
+    if not is_plain or not program.timers or not program.is_maelstrom(bounds.processes):
+        return search(problem)
+    model = SlowTimerProgram(program.command, original=program, losses=bounds.losses, timers=program.timers)
+    slow = search(replace(problem, calls=ModelCalls(replace(problem.calls.loaded, model=model), bounds)))
+    slow = replace(slow, properties=tuple(map(_remove_joint_steps, slow.properties)), refuses_sends=False)
+    if not program.answers.sets_timers:
+        return slow
+    slow = replace(slow, restriction=SLOW_TIMERS, shortest=False)
+    if slow.stopped and slow.verdict != "violated":
+        return slow
+    full = search(replace(problem, limits=replace(limits, states=ANY_TIMER_STATES, spent=slow.seconds)))
+    if full.complete or any(p.witness and p.name != "Delivery" for p in full.properties):
+        return replace(full, seconds=slow.seconds + full.seconds)
+    if full.verdict == "violated" and slow.verdict != "violated":  # unless it is stuck only by the bound on timers
+        confirmed = confirm_program_result(full, problem, program)
+        if confirmed.verdict == "violated":
+            return full
+    caveats = () if slow.verdict == "violated" else (SLOW_TIMERS_WARNING,)
+    return replace(slow, seconds=slow.seconds + full.seconds, caveats=caveats)
+
+
+def _remove_joint_steps(found: PropertyResult) -> PropertyResult:
+    if found.witness is None:
+        return found
+    schedule = tuple(event for event in found.witness.schedule if not isinstance(event, JointEvent))
+    return replace(found, witness=replace(found.witness, schedule=schedule))
