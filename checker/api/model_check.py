@@ -53,7 +53,7 @@ class Mode(Enum):
 _COMMON = {"model", "processes", "sends", "dests", "channel", "settings", "readings", "time_limit", "verbose"}
 _SYSTEM = _COMMON | {"groups", "self_addressed"}
 _ANY_RUN = _COMMON | (PROBLEM_FIELDS - {"properties", "scenario"})
-_PROGRAM = {"program", "timers", "answer_limit"}
+_PROGRAM = {"program", "timers", "answer_limit", "atomic"}
 _LIMITS = {"max_states", "memory_limit"}
 ACCEPTED = {
     Mode.SILENCE: _SYSTEM | _LIMITS | {"silence"},
@@ -98,6 +98,7 @@ class CheckOptions(ProblemOptions):
     merge_states: bool = False
     timers: int | None = None
     answer_limit: float | None = None
+    atomic: bool = False
     replica: type | str | Path | None = None
     operations: tuple[str, ...] = ()
     writers: int | None = None
@@ -157,7 +158,7 @@ class CheckOptions(ProblemOptions):
 
         if self.replica is not None:
             return None
-        return build_program(self.program, self.merge_states, self.timers, self.answer_limit)
+        return build_program(self.program, self.merge_states, self.timers, self.answer_limit, self.atomic)
 
     def select_replica(self) -> ReplicaOptions | None:
         """Return the options for a replica, or None for another subject. A program says what it is when it starts.
@@ -287,6 +288,7 @@ def check(
     merge_states: bool = False,
     timers: int | None = None,
     answer_limit: float | None = None,
+    atomic: bool = False,
     replica: type | str | Path | None = None,
     operations: Iterable[str] | str = (),
     writers: int | None = None,

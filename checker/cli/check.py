@@ -57,7 +57,7 @@ check_options = apply_options(
 )  # fmt: skip
 
 
-@program_options("merge_states", "timers")
+@program_options("merge_states", "timers", "atomic")
 @click.command()
 @check_options
 def check(trace_target: str | None, json_target: str | None, **values: Any) -> int:

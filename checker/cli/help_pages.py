@@ -42,7 +42,7 @@ COMMAND_GROUPS = {
 }
 
 OPTION_GROUPS = {
-    "Model and properties": "--set --reading --property --program --merge-states --timers --hint",
+    "Model and properties": "--set --reading --property --program --merge-states --timers --atomic --hint",
     "Bounds": "--processes --sends --sends-per-process --dests --groups --channel --self --scenario",
     "Faults": "--duplicate --lose --crash --restart --partial-sends",
     "Replicas": "--replica --operations --writers --reload",

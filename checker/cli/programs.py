@@ -25,7 +25,9 @@ OPTIONS = {
                                  "but an incomplete state can hide bugs."),
     "timers": click.Option(["--timers"], type=int, metavar="N",
                            help="How often the program's timer may fire until its process sends or delivers a new "
-                           "message.  [default: 1]"),
+                           "message, and how often its clock may jump.  [default: 1]"),
+    "atomic": click.Option(["--atomic"], is_flag=True,
+                           help="The messages that the program delivers in one answer are a set, in no order."),
 }  # fmt: skip
 replica_options = apply_options(
     click.option("--replica", metavar="FILE:CLASS",
@@ -83,8 +85,11 @@ def takes_program(*more: str) -> Callable[[click.Command], click.Command]:
 
         def run_with_program(model: str | None, **values: Any) -> Any:
             from precede.checker.core.programs.model import build_program
+            from precede.checker.core.programs.nodes import BATCH_RULES
 
             program = build_program(**{name: values.pop(name) for name in ("program", *more, "answer_limit")})
+            if program is not None:  # a single run cannot begin again when it meets a batch
+                program.answers.batches = BATCH_RULES[-1]
             assert callback is not None
             with program or nullcontext():
                 return callback(model=program or model, **values)

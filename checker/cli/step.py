@@ -12,7 +12,7 @@ from .options import build_problem, model_options
 from .programs import takes_program
 
 
-@takes_program("timers")
+@takes_program("timers", "atomic")
 @click.command()
 @model_options
 @click.option("--scenario", type=click.Path(path_type=Path), metavar="FILE",

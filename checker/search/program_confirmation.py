@@ -12,7 +12,7 @@ from precede.checker.core.problem import Problem
 from precede.checker.core.programs import control
 from precede.checker.core.programs.failures import ProgramError
 from precede.checker.core.programs.model import Program
-from precede.checker.core.programs.nodes import Node
+from precede.checker.core.programs.nodes import BATCH_RULES, Node
 from precede.checker.core.properties import LIVENESS, depends_on_delivery_order, property_name
 from precede.checker.core.result import Detail, PropertyResult, Result
 from precede.checker.core.semantics import Run
@@ -33,6 +33,7 @@ UNCONTROLLED_WARNING = (
     "the program's clock and random numbers were not controlled, so what it does after a timeout was not checked; it "
     'can take them from "time" and "seed" in its inputs, and answer "clock": true'
 )
+BATCH_NOTE = "packets do not show their messages, so each was taken to carry all that its sender knew"
 RANDOM_NOTE = "the program's random numbers came from one fixed seed for each process; other values were not tried"
 RESTART_WARNING = "after a restart the program gets the same times and random numbers as before, so its ids may repeat"
 MAELSTROM_NOTE = (
@@ -57,6 +58,8 @@ def confirm_program_result(result: Result, problem: Problem, program: Program) -
             f"{answers.pool.repeated:,} answers were asked for again, and were the same"
         )
     ]
+    if answers.batches == BATCH_RULES[-1]:
+        notes.append(BATCH_NOTE)
     if program.merge_states:
         notes.append(MERGED_STATES_NOTE)
     if problem.bounds.self_addressed == "forbidden" and any(map(depends_on_delivery_order, problem.properties)):

@@ -31,7 +31,10 @@ SLOW_TIMERS_WARNING = (
 
 def search_program(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
     """Run `search`, and confirm its result. Raises ProgramError, with the shortest run to a failure as its `report`."""
+    return program.answers.retry_with_batches(lambda: _search_and_confirm(problem, program, search, on_progress))
 
+
+def _search_and_confirm(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
     def search_states(problem: Problem) -> Result:
         calls, limits, scenario = problem.calls, problem.limits, problem.scenario
         return explore(
@@ -50,8 +53,8 @@ def search_program(problem: Problem, program: Program, search: Search, on_progre
             if result.verdict == "violated":
                 error.report = CheckOutcome(failing, confirm_program_result(result, failing, program), verbose=False)
                 _ = error.trace  # recording it needs the program
-        except ProgramError:
-            raise error from None
+        except ProgramError as other:
+            raise (other if other.is_unknown_message else error) from None
         if result.verdict != "holds" or result.restriction:
             raise
     # no run leads to the failure: an engine may try inputs that the channels rule out

@@ -11,7 +11,7 @@ from typing import Any
 
 from precede.checker.support.errors import ModelError, PrecedeError
 from .child import ChildProcess, ProgramExited
-from .nodes import Request
+from .nodes import Request, UnknownMessage
 from .protocol import (
     LOGGING_ADVICE,
     MalformedReply,
@@ -36,6 +36,8 @@ class ProgramError(PrecedeError):
     inputs: Path | None = None
     has_ended = is_step_failure = False
     """Whether the program ended; whether it ended or reported an error after `init`, so that a run may lead to it."""
+    is_unknown_message = False
+    """Whether the program used a message that no packet has brought it, unless packets are batches."""
     report: Any = None
     """The outcome of the check, if `check` has found the shortest run to the failure."""
 
@@ -84,6 +86,7 @@ def build_program_error(
         return ProgramError(f"{text} (the inputs could not be saved: {failure.strerror})")
     error = ProgramError(f"{text}. To see it: {command} < {shlex.quote(file.name)}")
     error.inputs = Path(file.name)
+    error.is_unknown_message = isinstance(violation, UnknownMessage)
     error.has_ended = isinstance(violation, ProgramExited)
     error.is_step_failure = isinstance(violation, ProgramExited | ReportedFailure) and request.before is not None
     return error

@@ -39,7 +39,8 @@ class Program(Model):
 
     `merge_states`: count states as one when the program reports the same `state` in them. `timers`: how often a timer
     may fire until its process sends or delivers a new message, and how often its clock may jump. `answer_limit`:
-    seconds to wait for one reply. The steps raise ProgramError. Use it in a `with` block to terminate its processes.
+    seconds to wait for one reply. `atomic`: the deliveries of one reply are a set. The steps raise ProgramError. Use it
+    in a `with` block to terminate its processes.
     """
 
     direct = False
@@ -50,6 +51,7 @@ class Program(Model):
     merge_states: bool = False
     timers: int = DEFAULT_TIMERS
     answer_limit: float = DEFAULT_REPLY_TIMEOUT
+    atomic: bool = False
 
     @property
     def title(self) -> str:  # type: ignore[override]
@@ -70,7 +72,9 @@ class Program(Model):
     @cached_property
     def answers(self) -> ReplyCache:
         """The cache of the program's replies."""
-        return ReplyCache(self.command, partial(ChildProcess, self.words, self.answer_limit), self.merge_states)
+        cache = ReplyCache(self.command, partial(ChildProcess, self.words, self.answer_limit), self.merge_states)
+        cache.is_atomic = self.atomic
+        return cache
 
     @cached_property
     def digest(self) -> str:
@@ -173,10 +177,12 @@ def build_program(
     merge_states: bool = False,
     timers: int | None = None,
     answer_limit: float | None = None,
+    atomic: bool = False,
 ) -> Program | None:
     """Build the `Program` that the user's options describe; None without a command. Raises UsageError."""
     if program is None:
         options = {"--merge-states": merge_states or None, "--timers": timers, "--answer-limit": answer_limit}
+        options["--atomic"] = atomic or None
         for option, value in options.items():
             if value is not None:
                 raise UsageError(f"{option} is about a program: give --program COMMAND")
@@ -188,4 +194,4 @@ def build_program(
     if not isinstance(program, str):
         program = shlex.join(map(str, [Path(program).absolute()] if isinstance(program, os.PathLike) else program))
     timers = DEFAULT_TIMERS if timers is None else timers
-    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT)
+    return Program(program, merge_states, timers, answer_limit or DEFAULT_REPLY_TIMEOUT, atomic)

@@ -8,6 +8,7 @@ first message of process 2. A *signal* is a packet without a message of the appl
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Iterator
 from functools import cache
 from typing import Any, NamedTuple
@@ -16,9 +17,12 @@ from precede.models import Message, Packet, Signal, Step
 from ..causal_past import MessageId
 from ..identity import identified_by_equality
 from ..incarnations import NAME_ONLY, tag_message
+from ..protocols import atomic
 from .protocol import (
     INPUT_MILLISECONDS,
     JUMP_MILLISECONDS,
+    MAELSTROM,
+    MAELSTROM_BASE,
     START_TIME,
     TIMER_MILLISECONDS,
     OutgoingPacket,
@@ -29,6 +33,15 @@ from .protocol import (
 
 Input = Message | Packet | Signal | None
 """An input to a process: a message to send, an arriving packet or signal, or its timer firing (None)."""
+
+BATCH_RULES = ("none", "mentioned", "known")
+"""Which messages a packet is taken to carry besides the one that it names: none but that one's causal past, those
+whose names occur in its body, or all that its sender knows. Each rule makes more states than the one before it, so a
+search moves on to the next only when the program delivers a message that cannot have reached it."""
+
+
+class UnknownMessage(ProtocolViolation):
+    """The program delivered or passed on a message that no packet has brought it."""
 
 
 class Jump(NamedTuple):
@@ -48,7 +61,8 @@ class Body(NamedTuple):
     """The control information of a program's packet: its body as a JSON string.
 
     `multicasts` are the messages known to its sender, except broadcasts. The program never sees them. They tell precede
-    the destinations of an earlier message that is piggybacked inside the body.
+    the destinations of an earlier message that is piggybacked inside the body. If the program sends batches (see
+    `BATCH_RULES`), they include the broadcasts that the packet carries.
     """
 
     text: str
@@ -195,21 +209,22 @@ class Request(NamedTuple):
 
 
 TIMER_STEP_NAME, JUMP_STEP_NAME = "its timer fires", "a year later"
-NAME_MESSAGE_ADVICE = 'a packet that passes a message on, or sends it again or later, must name it: "message": "{}"'
+NAME_MESSAGE_ADVICE = 'use the name from its send; in a simulation, a packet that passes it on needs "message": "{}"'
+_NUMBER = re.compile(r"\d+(?:\.\d+)?")
 
 
-def build_step(node: Node) -> Step:
+def build_step(node: Node, batches: str = "none", is_atomic: bool = False) -> Step:
     """Build the step that leads to the new `node`, and update its timer count. Raises `ProtocolViolation`.
 
+    `batches` is one of `BATCH_RULES`. With `is_atomic`, or if the program says so, the deliveries are a set.
     Many programs deliver their own broadcasts. Such a delivery is dropped if the sender is not a destination.
     """
     reply, event = node.reply, node.event
     if node.fired or event is None:
         node.fired = _count_timer_firings(node)
-    packets = tuple([_build_packet(node, packet) for packet in reply.packets])
     delivered = []
     for id in reply.delivered:
-        message = _resolve_message(node, id, "delivered")
+        message = _resolve_message(node, id, "delivered", batches)
         if node.me not in message.dests:  # after a restart, another message may have the same name
             message = next((other for other in _messages_with_id(node, id) if node.me in other.dests), message)
         if node.me in message.dests:
@@ -218,23 +233,31 @@ def build_step(node: Node) -> Step:
             advice = 'deliver a message only at the processes in the "to" of its send, or check with --dests broadcast'
             raise ProtocolViolation(f"delivered {_format_id(id)} at a process that is no destination of it", advice)
     name = ", ".join([TIMER_STEP_NAME] * (event is None) + [JUMP_STEP_NAME] * node.has_jumped)
+    packets = tuple([_build_packet(node, packet, batches) for packet in reply.packets])
+    if len(delivered) > 1 and (is_atomic or reply.atomic or node.root.reply.atomic):
+        return Step(node, packets, atomic(delivered), None, name)
     return Step(node, packets, tuple(delivered), None, name)
 
 
-def note_multicasts(node: Node) -> None:
-    """Add to the new `node` the multicasts that its input reveals (see `Body`)."""
-    message = node.event
-    if isinstance(message, Packet):
-        if message.control.multicasts:
-            node.multicasts |= message.control.multicasts
-    elif isinstance(message, Message) and message.dests != _other_processes(node.me, node.processes):
-        node.multicasts |= {message}
+def note_multicasts(node: Node, batches: str = "none") -> None:
+    """Add to the new `node` the multicasts that its input reveals (see `Body`); with batches, all messages."""
+    event = node.event
+    if isinstance(event, Packet | Signal) and event.control.multicasts:
+        node.multicasts |= event.control.multicasts
+    if isinstance(event, Packet) and batches != "none":
+        node.multicasts |= {event.message}
+    if isinstance(event, Message) and (batches != "none" or not _is_broadcast(event, node.processes)):
+        node.multicasts |= {event}
+
+
+def _is_broadcast(message: Message, processes: int) -> bool:
+    return message.dests == _other_processes(message.sender, processes)
 
 
 def unknown_message_violation(verb: str, id: MessageId) -> ProtocolViolation:
     """Return the violation of a process that uses a message it cannot know; `verb` is, for example, "delivered"."""
     name = _format_id(id)
-    return ProtocolViolation(f"{verb} {name} without having sent or received it", NAME_MESSAGE_ADVICE.format(name))
+    return UnknownMessage(f"{verb} {name} without having sent or received it", NAME_MESSAGE_ADVICE.format(name))
 
 
 def _count_timer_firings(node: Node) -> int:
@@ -248,19 +271,32 @@ def _count_timer_firings(node: Node) -> int:
     return before.fired + (node.event is None and not is_idle)  # an idle timer adds no states, so it needs no bound
 
 
-def _build_packet(node: Node, packet: OutgoingPacket) -> Packet | Signal:
+def _build_packet(node: Node, packet: OutgoingPacket, batches: str) -> Packet | Signal:
     if not 1 <= packet.to <= node.processes:
         raise ProtocolViolation(f"sent a packet to process {packet.to}", f"the processes are 1 to {node.processes}")
+    carried = node.multicasts
+    if batches == "mentioned":
+        carried = _find_mentioned(node, packet.body)
+    elif batches == "none" and node.root.reply.workload == MAELSTROM:
+        carried = frozenset()  # they would only tell packets apart
     if packet.message is not None:
-        message = _resolve_message(node, packet.message, "passed on")
+        message = _resolve_message(node, packet.message, "passed on", batches)
     elif isinstance(node.event, Message) and not packet.ack:
         message = node.event
     else:
-        return Signal(node.me, packet.to, Body(packet.body))
-    return Packet(node.me, packet.to, message, Body(packet.body, node.multicasts))
+        return Signal(node.me, packet.to, Body(packet.body, frozenset() if batches == "none" else carried))
+    return Packet(node.me, packet.to, message, Body(packet.body, carried))
 
 
-def _resolve_message(node: Node, id: MessageId, verb: str) -> Message:
+def _find_mentioned(node: Node, body: str) -> frozenset[Message]:
+    """Return the messages known to `node` whose names, or numbers in Maelstrom, occur in `body`."""
+    words = set(_NUMBER.findall(body))
+    if node.root.reply.workload == MAELSTROM:
+        return frozenset(m for m in node.multicasts if str(m.sender * MAELSTROM_BASE + m.number) in words)
+    return frozenset(m for m in node.multicasts if _format_id(m) in words)
+
+
+def _resolve_message(node: Node, id: MessageId, verb: str, batches: str) -> Message:
     """Return the message with this id: one that the process sent or received, or one piggybacked on another packet.
 
     The search checks whether a piggybacked message really lies in the causal past of its carrier.
@@ -268,11 +304,12 @@ def _resolve_message(node: Node, id: MessageId, verb: str) -> Message:
     sender, number = id
     if message := next(_messages_with_id(node, id), None):
         return message
+    if carried := [message for message in node.multicasts if message[:2] == id]:
+        return min(carried, key=lambda message: (node.me not in message.dests, sorted(message.dests)))
     is_piggybacked = any(isinstance(n.event, Packet) and id in n.reply.delivered for n in node.ancestors())
-    if not is_piggybacked or sender > node.processes:
+    if not is_piggybacked or sender > node.processes or batches != "none" or node.root.reply.workload == MAELSTROM:
         raise unknown_message_violation(verb, id)
-    broadcast = Message(sender, number, _other_processes(sender, node.processes))
-    return next((message for message in node.multicasts if message[:2] == id), broadcast)
+    return Message(sender, number, _other_processes(sender, node.processes))
 
 
 def _messages_with_id(node: Node, id: MessageId) -> Iterator[Message]:

@@ -20,7 +20,8 @@ MAX_LINE_BYTES = 99_000
 """The maximum length of a reply. It must fit into a trace, whose strings hold 100,000 characters."""
 LOGGING_ADVICE = "logs belong on standard error"
 
-MAELSTROM = "maelstrom"
+MAELSTROM, MAELSTROM_BASE = "maelstrom", 1000
+"""The "workload" of the adapter for Maelstrom, which gives the message 2.1 the number 2001."""
 
 START_TIME = 1_800_000_000_000
 """The virtual time at `init`, in milliseconds since 1970."""

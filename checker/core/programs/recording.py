@@ -11,7 +11,7 @@ from typing import NamedTuple, NoReturn
 from .child import ClockLine
 from .failures import ProgramError
 from .model import Program
-from .nodes import Node, Request
+from .nodes import BATCH_RULES, Node, Request
 from .pool import ReplyHandler
 from .protocol import ProtocolViolation, remove_stamp
 from .reply_cache import ReplyCache
@@ -36,11 +36,14 @@ class Recording(NamedTuple):
     merge_states: bool
     timers: int
     exchanges: tuple[Exchange, ...]
+    atomic: bool = False
+    batches: str = BATCH_RULES[0]
 
 
 def record_program(program: Program, states: Iterable[Iterable[object]]) -> Recording:
     """Build the recording of a run. `states` has the initial states, and then the new states of each step."""
-    return Recording(program.command, program.merge_states, program.timers, tuple(_collect_exchanges(states)))
+    exchanges, batches = tuple(_collect_exchanges(states)), program.answers.batches
+    return Recording(program.command, program.merge_states, program.timers, exchanges, program.atomic, batches)
 
 
 def _collect_exchanges(states: Iterable[Iterable[object]]) -> Iterator[Exchange]:
@@ -62,11 +65,12 @@ class RecordedProgram(Program):
     """
 
     exchanges: tuple[Exchange, ...] = ()
+    batches: str = BATCH_RULES[0]
 
     @classmethod
     def of(cls, recording: Recording) -> RecordedProgram:
         """Build the stub from a recording."""
-        return cls(recording.command, recording.merge_states, recording.timers, exchanges=recording.exchanges)
+        return cls(**recording._asdict())
 
     @cached_property
     def answers(self) -> ReplyCache:
@@ -84,6 +88,7 @@ class _RecordedReplies(ReplyCache):
         super().__init__(program.command, _refuse_to_start, program.merge_states)
         self._transitions: dict[tuple[int, bytes, bool], tuple[int, bytes]] = {}
         """Maps (number of the previous exchange or 0, next input, jump) to the next exchange's number and reply."""
+        self.batches, self.is_atomic = program.batches, program.atomic
         self.tolerate_failures()
         latest: dict[int, int] = {}
         for number, (_, process, input, answer) in enumerate(program.exchanges, 1):

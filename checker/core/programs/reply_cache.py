@@ -10,13 +10,16 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
+from typing import TypeVar
 
+from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Step
 from ..causal_past import MessageId
 from . import control
 from .child import ChildProcess, ClockLine
 from .failures import ProgramError, build_program_error, extra_line_violation, format_reply_pair
 from .nodes import (
+    BATCH_RULES,
     Input,
     Jump,
     MergingNode,
@@ -42,6 +45,8 @@ from .protocol import (
     send_line,
 )
 
+Found = TypeVar("Found")
+
 RECHECK_DELAY_SECONDS = 1.05
 """The delay before the first requests are repeated, so that a clock with whole seconds has moved on."""
 RECHECK_SAMPLE_SIZE = 100
@@ -60,6 +65,8 @@ class ReplyCache:
         """What the instances have said about clocks, random numbers and threads (see `control`)."""
         self._command, self._start = command, partial(start, self.remarks)
         self.pool = Pool(partial(_reproducing_command, command, self.remarks), self._start)
+        self.batches, self.is_atomic = BATCH_RULES[0], False
+        """The arguments of `build_step`."""
         self.has_stamps = True
         """Whether the inputs have a seed and a time. They do not if the program refuses these fields."""
         self.steps: dict[tuple[int, Input | Jump], Step] = {}
@@ -81,6 +88,21 @@ class ReplyCache:
     def tolerate_failures(self) -> None:
         """From now on, make a failure of the program a state with an "error", in place of raising ProgramError."""
         self.pool.survives_exits = True
+
+    def retry_with_batches(self, search: Callable[[], Found]) -> Found:
+        """Run `search`, and again under the next of `BATCH_RULES` whenever the program uses an unknown message."""
+        while True:
+            try:
+                return search()
+            except (ProgramError, ModelError) as error:
+                if self.batches == BATCH_RULES[-1] or (
+                    isinstance(error, ProgramError) and not error.is_unknown_message
+                ):
+                    raise
+                if isinstance(error, ProgramError) and error.inputs:
+                    error.inputs.unlink()
+                self.batches = BATCH_RULES[BATCH_RULES.index(self.batches) + 1]
+                self.clear()
 
     def close(self) -> None:
         """Terminate the running instances of the program; keep the cached replies."""
@@ -173,7 +195,7 @@ class ReplyCache:
                     violation = unknown_message_violation("delivered", message[:2])
                     raise build_program_error(self.command, violation, Request.leading_to(node))
             for packet in step.packets:
-                if isinstance(packet, Packet):
+                if isinstance(packet, Packet) or packet.control.multicasts:
                     ids_in_packet.setdefault(packet, set()).update(known_ids)
 
     @property
@@ -213,7 +235,7 @@ class ReplyCache:
         node = self._node_class(me, before.processes, before, event, input_line, reply)
         node.reads_clock |= type(line) is ClockLine
         self._note_multicasts(node)
-        step = build_step(node)
+        step = build_step(node, self.batches, self.is_atomic)
         if self._node_class is MergingNode and reply.error is None:
             if reply.state is None:
                 advice = "--merge-states needs the whole state in every answer"
@@ -224,7 +246,7 @@ class ReplyCache:
             self._first_replies_time = time.monotonic()
 
     def _note_multicasts(self, node: Node) -> None:
-        note_multicasts(node)
+        note_multicasts(node, self.batches)
 
     def _require_same_reply(self, node: Node, twin: Node, event: Input | Jump) -> None:
         """Raise ProgramError if `node` and `twin`, which report the same state, reply differently to `event`."""

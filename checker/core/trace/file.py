@@ -41,7 +41,9 @@ def trace_to_json(trace: Trace) -> dict[str, Any]:
 
 
 def _program_to_json(recording: Recording) -> dict[str, Any]:
-    return recording._asdict() | {"exchanges": [exchange._asdict() for exchange in recording.exchanges]}
+    defaults = Recording._field_defaults  # older traces lack these fields
+    fields = {name: value for name, value in recording._asdict().items() if defaults.get(name, ...) != value}
+    return fields | {"exchanges": [exchange._asdict() for exchange in recording.exchanges]}
 
 
 def _names_to_json(names: DisplayNames) -> dict[str, Any]:

@@ -14,6 +14,7 @@ from ..bounds import MAX_FAULTS, MAX_OPERATIONS, Bounds, ReplicaBounds
 from ..causal_past import MessageId
 from ..programs import Exchange, Recording
 from ..programs.model import MAX_TIMERS
+from ..programs.nodes import BATCH_RULES
 from ..result import Event, FaultEvent, InternalEvent, JointEvent, ReceiveEvent, SendEvent
 from ..semantics.event_text import NO_NAMES, DisplayNames
 from ..semantics.system import FAULT_KINDS
@@ -119,7 +120,11 @@ def _parse_program(fields: JsonFields, bounds: Bounds, steps: int) -> Recording:
         for e in fields.objects("exchanges", MAX_COPIES)
     )
     timers = fields.integer("timers", 0, MAX_TIMERS)
-    return Recording(fields.string("command"), fields.boolean("merge_states"), timers, exchanges)
+    batches = fields.string("batches") if "batches" in fields.names() else BATCH_RULES[0]
+    if batches not in BATCH_RULES:
+        raise TraceFormatError(f"program.batches: must be one of {', '.join(BATCH_RULES)}")
+    is_atomic = "atomic" in fields.names() and fields.boolean("atomic")
+    return Recording(fields.string("command"), fields.boolean("merge_states"), timers, exchanges, is_atomic, batches)
 
 
 def _parse_display_names(fields: JsonFields, processes: int) -> DisplayNames:

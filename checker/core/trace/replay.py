@@ -97,7 +97,9 @@ def load_trace_model(trace: Trace, model: str | Program | None = None) -> Loaded
                 f"the trace is of the program {printable(trace.program.command)[:200]!r}; a program is not run because "
                 "a file names it: give --program COMMAND"
             )
-        program = replace(model, merge_states=trace.program.merge_states, timers=trace.program.timers)
+        stored = trace.program
+        program = replace(model, merge_states=stored.merge_states, timers=stored.timers, atomic=stored.atomic)
+        program.answers.batches = stored.batches
         if trace.violation is not None and trace.violation.property == NO_FAILURE:
             program.answers.tolerate_failures()
         return load_model(program)

@@ -122,7 +122,11 @@ def find_violations(
 
     `seconds` limits only the search. Ctrl-C ends the shrinking early.
     """
-    statistics = GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
+
+    def search() -> SearchStatistics:
+        return GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
+
+    statistics = loaded.model.answers.retry_with_batches(search) if isinstance(loaded.model, Program) else search()
     names = {property_name(p): p for p in properties}
     violations = {}
     with LimitMonitor(Limits(), None) as watch:

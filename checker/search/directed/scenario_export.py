@@ -175,6 +175,7 @@ def _model_arguments(trace: Trace) -> list[str]:
     if trace.program is None:
         return [trace.model]
     merging = ["--merge-states"] if trace.program.merge_states else []
+    merging += ["--atomic"] if trace.program.atomic else []
     return ["--program", trace.program.command, "--timers", str(trace.program.timers), *merging]
 
 

@@ -27,6 +27,9 @@ TRACE = Format(
         "program.command": "the command that started it; precede never runs it because a trace names it",
         "program.merge_states": "whether --merge-states was given",
         "program.timers": "the bound --timers",
+        "program.atomic": "true if --atomic was given; else absent",
+        "program.batches": 'what packets were taken to carry: the messages "mentioned" in them, or all "known" to '
+        "their sender; absent if only the one that they name",
         "program.exchanges": "every input of the run with its answer, in order",
         "program.exchanges[].step": "the number of the step; 0 before the first",
         "program.exchanges[].process": "the process that got the input",

@@ -273,7 +273,7 @@ def main(words):
                 answer = run.step(event)
             else:
                 node, run = start_run(node, event, topology, is_first=run is None)
-                answer = {"workload": "maelstrom", "timer": node.timer or bool(run.packets)}
+                answer = {"workload": "maelstrom", "atomic": True, "timer": node.timer or bool(run.packets)}
         except Failure as failure:
             answer = {"error": str(failure)}
         for remark in {*node.remarks, "controlled", f"note the topology was Maelstrom's {topology}"} - reported:
