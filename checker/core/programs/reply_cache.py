@@ -102,6 +102,7 @@ class ReplyCache:
                 if isinstance(error, ProgramError) and error.inputs:
                     error.inputs.unlink()
                 self.batches = BATCH_RULES[BATCH_RULES.index(self.batches) + 1]
+                self.pool.survives_exits = False  # the new search must notice failures itself
                 self.clear()
 
     def close(self) -> None:
