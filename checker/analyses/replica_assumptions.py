@@ -62,13 +62,14 @@ class ReplicaAssumptions:
         """Yield the answer, the table, and the bound."""
         style = STYLES[{"unordered": "holds", "fails": "violated"}.get(self.needs(), "incomplete")]
         yield Text(f"{self.problem.replicas.source.name} {ANSWERS[self.needs()]}\n", style=style)
-        table: list[list[str | Text]] = [["", *REPLICA_CHANNELS, ""]]
+        table: list[list[str | Text]] = [["", "operations", *REPLICA_CHANNELS, ""]]
         for fault, row in self.rows.items():
             cells = [_format_cell(row.get(channel)) for channel in REPLICA_CHANNELS]
-            table.append([f"1 {fault}" if fault else "no fault", *cells, ANSWERS[self.needs(fault)]])
-        yield from format_table(table)
+            sends = str(row[REPLICA_CHANNELS[0]].bound.sends)
+            table.append([f"1 {fault}" if fault else "no fault", sends, *cells, ANSWERS[self.needs(fault)]])
+        yield from format_table(table, right=[1])
         yield f"\n  in all runs of {self.problem.bounds.describe_operations()}"
-        yield "  a number counts the steps of the shortest counterexample, which `precede check` shows with --channel"
+        yield "  a number after a property counts the steps of its shortest counterexample; `precede check` shows it"
         notes = {cell.note for row in self.rows.values() for cell in row.values() if cell.verdict == "incomplete"}
         yield from (f"incomplete: {note}" for note in sorted(notes))
 
@@ -80,17 +81,26 @@ def _format_cell(cell: Cell | None) -> Text:
 
 
 def find_replica_assumptions(
-    problem: ReplicaProblem, on_progress: Callable[[str, Progress], None] = lambda where, progress: None
+    problem: ReplicaProblem,
+    fault_sends: int,
+    on_progress: Callable[[str, Progress], None] = lambda where, progress: None,
 ) -> ReplicaAssumptions:
-    """Check the problem with each channel and each fault. Raises ProgramError or PropertyError."""
+    """Check the problem with each channel and each fault; with a fault, at most `fault_sends` operations.
+
+    Raises ProgramError or PropertyError.
+    """
     rows: dict[str, dict[str, Cell]] = {}
     for fault, changes in (SYNC_FAULTS if problem.interface.sync else FAULTS).items():
         if fault == "reload" and not problem.interface.reload:
             continue
         row = rows[fault] = {}
+        sends = fault_sends if fault else problem.bounds.sends
         weaker: Cell | None = None
         for channel in REPLICA_CHANNELS:
-            bounds, switch = replace(problem.bounds, channel=channel, **changes), f"{channel}+{fault}".rstrip("+")
+            bounds, switch = (
+                replace(problem.bounds, sends=sends, channel=channel, **changes),
+                f"{channel}+{fault}".rstrip("+"),
+            )
             if weaker is not None and weaker.verdict == "holds":  # a stronger channel allows only some of those runs
                 row[channel] = replace(weaker, switch=switch, bound=bounds)
                 continue

@@ -80,7 +80,10 @@ def run_replica_assumptions(options: ReplicaOptions, progress: ProgressLine | No
 
     show = text_callback(progress)
     with options.open_problem() as problem:
-        return find_replica_assumptions(problem, lambda where, counts: show(f"{where}: {format_progress(counts)}"))
+        fault_sends = options.sends or max(problem.bounds.sends - 1, 1)  # each fault multiplies the runs
+        return find_replica_assumptions(
+            problem, fault_sends, lambda where, counts: show(f"{where}: {format_progress(counts)}")
+        )
 
 
 def replay_replica_trace(trace: Trace, subject: str | Program | None) -> ReplayResult:

@@ -191,7 +191,7 @@ def list_moves(trace: Trace) -> Iterator[tuple[TraceStep, Move]]:
     for number, step in enumerate(trace.steps, 1):
         event = step.event
         try:
-            if isinstance(event, ReceiveEvent | FaultEvent) and event.sender:
+            if isinstance(event, ReceiveEvent | FaultEvent) and event.sender and step.taken:
                 yield step, Move(step.kind, event.process, event.place, event.sender)
             elif (given := json.loads(inputs[number]))["type"] == "reload":
                 yield step, Move("reload", step.processes[0])

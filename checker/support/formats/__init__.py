@@ -277,8 +277,8 @@ ASSUMPTIONS = Format(
         "cells[].verdict": "holds, violated (CausalOrder or Integrity), stuck (Delivery), not applicable or incomplete",
         **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in BOUNDS_FIELDS.items()},
         **{f"cells[].{name.replace('bounds', 'bound', 1)}": text for name, text in REPLICA_BOUNDS_FIELDS.items()},
-        "needs": "absent except for a replica: the weakest channel with which it holds (unordered, fifo or causal), fails if "
-        "none, or unknown",
+        "needs": "absent except for a replica: the weakest channel with which it holds (unordered, fifo or "
+        "causal), fails if none, or unknown",
         "cells[].property": "the violated property, or null; CausalOrder and Integrity go before Delivery",
         "cells[].trace_length": "steps of its counterexample, or null",
         "cells[].loop": "whether the counterexample is a run that goes on for ever",

@@ -12,7 +12,7 @@ import pytest
 
 import toy_replicas as toys
 from precede import check, read_trace
-from precede.checker.cli import main
+from precede.checker.cli import run as run_precede
 from precede.checker.core.programs.protocol import ProtocolViolation
 from precede.checker.core.replicas.protocol import parse_interface, parse_reply
 from precede.checker.support.errors import PrecedeError
@@ -23,7 +23,7 @@ needs_node = pytest.mark.skipif(not shutil.which("node"), reason="Node is not in
 @pytest.fixture
 def run(capsys):
     def run_command(*words):
-        code = main(list(words))
+        code = run_precede(list(words))
         return code, " ".join("".join(capsys.readouterr()).split())
 
     return run_command

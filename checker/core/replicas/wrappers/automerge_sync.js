@@ -1,5 +1,5 @@
 // Automerge's sync protocol, with the replica class above. The last replica is a server, and the others are its
-// clients; the argument --mesh connects all of them.
+// clients; the argument mesh connects all of them.
 
 class AutomergeSyncPeer extends AutomergeReplica {
   static operations = ["overwrite", "remove", "append", "delete"];
@@ -10,7 +10,7 @@ class AutomergeSyncPeer extends AutomergeReplica {
 
   constructor(me, replicas) {
     super(me);
-    const isLinked = (peer) => peer !== me && (process.argv.includes("--mesh") || me === replicas || peer === replicas);
+    const isLinked = (peer) => peer !== me && (process.argv.includes("mesh") || me === replicas || peer === replicas);
     const peers = Array.from({ length: replicas }, (_, i) => i + 1).filter(isLinked);
     this.links = Object.fromEntries(peers.map((peer) => [peer, A.initSyncState()]));
   }

@@ -44,8 +44,13 @@ function unpack(value) {
 
 async function serve(Replica) {
   console.log = console.info = console.debug = console.error; // standard output belongs to the protocol
+  let replica, peers, panic;
+  const { error: log } = console;
+  console.error = (...parts) => { // a panic in WebAssembly only logs its reason
+    panic ??= /^panicked at[^]*?(?=\n\n|$)/.exec(typeof parts[0] === "string" ? parts[0] : "")?.[0];
+    log(...parts);
+  };
   await Replica.setup?.();
-  let replica, peers;
 
   async function answer(input) {
     const reply = {};
@@ -83,9 +88,10 @@ async function serve(Replica) {
     const lines = (rest + chunk).split("\n");
     rest = lines.pop();
     for (const line of lines.filter((one) => one.trim())) {
+      panic = undefined;
       const reply = await answer(JSON.parse(line)).catch((error) => {
         console.error(error);
-        return { operations: line.includes('"init"') ? [] : undefined, error: String(error) };
+        return { operations: line.includes('"init"') ? [] : undefined, error: panic ? `${error}: ${panic}` : String(error) };
       });
       process.stdout.write(`${JSON.stringify(reply)}\n`);
     }
