@@ -125,7 +125,8 @@ class System:
             network = frozenset(
                 (q, tuple(t.key for t in self.in_transit.values() if _queue_of(t) == q)) for q in queues
             )
-        return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values())
+        last = tuple(tuple(t.key for t in local.last) for local in self.locals.values() if self.bounds.cuts_sends)
+        return tuple(local.key for local in self.locals.values()), network, tuple(self.faults.values()), *last
 
     def on_channel(self, sender: int, to: int) -> list[Transit]:
         """Return the packets in transit from `sender` to `to`, the oldest first."""

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 from precede.checker.core.loading.user_code import user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
+from precede.checker.core.protocols import is_crash_notice
 from precede.checker.core.trace.values import encode
 from precede.models import Model, Packet, Signal, State, Step
 
@@ -39,6 +40,8 @@ class Blocker(NamedTuple):
 
 def find_blockers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """Return the causes of the packet's wait in `state`, or [] if no experiment makes the model accept it."""
+    if is_crash_notice(packet):
+        return []
     with user_code_lock, isolate_caches(model):
         for experiment in (_find_blocking_numbers, _find_blocking_entries):
             with suppress(Exception):  # a model may fail on values that no run produces

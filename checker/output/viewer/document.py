@@ -100,7 +100,7 @@ def _recorded_fields(trace: Trace, pool: Pool) -> Document:
     states = [{"truths": [truth], "others": [], "items": {}} for truth in truths]
     steps = []
     for step, state in zip(trace.steps, states[1:], strict=True):
-        move = pool.add_move(step, packets.get(step.taken or 0))
+        move = pool.add_move(step, packets.get(step.taken or 0), cut=[packets[number] for number in step.cut])
         waits = [pool.add_wait(packets[waiting.packet]) for waiting in step.waiting]
         steps.append({"move": move, "pending": pool.add_pending(waits, step.held), "taken": step.taken, **state})
     properties = [{"name": p, "meaning": describe_property(p, trace.model)} for p in violated]

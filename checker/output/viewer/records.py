@@ -57,13 +57,15 @@ class Pool:
         return self.intern([message, packet.sender, packet.to, control, packet.units, packet.bytes, *kind])
 
     def add_move(
-        self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None
-    ) -> int:
+        self, step: TraceStep, taken: int | None, ran: Sequence[int] = (), after: list[str] | None = None,
+        cut: Sequence[int] = (),
+    ) -> int:  # fmt: skip
         """Store a step as [action, packet received, packets sent, [process, new state] pairs, statements].
 
         Return its index. `taken` is the index of the received packet, and `ran` has those of the executed statements.
         Under semantic order, `after` names the messages that a send depends on. In the action, "called" is the model's
-        name for the step, and "met" lists the packets that are received in the same step (a rendezvous).
+        name for the step, and "met" lists the packets that are received in the same step (a rendezvous). `cut` has the
+        indices of the packets that a crash cuts off.
         """
         action = {
             "label": step.label,
@@ -76,6 +78,8 @@ class Pool:
             "delivered": [[format_message_id(message), at] for message, at in step.delivered] or None,
             "met": [i for i, packet in enumerate(step.packets) if packet.met] or None,
             "after": after,
+            "cut": list(cut) or None,
+            "atomic": step.atomic or None,
         }
         index = self.intern({key: value for key, value in action.items() if value is not None})
         states = [[new.process, self.intern(new.state)] for new in step.states]
@@ -116,7 +120,8 @@ class Recorder:
         """Return the index of a step's record. `taken` is the executed step, and `taken.taken` the packet that it
         received. `before` holds the local states before the step."""
         packet = self._packet_index(taken.taken) if taken.taken else None
-        key = taken.event, packet, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
+        cut = tuple(map(self._packet_index, taken.cut))
+        key = taken.event, packet, cut, taken.deliveries, tuple(before[p].key for p, _ in taken.states)
         if key not in self._moves:
             step = record_step(self.calls.model, taken, self.classes)
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
@@ -128,7 +133,7 @@ class Recorder:
                 statements = self._record_exchanges(taken, before)
             else:
                 statements = self._record_statements(self._executed_statements(taken, before))
-            self._moves[key] = self.pool.add_move(step, packet, statements, after)
+            self._moves[key] = self.pool.add_move(step, packet, statements, after, cut)
         return self._moves[key]
 
     def record_pending(self, run: Run) -> int:

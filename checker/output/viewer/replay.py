@@ -192,6 +192,7 @@ class _Replayer:
                 step = self.trace.steps[i - 1]
                 if step.taken is not None and step.kind != "duplicate":
                     in_transit.pop(step.taken, None)
+                in_transit = {number: is_exact for number, is_exact in in_transit.items() if number not in step.cut}
                 for packet in step.packets:
                     if not packet.met:
                         in_transit[packet.number] = _is_exact(self.result.packet_items.get(packet.number, ()))

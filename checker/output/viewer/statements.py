@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 from precede.checker.analyses.step_removal import find_labelled_steps
 from precede.checker.core.identity import freeze
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.protocols import is_crash_notice
 from precede.models import Message, Model, Packet, Signal, State
 from precede.models.catalog import CATALOG
 
@@ -88,11 +89,13 @@ class TracedCalls(ModelCalls):
 
     def ran_in_receive(self, state: State, packet: Packet | Signal) -> tuple[ExecutedLabel, ...]:
         """Return the statements that ran when this packet was offered in this state."""
+        if is_crash_notice(packet):
+            return self._executed("peer_crashed", state, packet.sender)
         return self._executed("receive" if isinstance(packet, Packet) else "signal", state, packet)
 
     def ran_in_internal(self, state: State) -> tuple[ExecutedLabel, ...]:
         """Return the statements that ran when the internal steps of this state were computed."""
-        return self._executed("internal", state)
+        return self._executed("internal", state) + self._executed("optional", state)
 
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache

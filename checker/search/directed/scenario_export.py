@@ -193,6 +193,8 @@ def _check_options(trace: Trace) -> Iterator[str]:
     for option, most in zip(("--duplicate", "--lose", "--crash", "--restart"), bounds.faults, strict=True):
         if most:
             yield from (option, str(most))
+    if bounds.cuts_sends:
+        yield "--partial-sends"
     if trace.violation is not None:
         yield from ("--property", trace.violation.property)
     for reading in reading_arguments(trace):

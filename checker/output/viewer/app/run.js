@@ -99,6 +99,11 @@ export class Run {
       taken[step.kind === "lose" ? "lost" : "received"] = number;
       this.inTransit.delete(taken);
     }
+    step.cut = (step.cut ?? []).map((cut) => {
+      const packet = [...this.inTransit].findLast((one) => one.content === cut);
+      this.inTransit.delete(packet);
+      return Object.assign(packet, { lost: number });
+    });
     step.packets = transmitted.map((one, i) => this.transmit(one, step, step.met.includes(i)));
     const [waits, held] = this.values[record.pending];
     const reasons = new Map(waits.map((wait) => [this.values[wait][0], this.values[wait]]));

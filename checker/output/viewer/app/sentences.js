@@ -48,7 +48,7 @@ export function aboutStep(run, step) {
   const signals = (step.packets ?? []).filter((packet) => !packet.message && packet.kind && step.kind !== "duplicate");
   const answers = [...new Set(signals.map(({ kind }) => kind))].map((kind) =>
     words`, and sends ${named(run, null, kind)} to ${whom(run, [...new Set(signals.filter((one) => one.kind === kind).map(({ to }) => to))])}`);
-  const delivers = [here.length ? words`, and delivers ${some(run, here)}` : "", answers, there];
+  const delivers = [here.length ? words`, and delivers ${some(run, here)}${step.atomic ? " atomically" : ""}` : "", answers, there];
   switch (step.kind) {
     case "send": {
       if (run.compared) return words`${who} does ${message}, and sends the update.`;
@@ -62,8 +62,12 @@ export function aboutStep(run, step) {
       if (run.compared) return step.called === "reload" ? words`${who} is saved and loaded.` : words`${who} does ${step.called}.`;
       return words`${who} takes a step by itself${step.called && ` (${step.called})`}${delivers}.`;
     case "joint": return words`All processes take a step together${step.called && ` (${step.called})`}.`;
-    case "crash": return words`${who} crashes and loses its state.`;
-    case "restart": return words`${who} restarts in its initial state.`;
+    case "crash": {
+      const cut = (step.cut ?? []).filter((packet) => packet.to).map((packet) => words`${named(run, packet.message)} to ${run.who(packet.to)}`);
+      const unsent = cut.length ? words`, before it has transmitted ${listed(cut)},` : "";
+      return words`${who} crashes${unsent} and loses ${step.called ? "all but its stable storage" : "its state"}.`;
+    }
+    case "restart": return words`${who} restarts ${step.called ? "from its stable storage" : "in its initial state"}.`;
     default: return words`The network ${step.kind}s ${message} on its way from ${run.who(step.from)} to ${run.who(step.process)}.`;
   }
 }
