@@ -82,11 +82,11 @@ def find_hooks(model: Model) -> tuple[frozenset[str], dict[str, str]]:
     declared = getattr(model, "hooks", None) if defined else None
     if isinstance(declared, tuple | list) and all(name in defined for name in declared):
         return frozenset(declared), {}
-    helpers = {name: reason for name in defined if (reason := _explain_helper(model, name))}
+    helpers = {name: reason for name in defined if (reason := _explain_helper(model, name, defined))}
     return frozenset(defined) - helpers.keys(), helpers
 
 
-def _explain_helper(model: Model, name: str) -> str | None:
+def _explain_helper(model: Model, name: str, defined: list[str]) -> str | None:
     """Return why the method `name` is a helper of the model, and how to make it a hook; None if it is a hook."""
     try:
         inspect.signature(getattr(model, name)).bind(*HOOKS[name])
@@ -94,7 +94,7 @@ def _explain_helper(model: Model, name: str) -> str | None:
         return f"its parameters differ from `def {name}(self, {', '.join(HOOKS[name])})`"
     members = (member for cls in type(model).__mro__ for key, member in vars(cls).items() if key != name)
     if any(name in code.co_names for code in _reachable_code(members, getattr(type(model), name))):
-        return f'the model uses that name itself; if precede should call it too, write hooks = ("{name}",)'
+        return f"the model uses that name itself; if precede should call it too, list it: hooks = {tuple(defined)!r}"
     return None
 
 

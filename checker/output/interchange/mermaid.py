@@ -53,7 +53,6 @@ def _step_lines(trace: Trace, step: TraceStep, packets: dict[int, TracePacket]) 
         return [f"Note over p{min(step.processes)},p{max(step.processes)}: {label}"]
     at_once = [packet for packet in step.packets if packet.met]
     met = [f"p{p.sender}->>p{p.to}: {escape(names.message(p.message))}, received at once" for p in at_once]
-    cut = [
-        f"p{p.sender}-xp{p.to}: {escape(names.message(p.message))}, cut off" for p in map(packets.__getitem__, step.cut)
-    ]
+    unsent = (packets[number] for number in step.cut)
+    cut = [f"p{p.sender}-xp{p.to}: {escape(names.message(p.message))}, cut off" for p in unsent]
     return [f"Note over p{step.process or 1}: {label}", *met, *cut]

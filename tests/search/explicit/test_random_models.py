@@ -26,7 +26,7 @@ from random_problems import draw_problem
 
 REGRESSIONS = (29, 65, 120, 169, 213, 219)
 """Seeds that exposed bugs: a packet to a crashed process, rendezvous, a duplicate in a scenario, a self-send."""
-SEEDS = (*range(1, 8), 16, *REGRESSIONS)
+SEEDS = (*range(1, 9), 16, *REGRESSIONS)
 
 
 def test_the_reference_imports_no_engine() -> None:
@@ -50,7 +50,7 @@ def test_these_seeds_cover_all_channels_faults_and_kinds_of_model() -> None:
         SELF_ADDRESSING_MODES
     )
     assert all(any(b.faults[kind] for b in bounds) for kind in range(4))
-    assert len(set(map(type, models))) == 4 and any(script and script.arrivals for script in scripts)
+    assert len(set(map(type, models))) == 5 and any(script and script.arrivals for script in scripts)
 
 
 def test_a_mistake_that_all_engines_share_is_found(monkeypatch: pytest.MonkeyPatch) -> None:
