@@ -7,7 +7,7 @@ step names the earlier local event on which it depends, and only dependent messa
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, State, Step
@@ -23,14 +23,17 @@ Copy = tuple[MessageId | None, int]
 class Transit(NamedTuple):
     """A packet in transit. `sent` is its message with the causal past of its send; None for a signal.
 
-    `number` counts the packets and signals of the run, from 1, in the order of transmission. `carried` are the
-    messages inside its control information.
+    `number` counts the packets and signals of the run, from 1, in the order of transmission.
     """
 
     packet: Packet | Signal
     sent: Sent | None
     number: int = 0
-    carried: frozenset[Sent] = frozenset()
+
+    @property
+    def carried(self) -> frozenset[Sent]:
+        """The messages inside its control information."""
+        return frozenset()
 
     @property
     def message(self) -> MessageId | None:
@@ -51,6 +54,23 @@ class Transit(NamedTuple):
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for packets with identical contents only."""
         return freeze(self.packet), self.sent
+
+
+class _Batch(Transit):
+    """A `Transit` that carries messages. They are no field of the tuple, because callers unpack its three."""
+
+    carried: frozenset[Sent] = frozenset()
+
+    def _replace(self, /, **fields: Any) -> Any:
+        return _with_batch(Transit(*self)._replace(**fields), self.carried)
+
+
+def _with_batch(transit: Transit, carried: frozenset[Sent]) -> Transit:
+    if not carried:
+        return transit
+    batch = _Batch(*transit)
+    batch.carried = carried
+    return batch
 
 
 class LocalState(NamedTuple):
@@ -182,7 +202,7 @@ def _apply_step(
             own = _require_sends(packet.message, local, past, sent, process, "transmits")[0]
         named = messages_in(packet.control) if batches else ()
         carried = frozenset(s for message in named for s in _matching_sends(message, local, past, sent, process)[:1])
-        transits.append(Transit(packet, own, 0, carried))
+        transits.append(_with_batch(Transit(packet, own), carried))
     held = frozenset(s for s in local.held if (s.id, process) not in past.delivered)
     after = local._replace(state=step.state, past=past, held=held, last=tuple(transits))
     return Effect(after, after.last, tuple(s.message for s in delivered), frozenset(violated), is_atomic)

@@ -83,8 +83,8 @@ def _step_to_json(number: int, step: TraceStep) -> dict[str, Any]:
 
 def _packet_to_json(packet: TracePacket) -> dict[str, Any]:
     fields = vars(packet) | {"message": _format_optional_id(packet.message)}
-    carries = fields.pop("carries")
-    return fields | ({"carries": [*map(format_message_id, carries)]} if carries else {})
+    del fields["carries"]
+    return fields | ({"carries": [*map(format_message_id, packet.carries)]} if packet.carries else {})
 
 
 def _format_optional_id(message: MessageId | None) -> str | None:
