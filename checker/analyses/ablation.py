@@ -22,6 +22,7 @@ from precede.checker.core.loading import LoadedModel
 from precede.checker.core.loading.labels import ModuleLabels
 from precede.checker.core.loading.user_code import execute_module, format_exception, format_names
 from precede.checker.core.model_calls import ModelCalls
+from precede.checker.core.model_calls.hidden_state import find_label_owners
 from precede.checker.core.problem import STATE_SEARCH, Problem
 from precede.checker.core.properties import UserProperty, property_name
 from precede.checker.core.report import describe_bounds, format_readings, format_table
@@ -124,7 +125,7 @@ class Ablation:
         self.model: Model = calls.model
         self.module = _read_model_source(type(self.model))
         own = [cls for cls in type(self.model).__mro__ if cls.__module__ == type(self.model).__module__]
-        self.steps = find_labelled_steps(self.module.source, self.module.file, {cls.__name__ for cls in own})
+        self.steps = find_labelled_steps(self.module.source, self.module.file, find_label_owners(self.model))
         inherited = [cls for cls in type(self.model).__mro__ if cls not in own and cls is not Model]
         self.bases = [cls.__name__ for cls in inherited if issubclass(cls, Model)]
         self.requested = properties

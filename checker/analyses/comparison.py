@@ -196,7 +196,8 @@ class Recorder:
         self.tallies = {measure: Tally(has_facts or measure in ("units", "bytes")) for measure in measures}
         self.divergences = dict.fromkeys(SIDES, 0)
         self.all_reachable = calls.bounds.channel in ("unordered", "fifo-arrival")
-        self._cache: dict[tuple[str, Any], Pair | None] = {}
+        self._cache: dict[tuple[str, int], tuple[Pair | None, object]] = {}
+        """The values of each measure by the address of an interned copy or state, which the entry keeps alive."""
 
     def build_properties(self) -> tuple[UserProperty, ...]:
         """Return two recording properties, which always hold, and one that fails for each kind of difference."""
@@ -218,10 +219,10 @@ class Recorder:
         """Return both algorithms' values of a measure for a copy or a state; None if one does not define it."""
         if not self.tallies[measure].is_defined:
             return None
-        if (measure, item) not in self._cache:
+        if (key := (measure, id(item))) not in self._cache:
             pair = Pair(*(self._measure_side(measure, side, item) for side in SIDES))
-            self._cache[measure, item] = None if None in pair else pair
-        return self._cache[measure, item]
+            self._cache[key] = None if None in pair else pair, item
+        return self._cache[key][0]
 
     def _measure_side(self, measure: str, side: str, item: Packet | Pair) -> frozenset[Fact] | int | None:
         calls = self.sides[side]

@@ -10,6 +10,7 @@ import ast
 import io
 import re
 import tokenize
+from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from functools import cache
@@ -23,7 +24,7 @@ LABEL = re.compile(r"[A-Za-z]{1,12}\(?\d+[a-z]?\)?( [\w ]{1,40})?")
 """Matches S1, d4, RCV(4) or RCV(4) loop 1: letters, a number, and optional words for a part of the step."""
 
 
-MUTABLE = frozenset({dict, set, list, bytearray})
+MUTABLE = frozenset({dict, set, list, bytearray, Counter, OrderedDict, defaultdict, deque})
 
 BEFORE_TEMPLATE = "{old} = {name}.copy() if __type__({name}) in __mutable__ else {name}"
 AFTER_TEMPLATE = """

@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import inspect
 import traceback
-from collections.abc import Callable, Iterable, Iterator, Sized
-from contextlib import contextmanager
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sized
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from itertools import islice
 from typing import Any, TypeVar, cast
@@ -33,13 +33,15 @@ from ..programs import Program
 from ..protocols import MAX_CUT_PACKETS, AtomicDelivery, OptionalStep, atomic, find_hooks, is_crash_notice
 from ..result import LabelCount
 from .contract import ContractChecker
-from .hidden_state import Call, HiddenStateDetector
+from .hidden_state import Call, HiddenStateDetector, find_label_owners
 from .set_order import (
     CANONICAL,
     DEPENDS_ON_ORDER,
     MAX_CACHED,
     REBUILT,
     REVERSED,
+    REVERSED_DICTS,
+    SORTED_DICTS,
     UNCHANGED,
     SetOrder,
     behaviour_key,
@@ -81,6 +83,8 @@ class ModelCalls(ContractChecker):
         self._mark_counts: dict[bytes, int] = {}
         self._call_count = 0
         self._calls_with_sets = 0
+        self._fills_dict_from_set: str | None = None
+        """A method in which the order of a set decides that of a dict. Then no call may depend on a dict's order."""
         self._traits: dict[int, tuple[int, Any]] = {}
         self._hidden_state: HiddenStateDetector | None = None
         if bounds.self_addressed != "forbidden" and not self._allows_self_addressed():
@@ -254,8 +258,7 @@ class ModelCalls(ContractChecker):
         Return None if the model has no source or no labels."""
         if self.loaded.labels is None or not self.loaded.labels.statements:
             return None
-        own = type(self.model).__module__
-        owners = {cls.__name__ for cls in type(self.model).__mro__ if cls.__module__ == own}
+        owners = find_label_owners(self.model)
         return self.loaded.labels.counts(self._mark_counts if marks is None else marks, owners)
 
     def _call(self, method: str, validate: Callable[..., Validated], *arguments: Any) -> Validated:
@@ -299,6 +302,8 @@ class ModelCalls(ContractChecker):
             result = self._test_set_orders(call)
         else:
             self._require_same_result(call)
+        if self._fills_dict_from_set:
+            self._require_any_dict_order(call)
         if self._hidden_state and (dependent := self._hidden_state.find_dependent_call(call)):
             raise self._nondeterminism_error(dependent.method)
         self._marks[:] = marks
@@ -336,7 +341,7 @@ class ModelCalls(ContractChecker):
     def _test_set_orders(self, call: Call) -> Any:
         """Raise ModelError if the behaviour depends on the order of a set; else return the result to use."""
         self._calls_with_sets = count = self._calls_with_sets + 1
-        result, rule = call.result, self.channel_rule
+        result, rule, fills_dict = call.result, self.channel_rule, False
         for order in orders_to_try(count):
             try:
                 again = self._repeat(call, order)
@@ -346,6 +351,13 @@ class ModelCalls(ContractChecker):
                     # Schedules name alternatives and packets by position, so identical arguments must give one order.
                     result = self._repeat(call, CANONICAL)
                     if result is call.result or behaviour_key(result, rule) == behaviour_key(call.result, rule):
+                        continue
+                if call.method in STEP_METHODS and self._key_without_dict_order(call, again) == (
+                    key := self._key_without_dict_order(call, call.result)
+                ):
+                    result = self._repeat(call, CANONICAL)
+                    if self._key_without_dict_order(call, result) == key:
+                        fills_dict = True
                         continue
             except ModelError:
                 pass
@@ -358,7 +370,26 @@ class ModelCalls(ContractChecker):
                 f"{self._name}.{call.method} {DEPENDS_ON_ORDER}, keep the items in a tuple, or give one alternative "
                 "for each choice"
             )
+        if fills_dict and not self._fills_dict_from_set:
+            self._fills_dict_from_set = call.method
+            for earlier in self._hidden_state.calls if self._hidden_state else ():
+                self._require_any_dict_order(earlier)
         return result
+
+    def _key_without_dict_order(self, call: Call, result: Any) -> Hashable:
+        result = SORTED_DICTS.apply(result)
+        return behaviour_key(result, self.channel_rule) if call.method in STEP_METHODS else freeze(result)
+
+    def _require_any_dict_order(self, call: Call) -> None:
+        """Raise ModelError if the behaviour changes when the dicts in the arguments are reversed."""
+        with suppress(ModelError):
+            again = self._repeat(call, REVERSED_DICTS)
+            if self._key_without_dict_order(call, again) == self._key_without_dict_order(call, call.result):
+                return
+        raise ImpureModel(
+            f"{self._name}.{call.method} depends on the order of a dict, and {self._fills_dict_from_set} fills a dict "
+            "in the iteration order of a set, which may differ between equal sets: use sorted(...) in one of them"
+        )
 
     def _depends_on_insertion(self, call: Call) -> bool:
         """Return whether the behaviour differs between plain frozensets that were built in different orders."""

@@ -58,7 +58,7 @@ class HiddenStateDetector:
         self.initial = Snapshot(model)
         self._modules = len(sys.modules)
         self._started: Snapshot | None = None
-        self._calls: list[Call] = []
+        self.calls: list[Call] = []
         self._count = self._next_test = self._tests = 0
         self._seconds = 0.0
         self._misses: dict[Any, int] = {}
@@ -70,9 +70,9 @@ class HiddenStateDetector:
             with self.initial.restored():
                 self.initial, self._started, self._modules = Snapshot(self._model), None, len(sys.modules)
         if self._count <= 2 * MAX_STORED_CALLS:
-            self._calls.append(call)
+            self.calls.append(call)
         else:
-            self._calls[MAX_STORED_CALLS + self._count % MAX_STORED_CALLS] = call
+            self.calls[MAX_STORED_CALLS + self._count % MAX_STORED_CALLS] = call
             if self._count < self._next_test:
                 return None
         if call.method == "start" or self.initial.is_current():
@@ -108,7 +108,7 @@ class HiddenStateDetector:
                 return call
         self._tests += 1
         repeats_all = self._tests <= 16 or self._tests.bit_count() == 1
-        old_calls = self._calls if repeats_all else [self._calls[self._tests * 37 % len(self._calls)]]
+        old_calls = self.calls if repeats_all else [self.calls[self._tests * 37 % len(self.calls)]]
         return next((old for old in old_calls if old.method != "start" and not self._repeats(old)), None)
 
 
@@ -210,6 +210,13 @@ def find_variables(model: Model) -> dict[int, tuple[str, Any]]:
     finder = _VariableFinder(model)
     deque(finder.variables(), maxlen=0)
     return finder.seen
+
+
+def find_label_owners(model: Model) -> set[str]:
+    """Return the classes in a model's module whose labels belong to it: its own, its bases, and used helpers."""
+    used = (value for _, value in find_variables(model).values() if isinstance(value, type))
+    classes = *type(model).__mro__, *(cls for cls in used if not issubclass(cls, Model))
+    return {cls.__name__ for cls in classes if cls.__module__ == type(model).__module__}
 
 
 class _VariableFinder:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, OrderedDict
 from collections.abc import Callable, Hashable, Iterator
 from operator import is_
 from typing import Any
@@ -32,8 +32,14 @@ class SetOrder:
     The destinations of a message stay as they are: the checker makes them, always in the same way.
     """
 
-    def __init__(self, rebuild: Callable[[list[Any]], frozenset[Any]], mutable: type[set[Any]] = set) -> None:
-        self._rebuild, self._mutable = rebuild, mutable
+    def __init__(
+        self,
+        rebuild: Callable[[list[Any]], frozenset[Any]],
+        mutable: type[set[Any]] = set,
+        order_keys: Callable[[list[Any]], list[Any]] | None = None,
+    ) -> None:
+        """With `order_keys`, the keys of each dict are reordered too."""
+        self._rebuild, self._mutable, self._order_keys = rebuild, mutable, order_keys
         self._copies: dict[Hashable, tuple[Any, Any]] = {}
 
     def apply(self, value: Any) -> Any:
@@ -61,6 +67,10 @@ class SetOrder:
             copy = self._rebuild(copies)
         elif value_type is set:
             copy = self._mutable(self._rebuild(copies) if self._mutable is set else copies)
+        elif self._order_keys and shape and isinstance(value, dict) and not isinstance(value, OrderedDict):
+            copy = shape.build(copies)
+            for name in self._order_keys([*dict.keys(copy)]):
+                dict.__setitem__(copy, name, dict.pop(copy, name))
         elif all(map(is_, copies, parts)):
             copy = value
         else:
@@ -114,6 +124,8 @@ CANONICAL = SetOrder(lambda items: frozenset(sorted(items, key=hash)))
 """Plain frozensets whose order does not depend on how they were built."""
 REBUILT = (SetOrder(frozenset), SetOrder(lambda items: frozenset(items[::-1])))
 """Plain frozensets with the items inserted in either order. They iterate differently only where hashes collide."""
+REVERSED_DICTS = SetOrder(frozenset, order_keys=lambda keys: keys[::-1])
+SORTED_DICTS = SetOrder(frozenset, order_keys=lambda keys: sorted(keys, key=lambda key: hash(freeze(key))))
 
 
 def orders_to_try(number: int) -> tuple[SetOrder, ...]:

@@ -8,7 +8,7 @@ are copied separately, so they share nothing. Immutable values are never copied.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator
+from collections.abc import Hashable, Iterable, Iterator, Set, ValuesView
 from itertools import islice
 from typing import Any
 
@@ -94,7 +94,8 @@ class PureModel:
             return step
         state, packets, delivered = step[:3]
         if type(packets) is not tuple or type(delivered) is not tuple:
-            step = Step(state, packets := _as_tuple(packets), delivered := _as_tuple(delivered), *step[3:])
+            delivered = frozenset(delivered) if isinstance(delivered, Set) else _as_tuple(delivered)
+            step = Step(state, packets := _as_tuple(packets), delivered, *step[3:])
         if not inspects or (not self.is_mutable and is_plain(step)):
             return step
         if isinstance(packets, tuple):
@@ -155,4 +156,4 @@ def copy_each(values: Iterable[Any]) -> tuple[Any, ...]:
 
 
 def _as_tuple(items: Any) -> Any:
-    return tuple(items) if isinstance(items, list | deque | Iterator) else items
+    return tuple(items) if isinstance(items, list | deque | Iterator | ValuesView) else items

@@ -1,16 +1,19 @@
-"""Copies states and control information, and names the part of a value that cannot be copied."""
+"""Copies states and control information, lists their fields, and names the part of a value that cannot be copied."""
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping, Set
+from dataclasses import fields, is_dataclass
+from enum import Enum
 from gc import get_referents
 from operator import is_
-from types import CellType, FunctionType, MethodType, NoneType
+from types import CellType, FunctionType, MethodType, NoneType, SimpleNamespace
 from typing import Any
 
 from precede.models import Message
-from ..identity import is_opaque, pinned, shape_of, slots_of
+from ..identity import is_library_value, is_opaque, pinned, shape_of, slots_of
+from ..loading.user_code import raise_if_stop
 
 MAX_DEPTH = 50
 """The deepest nesting of values that a trace can store."""
@@ -143,6 +146,37 @@ def attributes_of(value: Any) -> dict[str, Any]:
     """Return the attributes and slots of an object by name."""
     slots = {name: getattr(value, name) for name in slots_of(type(value)) if hasattr(value, name)}
     return (vars(value) if type(value).__dictoffset__ else {}) | slots
+
+
+def named_fields(value: Any) -> dict[str, Any] | None:
+    """Return the fields of a named tuple, a dataclass or a plain object by name; None for any other value.
+
+    An object that hashes by content and has its own `repr` counts as a single value, like a Fraction.
+    """
+    kind = type(value)
+    if kind in SCALAR_TYPES or isinstance(value, Enum | type | Set | Mapping | list | deque):
+        return None
+    if isinstance(value, tuple):
+        return dict(zip(value._fields, value, strict=True)) if hasattr(value, "_fields") else None
+    if not shape_of(kind).is_mutable:
+        return {f.name: getattr(value, f.name) for f in fields(value)} if is_dataclass(value) else None
+    if is_dataclass(value):
+        attributes = attributes_of(value)
+        return {f.name: attributes[f.name] for f in fields(value) if f.name in attributes} | attributes
+    has_own_repr = kind.__repr__ is not vars(object)["__repr__"]
+    if (is_library_value(kind) and kind is not SimpleNamespace) or (has_own_repr and _hashes_by_content(value)):
+        return None
+    return attributes_of(value) or None
+
+
+def stable_repr(value: object) -> str:
+    """Return the `repr` of a value; the name of its class if that fails or shows an address."""
+    try:
+        text = repr(value)
+    except BaseException as error:
+        raise_if_stop(error)
+        return type(value).__qualname__
+    return type(value).__qualname__ if " at 0x" in text else text[:1000]
 
 
 def type_with_article(value: Any) -> str:

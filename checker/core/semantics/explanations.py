@@ -7,12 +7,13 @@ part before them.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from precede.models import Message, Packet, Signal
 from ..causal_past import MessageId, Past, required_on_copy
-from ..loading.user_code import raise_if_stop
+from ..model_calls.values import named_fields, stable_repr
 from ..programs.nodes import Node
 from ..programs.protocol import excerpt
 from ..properties import NO_FAILURE_PROPERTY, PARAMETERS_BY_KIND, UserProperty, decode_program_value, property_name
@@ -60,16 +61,18 @@ def _format_value(value: Any) -> str:
         sent = ", ".join(map(format_message_id, sorted(each.id for each in value.sent)))
         delivered = ", ".join(f"{format_message_id(message)} at {at}" for message, at in sorted(value.delivered))
         return f"(sent {{{sent}}}, delivered {{{delivered}}})"
-    if isinstance(value, frozenset):
+    if isinstance(value, frozenset | set):
         return f"{{{', '.join(sorted(map(_format_value, value)))}}}"
     if isinstance(value, tuple):
         fields = [f"{field}=" for field in getattr(value, "_fields", ())] or [""] * len(value)
         return f"({', '.join(field + _format_value(part) for field, part in zip(fields, value, strict=True))})"
-    try:
-        return repr(value)
-    except BaseException as error:
-        raise_if_stop(error)
-        return type(value).__name__
+    if isinstance(value, list | deque):
+        return f"[{', '.join(map(_format_value, value))}]"
+    if isinstance(value, dict):
+        return f"{{{', '.join(f'{_format_value(key)}: {_format_value(part)}' for key, part in value.items())}}}"
+    if named := named_fields(value):
+        return f"{type(value).__name__}({', '.join(f'{name}={_format_value(part)}' for name, part in named.items())})"
+    return stable_repr(value)
 
 
 def _truncate(text: str) -> str:

@@ -50,6 +50,10 @@ class Transit(NamedTuple):
         """The packet and its message, without the number. To compare two packets, use `key`."""
         return self.packet, self.sent
 
+    def index_in(self, transits: Iterable[Transit]) -> int:
+        """Return its position among `transits`, without running the `==` of the user's control information."""
+        return [other.number for other in transits].index(self.number)
+
     @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for packets with identical contents only."""

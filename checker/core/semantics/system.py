@@ -134,7 +134,7 @@ class System:
 
     def place_of(self, transit: Transit) -> int:
         """Return the index, from 0, of a packet among those in transit on its channel."""
-        return self.on_channel(transit.packet.sender, transit.packet.to).index(transit)
+        return transit.index_in(self.on_channel(transit.packet.sender, transit.packet.to))
 
     def enabled(self) -> tuple[Event, ...]:
         """Return all enabled events: sends, receives, internal and joint steps, faults. Equal packets count once."""
@@ -370,7 +370,7 @@ class System:
         if not self._is_fifo():
             return None
         channel = self.on_channel(transit.packet.sender, transit.packet.to)
-        older = channel[: channel.index(transit)]
+        older = channel[: transit.index_in(channel)]
         if self.calls.detects_crashes:
             older = [t for t in older if _queue_of(t) == _queue_of(transit)]
         if self.calls.channel_rule == "fifo":

@@ -1,17 +1,17 @@
 """Encodes a model's states and control information as JSON values, and formats and compares the encoded values.
 
-Integers, strings, Booleans and None stay as they are. A named tuple or dataclass becomes an object with its field
-names, a tuple a list, a set {"set": [...]} and a mapping {"map": [[key, value], ...]} (both sorted), and an enum member
-its name. An integer beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Where the classes of
-one trace would look alike, their values become {"class": name, ...fields} or {"class": name, "value": ...}.
+Integers, strings, Booleans and None stay as they are. A named tuple, dataclass or plain object becomes an object with
+its field names, and so does an outermost dict of names. A tuple, list or deque becomes a list, a set {"set": [...]}
+(sorted), a mapping {"map": [[key, value], ...]} (a dict in its own order), and an enum member its name. An integer
+beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Mutable objects, and classes that would
+look alike in one trace, become {"class": name, ...fields} or {"class": name, "value": ...}.
 """
 
 from __future__ import annotations
 
 import json
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Iterable, Mapping, Set
-from dataclasses import fields, is_dataclass
 from enum import Enum
 from math import copysign, isfinite
 from types import NoneType
@@ -19,8 +19,8 @@ from typing import Any
 
 from precede.checker.support.errors import ModelError
 from precede.models import Message
-from ..loading.user_code import raise_if_stop
-from ..model_calls.values import MAX_DEPTH
+from ..identity import shape_of
+from ..model_calls.values import MAX_DEPTH, named_fields, stable_repr
 from ..programs import Body, Node
 
 Value = Any
@@ -42,7 +42,7 @@ def encode(value: object, depth: int = 0, classes: Set[str] = frozenset()) -> Va
     encoded = _encode_content(value, depth, classes)
     if not classes or (name := class_name(type(value))) not in classes:
         return encoded
-    return {CLASS: name, **({"value": encoded} if _fields(value) is None else encoded or {})}
+    return {CLASS: name, **({"value": encoded} if named_fields(value) is None else encoded or {})}
 
 
 def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
@@ -58,13 +58,24 @@ def _encode_content(value: object, depth: int, classes: Set[str]) -> Value:
         return encode_program_json(value.shown())
     if isinstance(value, Set):
         return {"set": _encode_sorted(value, depth + 1, classes)}
+    if isinstance(value, dict) and type(value).__hash__ is None:
+        if depth == 0 and is_record_dict(value):
+            return {name: encode(v, 1, classes) for name, v in value.items()}
+        return {"map": [[encode(key, depth + 1, classes), encode(v, depth + 1, classes)] for key, v in value.items()]}
     if isinstance(value, Mapping):
         return {"map": _encode_sorted(value.items(), depth, classes)}
-    if (named := _fields(value)) is not None and (named or not isinstance(value, tuple)):
+    if (named := named_fields(value)) is not None and (named or not isinstance(value, tuple)):
         return {name: encode(v, depth + 1, classes) for name, v in named.items()}
-    if isinstance(value, tuple | list):
+    if isinstance(value, tuple | list | deque):
         return [encode(v, depth + 1, classes) for v in value]
-    return {"text": _stable_repr(value)}
+    return {"text": stable_repr(value)}
+
+
+def is_record_dict(value: dict[Any, Any]) -> bool:
+    """Return whether a dict is encoded as a record if it is outermost: no reader may take it for a tagged value."""
+    is_tag = len(value) == 1 and next(iter(value)) in ("set", "map", "int", "text")
+    are_names = all(type(key) is str and key.isidentifier() and key != CLASS for key in value)
+    return bool(value) and are_names and not is_tag
 
 
 def _encode_sorted(items: Iterable[object], depth: int, classes: Set[str]) -> list[Value]:
@@ -73,17 +84,6 @@ def _encode_sorted(items: Iterable[object], depth: int, classes: Set[str]) -> li
         return sorted((encode(item, depth) for item in items), key=_sort_key)
     pairs = ([encode(item, depth), encode(item, depth, classes)] for item in items)
     return [named for _, named in sorted(pairs, key=_sort_key)]
-
-
-def _fields(value: Any) -> dict[str, Any] | None:
-    """Return the fields of a named tuple or dataclass by name; None for any other value."""
-    if isinstance(value, Enum):
-        return None
-    if isinstance(value, tuple) and hasattr(value, "_fields"):
-        return dict(zip(value._fields, value, strict=True))
-    if is_dataclass(value) and not isinstance(value, type | Set | Mapping):
-        return {f.name: getattr(value, f.name) for f in fields(value)}
-    return None
 
 
 def class_name(kind: type) -> str:
@@ -95,25 +95,29 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
     """Return the names that `encode` needs to tell apart the classes in these states and control information.
 
     Classes are ambiguous if they have the same field names, or if two of their values are shown by the same text.
-    Precede's own classes are never named, nor is the first of `_PLAIN` among those that look alike.
+    Precede's own classes and Python's mutable containers are never named, nor is the first of `_PLAIN` among those that
+    look alike. The classes of other mutable objects are always named.
     """
     alike: defaultdict[object, set[type]] = defaultdict(set)
+    ambiguous: set[type] = set()
     level, depth = list(values), 0
     while level:
         inner: list[object] = []
         for value in {id(value): value for value in level}.values():
-            encoded, named = encode(value, depth), _fields(value)
-            if named:
+            encoded, named = encode(value, depth), named_fields(value)
+            if named and shape_of(type(value)).is_mutable:
+                ambiguous.add(type(value))
+            elif named:
                 alike[tuple(named)].add(type(value))
-            if depth or not named:  # an outermost record is shown with its field names
+            if (depth or not named) and not isinstance(value, list | deque | set | dict):
+                # An outermost record is shown with its field names.
                 is_whole = isinstance(encoded, float) and encoded.is_integer()  # most readers of JSON take 1.0 for 1
                 alike[format_value(int(encoded) if is_whole else encoded)].add(type(value))
             if named:
                 inner += named.values()
-            elif isinstance(value, tuple | list | Set | Mapping):
+            elif isinstance(value, tuple | list | deque | Set | Mapping):
                 inner += value.items() if isinstance(value, Mapping) else value
         level, depth = inner, depth + 1
-    ambiguous = set()
     for kinds in alike.values():
         if len(kinds) > 1:
             ambiguous |= kinds - {next((kind for kind in _PLAIN if kind in kinds), None)}
@@ -324,12 +328,3 @@ def _sort_key(value: Value) -> tuple[Any, ...]:
     if isinstance(value, list):
         return (5, tuple(map(_sort_key, value)))
     return (6, tuple((name, _sort_key(v)) for name, v in value.items()))
-
-
-def _stable_repr(value: object) -> str:
-    try:
-        text = repr(value)
-    except BaseException as error:
-        raise_if_stop(error)
-        return type(value).__qualname__
-    return type(value).__qualname__ if " at 0x" in text else text[:1000]

@@ -26,6 +26,7 @@ from precede.checker.core.result import {events}
 from precede.checker.core.semantics import Run
 from precede.checker.core.semantics.event_text import describe
 from precede.checker.core.semantics.monitor import Monitor
+from precede.checker.core.trace.values import encode, format_record
 {more}
 bounds = {bounds}
 model = load_model({model!r}, {readings!r}, {settings!r})
@@ -42,7 +43,7 @@ for number, event in enumerate(schedule, 1):
     wrong |= monitor.wrong_after(run, before, taken)
     print(number, describe(event, taken.message, taken.called), "| delivers", [m[:2] for m in taken.delivered])
 {stuck}for process, state in run.states.items():
-    print("process", process, state)
+    print("process", process, format_record(encode(state)))
 '''
 
 

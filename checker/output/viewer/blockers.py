@@ -9,20 +9,22 @@ refuses it. Carried numbers are those in the packet, and stored numbers those in
 from __future__ import annotations
 
 import operator
+from collections import deque
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
-from dataclasses import fields, is_dataclass, replace
 from functools import lru_cache
 from typing import Any, NamedTuple
 
+from precede.checker.core.identity import count_changeable, shape_of
 from precede.checker.core.loading.user_code import user_code_lock
 from precede.checker.core.model_calls.hidden_state import isolate_caches
+from precede.checker.core.model_calls.values import copy_value, named_fields
 from precede.checker.core.protocols import is_crash_notice
-from precede.checker.core.trace.values import encode
+from precede.checker.core.trace.values import encode, is_record_dict
 from precede.models import Model, Packet, Signal, State, Step
 
 Path = tuple[str | int, ...]
-"""A path into an encoded value: field names, and zero-based positions in tuples and sorted sets."""
+"""A path into an encoded value: field names, and zero-based positions in sequences, dicts and sorted sets."""
 NUMBER_PATH: Path = ("#number",)
 """The pseudo-path of the message number, which a packet carries outside its control information."""
 MAX_BLOCKERS = 12
@@ -58,17 +60,25 @@ def _accepts(model: Any, state: State, packet: Packet | Signal) -> bool:
 def _find_blocking_numbers(model: Model, state: State, packet: Packet | Signal) -> list[Blocker]:
     """Adjust the stored numbers to the packet's demands, one at a time, until the model accepts it."""
     log: list[tuple[Blocker, int]] = []
-    watched = packet._replace(control=_map_ints(packet.control, lambda n, path: _TracedInt.of(n, log, path, None, 0)))
-    if isinstance(watched, Packet):
-        number = _TracedInt.of(watched.message.number, log, NUMBER_PATH, None, 0)
-        watched = watched._replace(message=watched.message._replace(number=number))
+    is_mutable = count_changeable((state, packet))[0] > 0
 
-    watched_state = _map_ints(state, lambda n, path: _TracedInt.of(n, log, None, path, 1))
+    def watch_packet() -> Packet | Signal:
+        control = _map_ints(copy_value(packet.control), lambda n, path: _TracedInt.of(n, log, path, None, 0))
+        if not isinstance(packet, Packet):
+            return packet._replace(control=control)
+        number = _TracedInt.of(packet.message.number, log, NUMBER_PATH, None, 0)
+        return packet._replace(control=control, message=packet.message._replace(number=number))
+
+    watched, watched_state = watch_packet(), _map_ints(state, lambda n, path: _TracedInt.of(n, log, None, path, 1))
 
     def accepts(gaps: Mapping[Blocker, int]) -> bool:
         def adjust(number: int, path: Path) -> Any:
             return _TracedInt.of(number + sum(gap for b, gap in gaps.items() if b.stored == path), log, None, path, 1)
 
+        if is_mutable:  # the model may change both
+            fresh = _map_ints(copy_value(state), adjust), watch_packet()
+            log.clear()
+            return _accepts(model, *fresh)
         changed = _map_ints(state, adjust) if gaps and not hasattr(state, "_fields") else watched_state
         if hasattr(state, "_fields"):  # copy only the fields that change: most states have a large one that does not
             names = {str(blocker.stored[0]) for blocker in gaps if blocker.stored}
@@ -97,7 +107,8 @@ def _find_blocking_entries(model: Model, state: State, packet: Packet | Signal) 
     """Empty the packet's sets, then restore each entry with which the model still accepts the packet."""
 
     def accepts(dropped: Collection[Path]) -> bool:
-        return _accepts(model, state, packet._replace(control=_map_ints(packet.control, lambda n, _: n, dropped)))
+        control = _map_ints(copy_value(packet.control), lambda n, _: n, dropped)
+        return _accepts(model, copy_value(state), packet._replace(control=control))
 
     entries = list(_set_entries(packet.control))
     dropped = set(entries)
@@ -163,33 +174,47 @@ class _TracedInt(int):
     __gt__, __ge__ = _logging_comparison(operator.gt), _logging_comparison(operator.ge)
 
 
-def _children(value: Any) -> list[tuple[Any, Any]]:
+def _children(value: Any, path: Path) -> list[tuple[Any, Any]]:
     """Return the parts of a value, each with its field name or its position in the encoded value."""
     if isinstance(value, tuple):
         return list(zip(getattr(value, "_fields", range(len(value))), value, strict=True))
     if isinstance(value, frozenset):
-        return list(enumerate(_in_encoded_order(value, id(value))))
-    return [(field.name, getattr(value, field.name)) for field in fields(value)] if is_dataclass(value) else []
+        return list(enumerate(_in_encoded_order(value, tuple(map(id, value)))))
+    if isinstance(value, set):
+        return _children(frozenset(value), path)
+    if isinstance(value, dict) and type(value).__hash__ is None:
+        return list(value.items() if not path and is_record_dict(value) else enumerate(value.values()))
+    return list(enumerate(value) if isinstance(value, list | deque) else (named_fields(value) or {}).items())
 
 
 @lru_cache(maxsize=4096)
-def _in_encoded_order(entries: frozenset[Any], _identity: int) -> list[Any]:
-    """Sort a set as `encode` does. Cached per object, since equal sets may hold different types."""
+def _in_encoded_order(entries: frozenset[Any], _identity: tuple[int, ...]) -> list[Any]:
+    """Sort a set as `encode` does. Cached by its objects, since equal sets may hold different types."""
     encoded = encode(entries)["set"]
     return sorted(entries, key=lambda entry: (encoded.index(encode(entry)), type(entry).__qualname__))
 
 
 def _set_entries(value: Any, path: Path = ()) -> Iterator[Path]:
     """Yield the paths of the entries of the outermost sets in a value."""
-    for key, part in _children(value):
-        yield from [(*path, key)] if isinstance(value, frozenset) else _set_entries(part, (*path, key))
+    for key, part in _children(value, path):
+        yield from [(*path, key)] if isinstance(value, frozenset | set) else _set_entries(part, (*path, key))
 
 
 def _map_ints(value: Any, number: Callable[[int, Path], int], dropped: Collection[Path] = (), path: Path = ()) -> Any:
     """Return a copy of `value` with `number` applied to every integer and the `dropped` set entries removed."""
     if type(value) is int:
         return number(value, path)
-    parts = {k: _map_ints(v, number, dropped, (*path, k)) for k, v in _children(value) if (*path, k) not in dropped}
-    if isinstance(value, tuple | frozenset):
+    children = ((key, part) for key, part in _children(value, path) if (*path, key) not in dropped)
+    parts = {key: _map_ints(part, number, dropped, (*path, key)) for key, part in children}
+    if isinstance(value, tuple | frozenset | set):
         return getattr(value, "_make", type(value))(parts.values())
-    return replace(value, **parts) if parts else value
+    if not parts:
+        return value
+    shape = shape_of(type(value))
+    copy = shape.build(shape.split(value))
+    for key, part in zip(list(value) if isinstance(value, dict) else parts, parts.values(), strict=True):
+        if isinstance(value, dict | list | deque):
+            copy[key] = part
+        else:
+            object.__setattr__(copy, key, part)
+    return copy

@@ -123,7 +123,8 @@ class Simulator:
         self.monitor.on_send(message, step)
         self._apply(p, step)
         for packet, receipt in receipts:
-            self._inboxes[packet.to][p].remove(packet)
+            channel = self._inboxes[packet.to][p]
+            del channel[[*map(id, channel)].index(id(packet))]
             self._apply(packet.to, receipt)
         return True
 

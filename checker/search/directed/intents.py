@@ -167,7 +167,7 @@ def _build_intent(run: Run, sends: dict[MessageId, int], event: Event) -> Intent
         transit = _find_packet(run, event)
         if transit is not None:
             sender = transit.packet.sender
-            which = _matching_packets(run, transit.message, sender, event.process).index(transit)
+            which = transit.index_in(_matching_packets(run, transit.message, sender, event.process))
             return Intent(event, None if transit.message is None else sends[transit.message], sender, which)
     return Intent(event)
 

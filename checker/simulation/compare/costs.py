@@ -8,14 +8,16 @@ algorithm.
 from __future__ import annotations
 
 import time
+from collections import deque
 from collections.abc import Callable, Mapping
-from dataclasses import fields, is_dataclass, replace
+from dataclasses import replace
 from statistics import fmean
 from typing import Any, NamedTuple
 
 import numpy as np
 
 from precede.checker.core.loading import LoadedModel
+from precede.checker.core.model_calls.values import named_fields
 from precede.models import Model, Packet, Signal
 from precede.models.sa import SA
 from ..kernels import simulate
@@ -104,13 +106,13 @@ def count_numbers(value: Any) -> int:
     """Count the numbers and other scalar values in a state, at any depth."""
     if isinstance(value, int):
         return 1
-    if isinstance(value, tuple | frozenset | list | set):
+    if isinstance(value, tuple | frozenset | list | set | deque):
         return sum(map(count_numbers, value))
     if isinstance(value, Mapping):
         return count_numbers(tuple(value.items()))
-    if is_dataclass(value):
-        return sum(count_numbers(getattr(value, field.name)) for field in fields(value))
-    return int(value is not None)
+    if named := named_fields(value):
+        return sum(map(count_numbers, named.values()))
+    return int(getattr(value, "size", value is not None))  # the items of a NumPy array
 
 
 class MeasuredSimulation(Simulation):

@@ -16,7 +16,10 @@ export function show(value) {
   if (kind === "set") return `{${joined(value.set)}}`;
   if (kind === "map") return `{${value.map.map(([key, item]) => `${show(key)}: ${show(item)}`).join(", ")}}`;
   if (kind === "text") return Object.values(value)[0];
-  if (Object.keys(value)[0] === "class" && typeof value.class === "string") return `${value.class}(${joined(Object.values(value).slice(1))})`;
+  if (Object.keys(value)[0] === "class" && typeof value.class === "string") {
+    const fields = Object.entries(value).slice(1);
+    return `${value.class}(${fields.map(([name, item]) => (fields.length > 1 ? `${name}=` : "") + show(item)).join(", ")})`;
+  }
   return `(${joined(Object.values(value))})`;
 }
 
@@ -44,6 +47,10 @@ export function partAt(value, path) {
   for (const key of path) {
     if (typeof key === "number" && part.class) part = part.value;
     if (kindOf(part) === "set") return { name, part: part.set[key], isEntry: true };
+    if (kindOf(part) === "map") {
+      [name, part] = [`${name}[${show(part.map[key][0])}]`, part.map[key][1]];
+      continue;
+    }
     name += typeof key === "number" ? `[${notation.index(key)}]` : name ? `.${key}` : key;
     part = part[key];
   }
