@@ -5,6 +5,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
+from types import MappingProxyType
 from typing import NamedTuple
 
 import pytest
@@ -33,7 +34,8 @@ class Colour(Enum):
         (Entry(1, frozenset({3, 2})), {"s": 1, "D": {"set": [2, 3]}}, "(1,{2,3})"),
         (((0, 1), (2, 3)), [[0, 1], [2, 3]], "((0,1), (2,3))"),
         (frozenset({(10, 1), (9, 2)}), {"set": [[9, 2], [10, 1]]}, "{(9,2), (10,1)}"),
-        ({2: "b", 1: "a"}, {"map": [[1, "a"], [2, "b"]]}, "{1: a, 2: b}"),
+        (MappingProxyType({2: "b", 1: "a"}), {"map": [[1, "a"], [2, "b"]]}, "{1: a, 2: b}"),
+        ({2: "b", 1: "a"}, {"map": [[2, "b"], [1, "a"]]}, "{2: b, 1: a}"),
         (Plain(4), {"a": 4}, "(4)"),
         (Colour.RED, "RED", "RED"),
         (None, None, "-"),
