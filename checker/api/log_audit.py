@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import math
+import shlex
+import tempfile
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass
 from os import PathLike
 from pathlib import Path
@@ -14,15 +18,19 @@ from precede.checker.support.files import require_writable
 from precede.checker.support.progress import ProgressLine, text_callback
 from .jobs import SparkOptions, library_call
 from .problem_options import AnyModel
-from .validation import Duration, Integer, Rule, build_options, validate
+from .validation import Duration, Integer, Rule, build_options, flag_of, validate
 
 if TYPE_CHECKING:
+    from pandas import DataFrame as PandasFrame
+    from pyspark.sql import DataFrame as SparkFrame
     from pyspark.sql import SparkSession
 
+    from precede.checker.audit.handler_order import OrderRules
     from precede.checker.audit.report import AuditResult
     from precede.checker.audit.sources import ReadOptions
 
-LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry"]
+LogFormat = Literal["NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks", "OpenTelemetry", "Jaeger", "Zipkin"]
+Attempt = Literal["first", "last", "successful"]
 EventOrder = Literal["lines", "time"]
 RULES: dict[str, Rule] = {
     "window": Integer(1),
@@ -30,6 +38,7 @@ RULES: dict[str, Rule] = {
     "parse_limit": Duration(),
     "format": get_args(LogFormat),
     "order": get_args(EventOrder),
+    "attempt": get_args(Attempt),
 }
 MAX_FOLLOWED_LINES = 1000
 """How many of its last lines the result of `follow` keeps."""
@@ -44,6 +53,11 @@ class AuditOptions(SparkOptions):
     """
 
     logs: tuple[str, ...] = ()
+    key: str | None = None
+    attempt: Attempt = "successful"
+    skew: float = 0.0
+    """In seconds."""
+    verbose: bool = False
     follow: bool = False
     window: int = 100_000
     model: AnyModel | None = None
@@ -69,6 +83,12 @@ class AuditOptions(SparkOptions):
     def __post_init__(self) -> None:
         super().__post_init__()
         validate(self, RULES)
+        if isinstance(self.skew, bool) or not isinstance(self.skew, int | float) or not 0 <= self.skew < math.inf:
+            raise UsageError(f"--skew {self.skew!r}: give a number of seconds, 0 or more")
+        if self.key is not None and not (isinstance(self.key, str) and self.key):
+            raise UsageError("--key needs the name of a field")
+        if self.key and self.model:
+            raise UsageError("--model replays the order of all messages; leave out --key or --model")
         if (self.readings or self.settings) and not self.model:
             raise UsageError("--reading and --set are about the model of --model, which is not given")
         if self.delimiter and not self.parser:
@@ -78,7 +98,7 @@ class AuditOptions(SparkOptions):
         if not (self.follow or self.logs):
             raise UsageError("name a LOG: a file, a folder, or - for standard input")
         for name in ("out", "html", "json", "model", "master", "spark", "order") if self.follow else ():
-            if getattr(self, name):
+            if getattr(self, name) and not (name == "order" and self.key):
                 raise UsageError(f"--{name} needs the whole log; leave out --follow or --{name}")
         if self.follow and (len(self.logs) > 1 or (self.logs and Path(self.logs[0]).is_dir())):
             raise UsageError("--follow reads one log; for several: tail -q -n +1 -F LOG... | precede audit --follow")
@@ -105,9 +125,42 @@ class AuditOptions(SparkOptions):
             if name and name in fields.values():
                 raise UsageError(f"--field {pair}: the field {name} has a meaning already")
             fields[GROUP_FIELDS[meaning]] = name
+        if self.key:
+            fields["key"] = self.key
         parser = resolve_parser(self.parser, self.delimiter) if self.parser else None
         vocabulary = Vocabulary(words)
-        return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=self.format)
+        format = "OpenTelemetry" if self.format in ("Jaeger", "Zipkin") else self.format
+        return ReadOptions(parser, self.parse_limit, self.together, fields=fields, words=vocabulary, format=format)
+
+    def build_rules(self) -> OrderRules:
+        """Return what must be in order. --field key=NAME means the same as --key NAME."""
+        from precede.checker.audit.handler_order import OrderRules
+
+        named = [pair.removeprefix("key=") for pair in self.fields if pair.startswith("key=")]
+        return OrderRules(self.key or next(iter(named), None) or None, self.attempt, float(self.skew), self.order)
+
+    def format_command(self) -> str:
+        """Return the command that reads the same logs in the same way."""
+        words = ["precede", "audit", *self.logs]
+        for name in (
+            "send",
+            "receive",
+            "deliver",
+            "other",
+            "fields",
+            "format",
+            "order",
+            "parser",
+            "delimiter",
+            "together",
+            "attempt",
+            "skew",
+        ):
+            if (value := getattr(self, name)) != getattr(AuditOptions, name):
+                words += [
+                    w for one in (value if isinstance(value, tuple) else [value]) for w in (flag_of(name), str(one))
+                ]
+        return shlex.join(words)
 
 
 def run_audit(
@@ -136,11 +189,11 @@ def run_audit(
         if any(path.resolve() in outputs for path in paths):
             raise UsageError("--html or --json would overwrite a log; name another file")
         request = AuditRequest(
-            paths, read_options, out, options.master, options.memory, options.diagrams, options.order, algorithm,
-            MAX_TRACES if options.html else runs, options.spark,
+            paths, read_options, out, options.master, options.memory, options.diagrams, options.build_rules(),
+            algorithm, MAX_TRACES if options.html else runs, options.spark, options.format_command(),
         )  # fmt: skip
         audited = run_audit(request, text_callback(progress))
-    return AuditResult(audited.exit_code, audited)
+    return AuditResult(audited.exit_code, audited, verbose=options.verbose)
 
 
 def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> AuditResult:
@@ -157,12 +210,17 @@ def _follow(options: AuditOptions, on_line: Callable[[str], None] | None) -> Aud
 
     log = options.logs[0] if options.logs else "-"
     name, chunks = ("stdin", stream_stdin()) if log == "-" else (log, stream_file(Path(log)))
-    return AuditResult(follow(chunks, name, options.build_read_options(), options.window, add_line), None, lines)
+    exit_code = follow(chunks, name, options.build_read_options(), options.window, add_line, options.build_rules())
+    return AuditResult(exit_code, None, lines)
 
 
 def audit(
-    logs: str | Path | Iterable[str | Path] = (),
+    logs: str | Path | Iterable[str | Path] | PandasFrame | SparkFrame = (),
     *,
+    key: str | None = None,
+    attempt: Attempt = "successful",
+    skew: float = 0.0,
+    verbose: bool = False,
     follow: bool = False,
     on_line: Callable[[str], None] | None = None,
     window: int = AuditOptions.window,
@@ -188,12 +246,27 @@ def audit(
 ) -> AuditResult:
     """Check whether the recorded message logs of a real system are causally ordered.
 
-    `logs` names one or several files, folders or hdfs: URIs, or "-" for standard input. The options are those of
-    `precede audit`; `field` may be a mapping such as {"process": "host"}, `parse_limit` is in seconds and `memory` in
-    bytes. With `spark`, that session does the work, and stays running and unchanged. `follow` reads until a pipe ends,
-    or until Ctrl-C, and passes each finding to `on_line` at once. A mistake raises a `PrecedeError`.
+    `logs` names one or several files, folders or hdfs: URIs, or "-" for standard input; or it is a pandas or Spark
+    DataFrame with a row for each event, which must fit in memory. The options are those of `precede audit`; `field` may
+    be a mapping such as {"process": "host"}, `skew` and `parse_limit` are in seconds, and `memory` is in bytes. With
+    `spark`, that session does the work, and stays running and unchanged. `follow` reads until a pipe ends, or until
+    Ctrl-C, and passes each finding to `on_line` at once. A mistake raises a `PrecedeError`.
     """
-    logs = tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs))
-    options = build_options(AuditOptions, locals())
-    with library_call():
-        return run_audit(options, on_line=on_line)
+    arguments = dict(locals())
+    with library_call(), _as_paths(logs) as paths:
+        if follow and hasattr(logs, "columns"):
+            raise UsageError("follow reads a growing log, not a DataFrame")
+        return run_audit(build_options(AuditOptions, arguments | {"logs": paths}), on_line=on_line)
+
+
+@contextmanager
+def _as_paths(logs: Any) -> Iterator[tuple[str, ...]]:
+    """Provide the names of the logs. A DataFrame is written to a temporary file."""
+    if not hasattr(logs, "columns"):
+        yield tuple(map(str, [logs] if isinstance(logs, str | PathLike) else logs))
+        return
+    from precede.checker.audit.readers.parquet_logs import FRAME_NAME, write_frame
+
+    with tempfile.TemporaryDirectory(prefix="precede-") as folder:
+        write_frame(logs, Path(folder, FRAME_NAME))
+        yield (str(Path(folder, FRAME_NAME)),)

@@ -30,6 +30,8 @@ class ViolatingPair(NamedTuple):
     late: int
     chain: tuple[int, ...]
     exact: bool
+    deliveries: tuple[int, int] | None = None
+    """The delivery events of the early and the late message (-1: none), if they are not just those at one process."""
 
 
 def find_chain(execution: Execution, order: EventOrder, role: Array, first: int, last: int) -> tuple[int, ...] | None:

@@ -23,6 +23,7 @@ from precede.models import Message
 from .causal_chains import find_smallest_causal_pair, link_pair
 from .documents import DocumentBuilder, format_violation
 from .execution import Execution
+from .execution_analysis import link_handlers
 from .message_pairs import EventOrder, Pairing
 from .tables import DELIVER, SEND, shorten
 
@@ -42,6 +43,8 @@ class Scene(NamedTuple):
     message: int
     before: int
     process: int
+    replica: int = -1
+    """The process that delivers `before`, if that is known to be another."""
 
 
 class Diagram(NamedTuple):
@@ -72,14 +75,17 @@ def _choose_scenes(builder: DocumentBuilder, limit: int) -> list[Scene]:
         pairs.setdefault(analysis.fifo_pair.early, analysis.fifo_pair)
     for i, copy in enumerate(analysis.early[:limit].tolist()):
         until = int(builder.delays.until[i])
-        if copy not in pairs and until < 0:
+        if copy not in pairs and analysis.held is None:
+            pairs[copy] = link_handlers(analysis, analysis.check.early, i)
+        elif copy not in pairs and until < 0:
             pairs[copy] = find_smallest_causal_pair(execution, paired, order, analysis.early[i : i + 1])
         elif copy not in pairs:
             pairs[copy] = link_pair(execution, paired, order, copy, int(execution.message[until]), False)
     for copy, pair in pairs.items():
         early, text = int(paired.message_of[copy]), format_violation(builder.describe_pair(pair) or {})
         involved = (pair.late, early, *pair.chain)
-        scenes.append(Scene("CausalOrder", text, involved, early, pair.late, int(paired.to[copy])))
+        replica = int(execution.process[pair.deliveries[1]]) if pair.deliveries and pair.deliveries[1] >= 0 else -1
+        scenes.append(Scene("CausalOrder", text, involved, early, pair.late, int(paired.to[copy]), replica))
     if analysis.crown and len(scenes) < limit + 1:
         crown = analysis.crown
         names = ", ".join(shorten(execution.message_name(m)) for m in crown.messages[:4])
@@ -94,7 +100,8 @@ def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
     analysis = builder.analysis
     execution, paired, order = analysis.execution, analysis.paired, analysis.order
     assert execution is not None and paired is not None and order is not None
-    involved, events = _select_excerpt(execution, paired, order, scene)
+    context = MAX_CONTEXT_EVENTS if analysis.held else 0  # among keys and replicas, other messages only distract
+    involved, events = _select_excerpt(execution, paired, order, scene, context)
     if not 2 <= len(involved) <= MAX_PROCESSES:
         return None
     numbers = {p: i for i, p in enumerate(involved, 1)}
@@ -107,12 +114,13 @@ def _draw_scene(builder: DocumentBuilder, scene: Scene) -> Diagram | None:
 
 
 def _select_excerpt(
-    execution: Execution, paired: Pairing, order: EventOrder, scene: Scene
+    execution: Execution, paired: Pairing, order: EventOrder, scene: Scene, context: int
 ) -> tuple[list[int], list[int]]:
-    """Return the processes and ordered events to draw: those of the scene's messages, and some others for context."""
+    """Return the processes and ordered events to draw: those of the scene's messages, and up to `context` others."""
     copies = {m: paired.copies(m) for m in scene.messages}
     senders = {int(execution.process[paired.send[m]]) for m in scene.messages}
     receivers = {int(paired.to[c]) for m in scene.messages for c in copies[m]} if scene.process < 0 else {scene.process}
+    receivers |= {scene.replica} - {-1}
     involved = sorted(senders | receivers if len(senders | receivers) <= MAX_PROCESSES else senders)
     own = [int(paired.send[m]) for m in scene.messages]
     own += [int(paired.delivered[c]) for m in scene.messages for c in copies[m] if int(paired.to[c]) in involved]
@@ -121,7 +129,7 @@ def _select_excerpt(
     for rank in range(ranks[0], min(ranks[-1], ranks[0] + MAX_SCANNED_EVENTS)):
         e = int(order.events[rank])
         m, p = int(execution.message[e]), int(execution.process[e])
-        if rank in chosen or count >= MAX_CONTEXT_EVENTS or p not in involved:
+        if rank in chosen or count >= context or p not in involved:
             continue
         if paired.role[e] == SEND and any(d in involved for d in paired.destinations(m)):
             sent.add(m)

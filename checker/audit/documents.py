@@ -18,7 +18,9 @@ from .costs import TOO_LARGE_NOTE, compute_costs
 from .crowns import Crown
 from .execution import Array, Execution
 from .execution_analysis import Analysis
-from .message_pairs import Pairing, group_by_process
+from .findings import group_findings, list_keys
+from .handler_order import join_pairs
+from .message_pairs import Pairing
 from .tables import shorten
 
 
@@ -33,17 +35,14 @@ class Delays(NamedTuple):
 
 def compute_delays(analysis: Analysis) -> Delays:
     """Return how long each early copy would have been held back until all its predecessors were delivered."""
-    execution, paired, held = analysis.execution, analysis.paired, analysis.held
-    if execution is None or paired is None or held is None or not len(analysis.early):
+    execution, paired, (here, until, _) = analysis.execution, analysis.paired, analysis.check.early
+    if execution is None or paired is None or not len(analysis.early):
         nothing = np.zeros(0, np.int64)
         return Delays(nothing, nothing, np.zeros(0))
-    start, lines = group_by_process(execution.process, len(execution.processes))
-    last = held.causal[analysis.early].astype(np.int64)
-    here = paired.delivered[analysis.early]
-    until = np.where(last >= 0, lines[start[paired.to[analysis.early]] + np.maximum(last, 0)], -1)
-    events = np.where(last >= 0, last - paired.position[here], -1)
+    between = (paired.position[until] - paired.position[here]) * (execution.process[until] == execution.process[here])
     time = np.where(until >= 0, execution.time[until] - execution.time[here], np.nan)
-    return Delays(until, events, time)
+    time = np.where(np.abs(execution.time[here]) > 1e9, time.round(6), time)  # the precision of seconds since 1970
+    return Delays(until, np.where(until >= 0, between, -1), time)
 
 
 def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
@@ -62,6 +61,10 @@ def summarise_delays(analysis: Analysis, delays: Delays) -> dict[str, Any]:
 
 MAX_VIOLATIONS = 100_000
 SHOWN_VIOLATIONS = 100
+NOTHING_COMPARED: dict[str, Any] = {
+    "ordered_pairs": 0, "not_compared": {}, "compares_clocks": False, "races": 0, "groups": [], "keys": None,
+    "within_key": None,
+}  # fmt: skip
 CLOCKS_ONLY_NOTE = (
     "messages were inferred from vector clocks. An overtaken message does not change its receiver's clock, so "
     "violations of causal order and of FIFO do not show"
@@ -102,6 +105,32 @@ class DocumentBuilder:
             "delays": summarise_delays(analysis, self.delays),
             "control_information": costs,
             "notes": notes,
+            **self._describe_check(),
+        }
+
+    def _describe_check(self) -> dict[str, Any]:
+        """Return what was compared, and the findings by consumer and topic and by key."""
+        handlers, check, guess = self.analysis.handlers, self.analysis.check, self.analysis.key_check
+        if handlers is None:
+            return dict(NOTHING_COMPARED)
+        kinds = {"early": check.early, "race": check.races, "undecided": check.undecided}
+        keys = {kind: list_keys(handlers, pairs) for kind, pairs in kinds.items()}
+        within = None
+        if guess:
+            involved = np.concatenate([guess.early.event, guess.races.other])
+            within = {
+                "early": int(np.isin(check.early.event, involved).sum()),
+                "findings": len(join_pairs(guess.early, guess.races).event),
+                "undecided": len(guess.undecided.event),
+            }
+        return {
+            "ordered_pairs": check.pairs,
+            "not_compared": {cause: count for cause, count in check.not_compared.items() if count},
+            "compares_clocks": check.uses_clocks,
+            "races": len(check.races.event),
+            "groups": [g for kind, pairs in kinds.items() for g in group_findings(handlers, kind, pairs, self.files)],
+            "keys": keys if handlers.rules.key else None,
+            "within_key": within,
         }
 
     def _sizes(self) -> dict[str, Any]:
@@ -110,13 +139,14 @@ class DocumentBuilder:
             processes = 0 if execution is None else len(execution.processes)
             events = 0 if execution is None else execution.events
             return {"processes": processes, "events": events, "messages": 0, "copies": 0, "undelivered": 0}
-        copies = int((paired.copy_end - paired.copy_start).sum())
+        calls = len(self.analysis.handlers.calls) if self.analysis.handlers else 0
+        copies = int((paired.copy_end - paired.copy_start).sum()) - calls
         return {
             "processes": len(execution.processes),
             "events": count_log_events(execution),
-            "messages": int((paired.send >= 0).sum()),
+            "messages": int((paired.send >= 0).sum()) - calls,
             "copies": copies,
-            "undelivered": copies - int(paired.deliveries.sum()),
+            "undelivered": copies + calls - int(paired.deliveries.sum()),
         }
 
     def problem_rows(self) -> list[dict[str, Any]]:
@@ -137,7 +167,7 @@ class DocumentBuilder:
     def _describe_violation(
         self, execution: Execution, paired: Pairing, i: int, copy: int, is_fifo: bool
     ) -> dict[str, Any]:
-        here, until = int(paired.delivered[copy]), int(self.delays.until[i])
+        here, until = int(self.analysis.check.early.event[i]), int(self.delays.until[i])
         time = float(self.delays.time[i])
         return {
             "early": execution.message_name(int(paired.message_of[copy])),
@@ -168,15 +198,16 @@ class DocumentBuilder:
         if pair is None or execution is None or paired is None:
             return None
         early = int(paired.message_of[pair.early])
-        late_copy = next(c for c in paired.copies(pair.late) if paired.to[c] == paired.to[pair.early])
+        late_copies = (c for c in paired.copies(pair.late) if paired.to[c] == paired.to[pair.early])
+        first, second = pair.deliveries or (int(paired.delivered[c]) for c in (pair.early, next(late_copies)))
         return {
             "late": execution.message_name(pair.late),
             "early": execution.message_name(early),
             "process": execution.process_name(int(paired.to[pair.early])),
             "late_sent": self._describe_event(int(paired.send[pair.late])),
             "early_sent": self._describe_event(int(paired.send[early])),
-            "early_delivered": self._describe_event(int(paired.delivered[pair.early])),
-            "late_delivered": self._describe_event(int(paired.delivered[late_copy])),
+            "early_delivered": self._describe_event(first),
+            "late_delivered": self._describe_event(second),
             "chain": self._describe_chain(pair.chain, int(paired.send[early])),
             "smallest": pair.exact,
         }
@@ -223,7 +254,9 @@ def format_violation(pair: dict[str, Any]) -> str:
         why = f"although {first} sent {late} before {chain[0]}, and {sender} had seen {chain[0]} when it sent {early}"
     else:
         why = f"although {sender} sent {early} after seeing {chain[-1]}, which causally follows {late}"
-    return f"{early} was delivered at {_display_name('process', pair['process'])} before {late}, {why}"
+    other = (pair["late_delivered"] or pair)["process"]
+    where = f" at {_display_name('process', other)}" * (other != pair["process"])
+    return f"{early} was delivered at {_display_name('process', pair['process'])} before {late}{where}, {why}"
 
 
 def _display_name(noun: str, name: str) -> str:

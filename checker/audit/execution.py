@@ -61,8 +61,8 @@ def execution_from_table(name: str, table: pa.Table) -> Execution:
     starts = np.zeros(table.num_rows + 1, np.int64)
     np.cumsum(lengths, out=starts[1:])
     own = _combine_chunks(table["process"])
-    names, numbers = _dictionary_encode(pa.concat_arrays([own, pc.list_flatten(lists).cast(pa.string())]))
-    ids, message = _dictionary_encode(_combine_chunks(table["message"]))
+    names, numbers = dictionary_encode(pa.concat_arrays([own, pc.list_flatten(lists).cast(pa.string())]))
+    ids, message = dictionary_encode(table["message"])
     return Execution(
         name=name,
         processes=names,
@@ -85,8 +85,10 @@ def _combine_chunks(column: pa.ChunkedArray) -> pa.Array:
     return pa.concat_arrays(found.chunks) if isinstance(found, pa.ChunkedArray) else found
 
 
-def _dictionary_encode(names: pa.Array) -> tuple[pa.Array, Array]:
+def dictionary_encode(names: pa.Array | pa.ChunkedArray) -> tuple[pa.Array, Array]:
     """Return the distinct names in order of first occurrence, and each entry's index among them (-1 for null)."""
-    encoded = names.dictionary_encode()
+    if names.null_count == len(names):
+        return pa.array([], names.type), np.full(len(names), -1, np.int32)
+    encoded = (_combine_chunks(names) if isinstance(names, pa.ChunkedArray) else names).dictionary_encode()
     numbers = np.array(pc.fill_null(encoded.indices, -1).to_numpy(zero_copy_only=False), np.int32)
     return encoded.dictionary, numbers

@@ -10,32 +10,48 @@ at each destination. A *copy* is a message on its way to one destination. `EVENT
 from __future__ import annotations
 
 from collections import Counter
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 import pyarrow as pa
 import pyarrow.compute as pc
 
 from . import message_pairs
-from .causal_chains import ViolatingPair, find_smallest_causal_pair, find_smallest_fifo_pair
+from .causal_chains import ViolatingPair, find_chain, find_smallest_causal_pair, find_smallest_fifo_pair
 from .clock_inference import LogProblem, add_ids_from_texts, infer_execution
+from .consumers import split_replicas
 from .crowns import Crown, find_smallest_crown
 from .early_deliveries import NEVER, HoldBack, find_early_deliveries
 from .execution import Array, Execution
+from .handler_order import Handlers, OrderCheck, OrderRules, Pairs, join_pairs
 from .message_ids import build_execution, replace_column
-from .message_pairs import EventOrder, Pairing, find_causal_cycle, group_by_process, order_events, pair_messages
+from .message_pairs import EventOrder, Pairing, find_causal_cycle, group_by_process, pair_messages
 from .readers.vocabulary import Vocabulary
-from .tables import BROKEN, DELIVER, OTHER, SEND, UNCLEAR, shorten
+from .retries import merge_retries
+from .tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNCLEAR, events_from_columns, shorten
 
 PROBLEM_CODES = {
     "time-order": "lines and times disagree on the order of events; give --order time or --order lines",
     "broken-line": "lines that look like events could not be read; mend them, or give --field or --parser",
+    "unmatched-span": "consumer spans have no send span; the producers' spans are missing (are they sampled, or in "
+    "another file?), or the consumers have neither a link, a parent nor the message id",
+    "dropped-links": "consumer spans have dropped links, so deliveries are missing; raise OTEL_SPAN_LINK_COUNT_LIMIT",
     "no-kind": "events do not say whether they send or deliver; name the field with --field kind=NAME",
-    "never-sent": "receipts have no sends; add the senders' logs with --together NAME, or give --field message=NAME",
+    "never-sent": "receipts have no sends; the senders' logs are missing (add them, with --together NAME), or they "
+    "name messages by another field (--field message=NAME)",
     "sent-twice": "ids are sent twice; if they count for each sender or topic, give --field sender=NAME or "
     "--field channel=NAME, or groups with these names in --parser",
     "two-spellings": "names of processes differ only in case; spell each process in one way",
-    "delivered-twice": "messages are delivered again; only the first delivery was checked",
+    "delivered-twice": "messages are handled again after their successors, so the verdict depends on the attempt; give "
+    "--attempt first if the handlers ignore duplicates, else --attempt last",
+    "never-handled": "messages are handled although an earlier one never is: it always failed (--attempt last "
+    "counts it all the same), another replica has it (--field group=NAME), or it is lost or missing from the log",
+    "no-times": "replicas handle one key, but the log has no times to compare them; give --field time=NAME, or "
+    "--order lines if one file has all events in their order",
+    "clock-skew": "messages are delivered before they are sent, so the clocks of replicas were not compared; give "
+    "--skew with the greatest error of the clocks",
+    "within-skew": "the times of replicas are too close to be ordered; that takes a smaller --skew, or finer clocks",
+    "overlap": "handlers overlap and end in the wrong order; if messages have keys, give --key FIELD",
     "not-addressed": "messages are delivered where they were not sent to; if the destinations are topics, give "
     "--field channel=NAME",
     "received-twice": "messages arrive again; only the first arrival was checked",
@@ -56,11 +72,13 @@ PROBLEM_CODES = {
 FAULT_MESSAGES = {
     message_pairs.SENT_TWICE: ("sent-twice", "message {} is sent again (first in line {})"),
     message_pairs.NEVER_SENT: ("never-sent", "message {} is delivered or received, and never sent"),
-    message_pairs.DELIVERED_TWICE: ("delivered-twice", "message {} is delivered again at {}"),
+    message_pairs.DELIVERED_TWICE: ("received-twice", "message {} arrives again at {}"),
     message_pairs.NOT_ADDRESSED: ("not-addressed", "message {} is delivered at {}, to which it is not addressed"),
     message_pairs.RECEIVED_TWICE: ("received-twice", "message {} arrives again at {}"),
 }
 MAX_PROCESSES = 4096
+MAX_EXAMPLES = 20
+"""The most violations among which the one with the shortest chain is chosen, in a check of handlers."""
 MAX_LISTED = 100
 """The most problems to list for one code. All problems are counted."""
 
@@ -88,6 +106,14 @@ class Analysis:
     crown: Crown | None = None
     by_clocks: bool = False  # the messages were inferred from vector clocks
     notes: list[str] = field(default_factory=list)
+    handlers: Handlers | None = None
+    check: OrderCheck = field(default_factory=OrderCheck)  # its early deliveries are those of `early`, in that order
+    key_check: OrderCheck | None = None  # without --key: what it would find with the log's likeliest key
+
+    @property
+    def is_violated(self) -> bool:
+        """Whether a delivery is early, or handlers of one key race."""
+        return bool(len(self.early) or len(self.check.races.event))
 
     def report(self, problems: list[LogProblem]) -> None:
         """Count the problems, and list the first `MAX_LISTED` of each code."""
@@ -102,25 +128,33 @@ class Analysis:
 
 
 def analyse_execution(
-    name: str, table: pa.Table, words: Vocabulary | None = None, order: str | None = None
+    name: str, table: pa.Table, words: Vocabulary | None = None, rules: OrderRules | None = None
 ) -> Analysis:
     """Analyse the `EVENTS` rows of one execution, which must be sorted by file and line.
 
-    `order` says how to order each process's events: "lines", "time", or None for lines, cross-checked with the times.
+    `rules.order` says how to order each process's events: "lines", "time", or None for lines, cross-checked with times.
     """
-    analysis = Analysis(name, "incomplete")
+    analysis, words, rules = Analysis(name, "incomplete"), words or Vocabulary(), rules or OrderRules()
     kinds = table["kind"].to_numpy()
     if (kinds < OTHER).any():
-        _report_rows(analysis, table.filter(kinds == BROKEN), "broken-line", "{text}")
+        broken = table.filter(kinds == BROKEN)
+        codes = pc.fill_null(broken["word"], "broken-line")
+        for code in pc.unique(codes).to_pylist():
+            _report_rows(analysis, broken.filter(pc.equal(codes, code)), code, "{text}")
         table = table.filter(kinds >= OTHER)
-    _report_missing_kinds(analysis, table, words or Vocabulary())
+    _report_missing_kinds(analysis, table, words)
     if (kinds == UNCLEAR).any():
         table = _unclear_to_other(table)
-    if order == "time":
+    if table["sequence"].null_count < table.num_rows:
+        table = table.sort_by("sequence")
+    elif rules.order is None and table["end"].null_count < table.num_rows and not table["time"].null_count:
+        table = _sort_by_time(table)  # a handler's line is written at its end
+    if rules.order == "time":
         untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
         _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
         table = _sort_by_time(table)
-    execution = _find_messages(analysis, table, words or Vocabulary()) if table.num_rows else None
+    table = split_replicas(table)
+    execution = _find_messages(analysis, table, words) if table.num_rows else None
     if execution is None:
         return analysis
     analysis.execution = execution
@@ -128,10 +162,11 @@ def analyse_execution(
         text = f"{len(execution.processes):,} processes, of which at most {MAX_PROCESSES:,} can be checked"
         analysis.report_at(execution, 0, "too-large", text)
         return analysis
-    _classify(analysis, execution)
+    _check_order(analysis, execution, table, rules)
     _report_case_variants(analysis, execution)
-    if order is None and not analysis.by_clocks:
-        _compare_with_times(analysis, execution, table)
+    if rules.order is None and not analysis.by_clocks:
+        _compare_with_times(analysis, execution, table, rules)
+    _classify(analysis)
     return analysis
 
 
@@ -190,24 +225,28 @@ def _sort_by_time(table: pa.Table) -> pa.Table:
     return table.take(np.lexsort((direction * np.arange(len(times)), times)))
 
 
-def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Table) -> None:
-    """Report a process whose timestamps go backwards, if ordering by time would change the result."""
+def _compare_with_times(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
+    """Report a process whose timestamps go backwards, if ordering by time would change the result. Then it has none."""
     events = group_by_process(execution.process, len(execution.processes))[1]
     events = events[((execution.kind != OTHER) & np.isfinite(execution.time))[events]]
     backward_events = events[1:][(np.diff(execution.time[events]) < 0) & (np.diff(execution.process[events]) == 0)]
     if not len(backward_events):
         return
-    other = build_execution(analysis.name, _sort_by_time(table), [])
-    paired = pair_messages(other)
-    order = order_events(other, paired)
-    hold_backs = (find_early_deliveries(other, paired, order, undelivered) for undelivered in (False, True))
-    is_violated = any(held is not None and (held.causal >= 0).any() for held in hold_backs)
-    is_different = is_violated != bool(len(analysis.early)) or analysis.problem_counts["cycle"]
-    if len(order.events) == other.events and is_different:
-        e, verdict = int(backward_events.min()), "is violated" if is_violated else "holds"
+    other, table = Analysis(analysis.name, "incomplete"), _sort_by_time(table)
+    _check_order(other, build_execution(analysis.name, table, []), table, rules)
+    is_different = other.is_violated != analysis.is_violated or analysis.problem_counts["cycle"]
+    if not other.problem_counts["cycle"] and is_different:
+        e, verdict = int(backward_events.min()), "is violated" if other.is_violated else "holds"
         process = shorten(execution.process_name(int(execution.process[e])))
         text = f"the time of {process} goes backwards; by the times, causal order {verdict}"
         analysis.report_at(execution, e, "time-order", text)
+        _withdraw_violations(analysis)
+
+
+def _withdraw_violations(analysis: Analysis) -> None:
+    analysis.early = analysis.early_fifo = analysis.early[:0]
+    analysis.overtook_undelivered = 0
+    analysis.check.early = analysis.check.early_fifo = analysis.check.races = Pairs()
 
 
 def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
@@ -220,12 +259,103 @@ def _report_case_variants(analysis: Analysis, execution: Execution) -> None:
             analysis.report_at(execution, e, "two-spellings", text)
 
 
-def _classify(analysis: Analysis, execution: Execution) -> None:
-    """Fill in the verdict of `analysis`, with the early deliveries, the smallest violating pairs and a crown."""
-    paired = analysis.paired = pair_messages(execution)
-    order = analysis.order = order_events(execution, paired)
-    _report_faults(analysis, execution, paired)
-    _report_cycle(analysis, execution, paired, order)
+def _check_order(analysis: Analysis, execution: Execution, table: pa.Table, rules: OrderRules) -> None:
+    """Find the early deliveries. Plain deliveries at each process take the faster way of `early_deliveries`."""
+    if analysis.by_clocks:
+        table, failed = events_from_columns({}, execution.events), np.zeros(execution.events, bool)
+    else:
+        sends = np.count_nonzero(execution.kind == SEND)
+        execution, failed = merge_retries(execution, table)
+        if retries := sends - np.count_nonzero(execution.kind == SEND):
+            analysis.notes.append(f"sends that repeat an id were taken as retries: {retries:,}")
+    paired = pair_messages(execution)
+    handlers = analysis.handlers = Handlers(execution, table, paired, failed, rules)
+    analysis.execution, analysis.paired, analysis.order = execution, paired, handlers.order
+    _report_cycle(analysis, execution, paired, handlers.order)
+    if rules.key or not handlers.is_plain:
+        _check_handlers(analysis, handlers)
+    else:
+        _report_faults(analysis, execution, paired)
+        analysis.check = handlers.count_pairs(handlers.attempts)
+        _check_deliveries(analysis, execution, paired, handlers.order)
+    if analysis.by_clocks and analysis.is_violated:  # consistent clocks cannot show an overtaken message
+        event = int(analysis.check.early.event[0])
+        analysis.report_at(execution, event, "clocks-disagree", "the clock knows less than an earlier one here")
+        _withdraw_violations(analysis)
+    if len(handlers.keys) and not rules.key:
+        analysis.key_check = handlers.check_keys(handlers.choose(True, rules.attempt == "last"))
+
+
+def _check_handlers(analysis: Analysis, handlers: Handlers) -> None:
+    """Check the attempts that count, and make them the deliveries of the execution."""
+    e, rules, per_key = handlers.execution, handlers.rules, bool(handlers.rules.key)
+    run_check = handlers.check_keys if per_key else handlers.check_processes
+    chosen = handlers.choose(per_key, rules.attempt == "last")
+    check = analysis.check = run_check(chosen)
+
+    def report(code: str, pairs: Pairs, text: str) -> None:
+        for event, _, other in zip(*pairs.select(np.arange(min(len(pairs.event), MAX_LISTED))), strict=True):
+            names = (shorten(e.message_name(int(m))) for m in (e.message[event], other))
+            analysis.report_at(e, event, code, text.format(*names))
+        if len(pairs.event):
+            analysis.problem_counts[code] = len(pairs.event)
+
+    report("never-handled", check.skipped, "{} is handled, but the earlier {} never is")
+    if not per_key:
+        if not len(handlers.keys):
+            report("overlap", check.races, "the handler of {} ends before that of the earlier {}")
+        check.races = Pairs()
+    is_untimed = np.isnan(handlers.start[check.undecided.event] + handlers.start[check.undecided.other])
+    report("no-times", check.undecided.select(is_untimed), "{} and {} are handled by different replicas")
+    text = f"{{}} and {{}} are handled by replicas whose clocks differ by {handlers.contradiction:.3g} s or more"
+    code, text = ("clock-skew", text) if np.isinf(handlers.skew) else ("within-skew", "{} and {} are too close")
+    report(code, check.undecided.select(~is_untimed), text)
+    if rules.attempt == "successful" and not np.array_equal(last := handlers.choose(per_key, True), chosen):
+        other = run_check(last)
+        found = join_pairs(other.early, *(other.races, other.undecided) * per_key)
+        known = np.concatenate([check.early.event, check.races.event, check.undecided.event])
+        found = found.select(~np.isin(found.event, known))
+        report("delivered-twice", found, "{} is not in order with the last delivery of {}")
+        check.undecided = join_pairs(check.undecided, found)
+    check.undecided = join_pairs(check.undecided, check.skipped)
+    fault, kind = handlers.paired.fault.copy(), e.kind.copy()
+    fault[handlers.attempts] = 0
+    if len(chosen) < len(handlers.attempts):
+        fault[fault == message_pairs.RECEIVED_TWICE] = 0
+        copy = e.message.astype(np.int64) * len(e.processes) + e.process
+        dropped = np.setdiff1d(handlers.attempts, chosen)
+        kind[(kind == RECEIVE) & np.isin(copy, np.setdiff1d(copy[dropped], copy[chosen]))] = kind[dropped] = OTHER
+        analysis.execution = replace(e, kind=kind)
+        analysis.paired = pair_messages(analysis.execution)
+        which = "first successful" if rules.attempt == "successful" else rules.attempt
+        analysis.notes.append(f"the {which} attempt of each message counts; other attempts: {len(dropped):,}")
+    _report_faults(analysis, e, handlers.paired._replace(fault=fault))
+    analysis.early, analysis.early_fifo = (_find_copies(analysis, pairs) for pairs in (check.early, check.early_fifo))
+    analysis.overtook_undelivered = int((check.early.other < 0).sum())
+
+
+def _find_copies(analysis: Analysis, pairs: Pairs) -> Array:
+    """Return the copy that each event delivers. A process that delivers a message for two groups has only one."""
+    e, paired = analysis.execution, analysis.paired
+    assert e is not None and paired is not None
+    copies = paired.copy[pairs.event]
+    for i in np.flatnonzero(copies < 0):
+        event = pairs.event[i]
+        copies[i] = next(c for c in paired.copies(e.message[event]) if paired.to[c] == e.process[event])
+    return copies  # type: ignore[no-any-return]
+
+
+def link_handlers(analysis: Analysis, pairs: Pairs, index: int) -> ViolatingPair:
+    """Return one of `pairs` with a shortest causal chain between its sends."""
+    handlers, (event, other, late) = analysis.handlers, (int(column[index]) for column in pairs)
+    assert handlers is not None
+    first, last = (int(handlers.paired.send[m]) for m in (late, handlers.execution.message[event]))
+    chain = find_chain(handlers.execution, handlers.order, handlers.role, first, last) or ()
+    copy = int(_find_copies(analysis, pairs.select(np.array([index])))[0])
+    return ViolatingPair(copy, late, chain, not chain, (event, other))
+
+
+def _check_deliveries(analysis: Analysis, execution: Execution, paired: Pairing, order: EventOrder) -> None:
     held = analysis.held = find_early_deliveries(execution, paired, order)
     if held is None:
         analysis.report_at(execution, 0, "too-large", "too many messages are in transit at once to be checked")
@@ -241,13 +371,34 @@ def _classify(analysis: Analysis, execution: Execution) -> None:
             is_early_fifo |= lost.fifo == NEVER
     analysis.early = _sort_by_delivery(np.nonzero(is_early)[0], paired, order)
     analysis.early_fifo = _sort_by_delivery(np.nonzero(is_early_fifo)[0], paired, order)
-    analysis.crown = find_smallest_crown(execution, paired, order)
-    analysis.verdict = "causal" if analysis.crown else "synchronous"
     if len(analysis.early):
+        start, lines = group_by_process(execution.process, len(execution.processes))
+        last = held.causal[analysis.early].astype(np.int64)
+        until = np.where(last >= 0, lines[start[paired.to[analysis.early]] + np.maximum(last, 0)], -1)
+        analysis.check.early = Pairs(
+            paired.delivered[analysis.early], until, np.where(until < 0, -1, execution.message[until])
+        )
+
+
+def _classify(analysis: Analysis) -> None:
+    """Fill in the verdict of `analysis`, with the smallest violating pairs and a crown."""
+    execution, paired, order, check = analysis.execution, analysis.paired, analysis.order, analysis.check
+    if execution is None or paired is None or order is None or analysis.problem_counts["too-large"]:
+        return
+    analysis.crown = find_smallest_crown(execution, paired, order)
+    analysis.verdict = "race" if len(check.races.event) else "causal" if analysis.crown else "synchronous"
+    if not len(analysis.early):
+        return
+    analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
+    if analysis.held is not None:
         analysis.causal_pair = find_smallest_causal_pair(execution, paired, order, analysis.early)
-        analysis.verdict = "none" if len(analysis.early_fifo) else "fifo"
-    if len(analysis.early_fifo):
-        analysis.fifo_pair = find_smallest_fifo_pair(execution, paired, analysis.early_fifo)
+        if len(analysis.early_fifo):
+            analysis.fifo_pair = find_smallest_fifo_pair(execution, paired, analysis.early_fifo)
+    elif len(analysis.early_fifo):
+        analysis.causal_pair = analysis.fifo_pair = link_handlers(analysis, check.early_fifo, 0)
+    else:
+        examples = (link_handlers(analysis, check.early, i) for i in range(min(len(analysis.early), MAX_EXAMPLES)))
+        analysis.causal_pair = min(examples, key=lambda pair: len(pair.chain))
 
 
 def _sort_by_delivery(copies: Array, paired: Pairing, order: EventOrder) -> Array:

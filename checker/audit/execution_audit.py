@@ -6,6 +6,7 @@ An *execution* is one recorded run of a system. `EVENTS` and `PARTS` (see `table
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
@@ -17,6 +18,7 @@ from .conformance import ModelChoice, check_conformance
 from .diagrams import draw_diagrams
 from .documents import DocumentBuilder
 from .execution_analysis import analyse_execution
+from .handler_order import OrderRules
 from .readers.vocabulary import Vocabulary
 from .shiviz_export import format_shiviz_log
 
@@ -46,11 +48,18 @@ class AuditOutcome:
     """The first event that the model (--model) does not allow."""
     traces: dict[str, list[str]] = field(default_factory=dict)
     """For each execution, the excerpts around its violations, as the contents of trace files."""
+    rules: OrderRules = field(default_factory=OrderRules)
+    totals: Counter[str] = field(default_factory=Counter)
+    """The sums over all executions of `early_deliveries`, `races`, `ordered_pairs`, and each count of `not_compared`
+    and `within_key`; `clocks` counts the executions that compare replicas, and `old` those stored without these."""
+    key_field: str | None = None
+    """Without --key: the field that seems to hold keys."""
+    command: str = "precede audit LOG"
 
     @property
     def exit_code(self) -> int:
         """12 if the log violates causal order or the model, 3 if the audit is incomplete, otherwise 0."""
-        if self.verdicts["none"] or self.verdicts["fifo"] or self.deviation:
+        if self.verdicts["none"] or self.verdicts["fifo"] or self.verdicts.get("race") or self.deviation:
             return VIOLATED
         return INCOMPLETE if self.doubts else HOLDS
 
@@ -64,7 +73,7 @@ class AuditOptions(NamedTuple):
     is_stored: bool
     is_long: bool = False
     words: Vocabulary = Vocabulary()
-    order: str | None = None
+    rules: OrderRules = OrderRules()
     partly_read: frozenset[int] = frozenset()
     """The indices of the logs that were only partly understood."""
     algorithm: ModelChoice | None = None
@@ -72,7 +81,7 @@ class AuditOptions(NamedTuple):
 
 def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     """Audit the `EVENTS` rows of one execution, sorted by file and line, and return its row of `PARTS`."""
-    analysis = analyse_execution(name, table, options.words, options.order)
+    analysis = analyse_execution(name, table, options.words, options.rules)
     builder = DocumentBuilder(analysis, options.files)
     needs_diagrams = options.diagrams and (options.is_stored or len(analysis.early))
     drawn = draw_diagrams(builder, options.diagrams) if needs_diagrams else []
@@ -80,7 +89,7 @@ def audit(name: str, table: pa.Table, options: AuditOptions) -> dict[str, Any]:
     document["model"] = options.algorithm and check_conformance(analysis, options.algorithm, options.files)
     is_partly_read = not options.partly_read.isdisjoint(table["file"].unique().to_pylist())
     is_empty = document["copies"] == document["undelivered"] or document["processes"] < 2
-    if not len(analysis.early) and (is_partly_read or analysis.problem_counts or is_empty):
+    if not analysis.is_violated and (is_partly_read or analysis.problem_counts or is_empty):
         document["verdict"] = "incomplete"
     return {
         "execution": name,

@@ -44,6 +44,8 @@ class Traffic(NamedTuple):
     number: Array
     dests: Array
     planted: list[PlantedViolation]
+    keys: int = 0
+    """How many keys the messages have; consecutive messages share one."""
 
 
 def generate_traffic(events: int, processes: int, max_dests: int, violations: int, seed: int) -> Traffic:
@@ -137,6 +139,9 @@ def to_table(generated: Traffic, execution: str | None) -> pa.Table:
         "destinations": dests,
         "time": pa.array(np.round(generated.time, 6)),
     }
+    if generated.keys:
+        key = generated.message.astype(np.int64) * generated.keys // len(generated.sender)
+        columns["cart"] = pa.array(key, mask=~is_send)
     if execution is not None:
         columns["execution"] = pa.repeat(pa.scalar(execution), len(generated.process))
     return pa.table(columns)
@@ -152,6 +157,8 @@ def to_ndjson(table: pa.Table) -> bytes:
         _optional_field(',"message":"', table["message"], '"'),
         _optional_field(',"destinations":[', joined, "]"),
     ]  # fmt: skip
+    if "cart" in table.column_names:
+        parts.append(_optional_field(',"cart":', table["cart"].cast(pa.string()), ""))
     if "execution" in table.column_names:
         parts.append(_optional_field(',"execution":"', table["execution"], '"'))
     lines = pc.binary_join_element_wise(*parts, "}\n", "")
@@ -191,12 +198,14 @@ def main() -> None:
     parser.add_argument("--processes", type=int, default=16, help="Number of processes.")
     parser.add_argument("--most-dests", type=int, default=3, help="Destinations of a message, at most.")
     parser.add_argument("--violations", type=int, default=20, help="Planted in each execution.")
+    parser.add_argument("--keys", type=int, default=0, help="Values of the field `cart`, for --key; 0: no such field.")
     parser.add_argument("--seed", type=int, default=1, help="Seed of the first execution.")
     args = parser.parse_args()
     if args.file.is_dir():
         parser.error(f"{args.file} is a folder; name a file")
     for number in range(max(1, args.executions)):
         generated = generate_traffic(args.events, args.processes, args.most_dests, args.violations, args.seed + number)
+        generated = generated._replace(keys=args.keys)
         write_log(args.file, generated, f"run {number}" if args.executions else None, append=number > 0)
 
 

@@ -84,6 +84,11 @@ class Monitor:
         self.undelivered: dict[str, dict[int, OrderedDict[_SentMessage, None]]] = {}
         """The undelivered messages by destination and sender, oldest first."""
 
+    @property
+    def size(self) -> int:
+        """The number of remembered sends and waiting events."""
+        return len(self.recent) + self.waiting
+
     def observe(self, event: Event) -> Iterator[Finding]:
         """Check the next event of its process and yield findings. Raises EnvironmentProblem beyond `MAX_PROCESSES`."""
         if event.process not in self.processes:

@@ -16,11 +16,13 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from precede.checker.spark.storage import StoragePath
-from .readers.detection import escape_name
+from precede.checker.support.errors import UsageError
+from .readers.detection import SPANS, escape_name
+from .readers.fields import FieldLayout, to_string, unknown_field_error
 from .sources import Log, ReadOptions
 from .tables import BROKEN, IGNORED, OTHER, UNCLEAR, UNUSABLE_BITS, shorten
 
-STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution"]
+STATS_COLUMNS = ["file", "line", "kind", "word", "unusable", "process", "execution", "key"]
 MAX_LISTED_LINES = 5
 MAX_WORDS = 20
 ONE_PROCESS_HINT = "all events are of one process; name the field that tells processes apart with --field process=NAME"
@@ -57,6 +59,8 @@ class ReadStats:
     messages: int = 0
     """The number of sends, receipts and deliveries."""
     broken: int = 0
+    keys: int = 0
+    """The number of events with a key."""
     without_kind: LineTally = field(default_factory=LineTally)
     skipped: LineTally = field(default_factory=LineTally)
     unknown: dict[str, LineTally] = field(default_factory=dict)
@@ -71,6 +75,7 @@ class ReadStats:
         """Count a batch of `EVENTS` rows from this log."""
         kinds, lines = np.asarray(rows["kind"]), np.asarray(rows["line"])
         self.events += int((kinds >= OTHER).sum())
+        self.keys += len(kinds) - rows["key"].null_count
         self.broken += int((kinds == BROKEN).sum())
         is_other = (kinds == OTHER) | (kinds == UNCLEAR)
         self.messages += int(((kinds > OTHER) & ~is_other).sum())
@@ -103,11 +108,10 @@ class ReadStats:
     def doubts(self) -> Iterator[str]:
         """Yield each reason why this log cannot support a verdict of "holds", with advice on how to fix it."""
         layout, name = self.log.form.layout, self.log.path.name
+        if self.log.format == SPANS:
+            return
         if layout.examples and layout.missing and not self.messages:
-            options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
-            fields = ", ".join(map(shorten, list(layout.examples)[:12]))
-            missing = " or ".join(layout.missing)
-            yield f"{name}: no field was recognised as {missing}; give {options} (it has {fields}), or --parser"
+            yield f"{name}: {_advise_on_missing_fields(layout)}"
         elif self.is_mostly_unread:
             advice = "describe their events with --field or --parser, or remove them if they are none"
             yield f"{name}: half of the lines or more were passed over; {advice}"
@@ -133,6 +137,28 @@ class ReadStats:
             "other_words": {word: vars(lines) for word, lines in self.other.items()},
             "unusable_fields": {name: vars(lines) for name, lines in self.unusable.items()},
         }
+
+
+def _advise_on_missing_fields(layout: FieldLayout) -> str:
+    """Say which options would name the missing fields, or which data the log lacks if no field is left for them."""
+    data = {"process": "who logs it", "kind": "whether it sends or delivers", "message": "the id of its message"}
+    needs = " and ".join(data[meaning] for meaning in layout.missing)
+    unused = [name for name in layout.ignored if not isinstance(layout.examples[name], dict | list)]
+    prose = next((n for n, value in layout.examples.items() if layout.words.find_verb(to_string(value))), None)
+    if "kind" in layout.missing and prose and " " in (text := to_string(layout.examples[prose])):
+        groups = "(?<host>...), (?<kind>...) and (?<message>...)"
+        return f"events seem to be in the text of `{shorten(prose)}` (`{shorten(text)}`); give --parser with {groups}"
+    if len(unused) < len(layout.missing):
+        return f"data is missing: each event must say {needs}; the log has only {_list_names(layout.examples)}"
+    options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
+    examples = ", ".join(f"{shorten(n)}={shorten(to_string(layout.examples[n]))[:20]}" for n in unused[:12])
+    words = ", with --send WORD --deliver WORD" * ("kind" in layout.missing)
+    advice = f"give {options}{words} if one of these fields does, else the log lacks that"
+    return f"each event must say {needs}: {advice}: {examples}"
+
+
+def _list_names(names: Iterable[str]) -> str:
+    return ", ".join([shorten(name) for name in names if not name.startswith("(")][:12])
 
 
 def format_word_lines(words: dict[str, LineTally]) -> str:
@@ -178,7 +204,7 @@ def _path_patterns(path: StoragePath, process: str) -> set[str]:
 
 def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:
     """Yield a doubt if files that hold one process each were checked as separate executions."""
-    single = (s for s in all_stats if len(s.processes) == 1)
+    single = (s for s in all_stats if len(s.processes) == 1 and s.log.format != SPANS)
     lone_logs = [s.log for s in single if any(name.startswith(s.log.default) for name in s.executions - joined.keys())]
     if lone_logs and len({stats.log.default for stats in all_stats}) > 1:
         names = ", ".join(log.path.name for log in lone_logs[:3]) + ", ..." * (len(lone_logs) > 3)
@@ -196,8 +222,15 @@ class LogSurvey:
     """Maps the execution name of each one-process file to the name that it shares with the other files."""
 
     def count(self, batches: Iterable[pa.RecordBatch]) -> frozenset[int]:
-        """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood."""
+        """Count all `EVENTS` rows, and return the indices of the logs that were only partly understood.
+
+        Raises UsageError if no event has the field of --key.
+        """
         self.stats = collect_read_stats(self.logs, batches)
+        if (key := self.options.fields.get("key")) and not any(stats.keys for stats in self.stats):
+            if any(log.form.layout.sampled_fields("key") for log in self.logs):
+                raise UsageError(f"--key {shorten(key)}: no send or delivery has this field")
+            raise unknown_field_error("key", key, (name for log in self.logs for name in log.form.layout.examples))
         self.joined = {} if self.options.together else join_per_process_logs(self.stats)
         return frozenset(stats.log.number for stats in self.stats if any(stats.doubts()))
 

@@ -7,7 +7,8 @@ of messages that rules out synchronous communication.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+import shlex
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from rich.text import Text
@@ -24,18 +25,46 @@ from precede.checker.support.progress import counted
 from .conformance import FOLLOWS, UNDECIDED
 from .documents import format_violation
 from .execution_audit import AuditOutcome
+from .findings import format_finding
+from .handler_order import OrderRules
 from .read_stats import LineTally, format_word_lines
 from .tables import shorten
 
-WORST_FIRST = ("none", "fifo", "incomplete", "causal", "synchronous")
+WORST_FIRST = ("none", "fifo", "race", "incomplete", "causal", "synchronous")
 VERDICT_LABELS = {
     "synchronous": "realisable with synchronous communication",
     "causal": "causally ordered",
     "fifo": "FIFO, not causally ordered",
     "none": "neither causally ordered nor FIFO",
+    "race": "handlers of one key overlap",
     "incomplete": "incomplete",
 }
-VERDICT_STYLES = dict(synchronous="green", causal="green", fifo="bold red", none="bold red", incomplete="yellow")
+VERDICT_STYLES = dict(synchronous="green", causal="green", incomplete="yellow")
+NOT_COMPARED_LABELS = {
+    "replicas": "{} at different replicas",
+    "batches": "{} within a batch",
+    "overlaps": "the ends of {} that overlap",
+    "processes": "{} of one key at different processes (if they are replicas, give --field group=NAME)",
+    "failed": "{} whose every attempt failed",
+    "unmatched": "{} without a producer",
+    "keyless": "{} without the key",
+    "unconsumed": "{} that no consumer matches",
+}
+NOT_COMPARED_NOUNS = dict(
+    replicas="pair",
+    batches="pair",
+    overlaps="handler",
+    keyless="message",
+    unconsumed="send",
+    processes="pair",
+    failed="message",
+    unmatched="consumer span",
+)
+GROUP_NOUNS = {
+    "early": ("early delivery", "early deliveries"),
+    "race": ("race", "races"),
+    "undecided": ("undecided",) * 2,
+}
 COLUMNS = ("execution", "processes", "events", "messages", "early", "problems", "verdict")
 FORMAT_LABELS = {
     "ShiViz": "matches of an expression",
@@ -59,7 +88,7 @@ Document = dict[str, Any]
 
 def build_json_report(result: AuditOutcome) -> Document:
     """Return the whole audit in the precede-audit JSON format."""
-    worst = next((v for v in WORST_FIRST if result.verdicts[v]), "incomplete")
+    worst = next((v for v in WORST_FIRST if result.verdicts.get(v)), "incomplete")
     return AUDIT.document(
         verdict="incomplete" if result.exit_code == INCOMPLETE else worst,
         exit_code=result.exit_code,
@@ -70,6 +99,11 @@ def build_json_report(result: AuditOutcome) -> Document:
         executions_total=result.executions,
         events_total=result.events,
         problems_total=result.problems,
+        ordered_pairs_total=result.totals["ordered_pairs"],
+        key=result.rules.key,
+        attempt=result.rules.attempt,
+        skew=result.rules.skew,
+        key_command=format_key_command(result) if result.key_field else None,
         taken_from_out=result.resumed,
         notes=result.notes,
         logs=result.logs,
@@ -98,14 +132,54 @@ def format_headline(result: AuditOutcome) -> str:
     if result.deviation:
         return printable(f"violated: {_format_conformance(result.deviation)}")
     if result.exit_code == VIOLATED:
-        return f"violated: {format_violation(sort_worst_first(result)[0]['causal_pair'])}"
+        worst = sort_worst_first(result)[0]
+        if not worst["causal_pair"]:
+            return f"violated: race: {format_finding('race', worst['groups'][0]['example'])}"
+        return f"violated: {format_violation(worst['causal_pair'])}{_format_share_within_key(result)}"
     if result.exit_code == INCOMPLETE:
         return printable(f"incomplete: {result.doubts[0]}")
     deliveries = counted(result.deliveries, "delivery", "deliveries")
     if any(document["messages_from"] != "ids" for document in result.documents):
         caveat = "an overtaken message shows only with message ids"
         return f"no violation in the {deliveries} that the clocks show; {caveat}"
-    return f"holds: causal order, for the {deliveries} of the log"
+    scope = f" within each `{shorten(result.rules.key)}`" if result.rules.key else ""
+    return f"holds: causal order{scope}, for the {deliveries} of the log{format_coverage(result.totals, result.rules)}"
+
+
+def format_coverage(totals: Mapping[str, int], rules: OrderRules) -> str:
+    """Return the end of a "holds": how many ordered pairs were compared, on what assumption, and what was not."""
+    if totals.get("old"):
+        return ""
+    text = f"; {counted(totals['ordered_pairs'], 'ordered pair')} compared"
+    if totals.get("clocks"):
+        text += f", assuming that the replicas' clocks agree within {rules.skew:g} s (--skew)"
+    labels = NOT_COMPARED_LABELS.items()
+    left = [
+        label.format(counted(totals[cause], NOT_COMPARED_NOUNS[cause])) for cause, label in labels if totals.get(cause)
+    ]
+    return text + f"; not compared: {', '.join(left)}" * bool(left)
+
+
+def format_key_command(result: AuditOutcome) -> str:
+    """Return the command that repeats the audit for the field that seems to hold keys."""
+    return printable(f"{result.command} --key {shlex.quote(result.key_field or '')}")
+
+
+def format_key_doubt(result: AuditOutcome) -> str | None:
+    """Return why an audit without --key does not hold although each process is in order; None if there is no reason."""
+    findings, undecided = result.totals["findings"], result.totals["undecided"]
+    if not findings + undecided:
+        return None
+    what = f"{counted(findings or undecided, 'delivery', 'deliveries')} of one `{shorten(result.key_field or '')}`"
+    how = "early or racing across replicas or handlers" if findings else "undecided between replicas"
+    return f"each process is in order, but not each key ({what} {how}); run {format_key_command(result)}"
+
+
+def _format_share_within_key(result: AuditOutcome) -> str:
+    if not result.key_field:
+        return ""
+    early = counted(result.totals["early_deliveries"], "early delivery", "early deliveries")
+    return f"; {result.totals['early']:,} of {early} within one `{shorten(result.key_field)}`"
 
 
 def further_doubts(result: AuditOutcome) -> list[str]:
@@ -121,11 +195,13 @@ def format_summary_row(document: Document) -> list[str]:
     return [_shorten_path(document["execution"]), *counts, f"{sum(document['problem_counts'].values()):,}", verdict]
 
 
-def format_report(result: AuditOutcome) -> Iterable[Text]:
+def format_report(result: AuditOutcome, verbose: bool = False) -> Iterable[Text]:
     """Yield the lines of the report: the headline, the summary table, each execution's details, and the input read."""
     style = {VIOLATED: "bold red", INCOMPLETE: "yellow"}.get(result.exit_code, "green")
     yield Text(format_headline(result), style=style)
     yield from (Text(printable(f"incomplete: {doubt}"), style="yellow") for doubt in further_doubts(result)[:MAX_SHOWN])
+    if result.key_field and not any("--key" in doubt for doubt in result.doubts[:1]):
+        yield Text(f"if only messages with the same key must be in order: {format_key_command(result)}")
     if unread := [note.removeprefix("left out: ") for note in result.notes if note.startswith("left out: ")]:
         more = f" (and {counted(len(unread) - 1, 'more file')}, see the notes)" if unread[1:] else ""
         yield Text(printable(f"not read: {unread[0][:300]}{more}"), style="yellow")
@@ -134,7 +210,7 @@ def format_report(result: AuditOutcome) -> Iterable[Text]:
     documents = sort_worst_first(result)[:MAX_SHOWN]
     rows: list[list[Any]] = [format_summary_row(document) for document in documents]
     for row, document in zip(rows, documents, strict=True):
-        row[-1] = Text(row[-1], style=VERDICT_STYLES[document["verdict"]])
+        row[-1] = Text(row[-1], style=VERDICT_STYLES.get(document["verdict"], "bold red"))
     if rows:
         yield Text()
         yield from format_table([COLUMNS, *rows], right=[1, 2, 3, 4, 5])
@@ -142,8 +218,8 @@ def format_report(result: AuditOutcome) -> Iterable[Text]:
         counts = (f"{count:,} {VERDICT_LABELS[verdict]}" for verdict, count in result.verdicts.items() if count)
         yield Text(f"  ... in all {', '.join(counts)}")
     for document in documents:
-        lines = [*format_findings(document), *_format_other_violations(document)]
-        lines += [*format_remarks(document, MAX_SHOWN_PROBLEMS), *_format_costs(document)]
+        lines = [*format_findings(document, verbose), *format_remarks(document, MAX_SHOWN_PROBLEMS)]
+        lines += _format_costs(document) if verbose else ()
         if lines:
             yield Text()
             yield Text(_shorten_path(document["execution"]), style="bold")
@@ -180,8 +256,8 @@ def format_read_stats(result: AuditOutcome, limit: int) -> Iterator[str]:
     yield from (f"note: {note[:300]}" for note in result.notes[:limit])
 
 
-def format_findings(document: Document) -> Iterator[str]:
-    """Yield the model's conformance verdict, and the smallest counterexample to each ordering that fails."""
+def format_findings(document: Document, verbose: bool = True) -> Iterator[str]:
+    """Yield the model's conformance verdict, the smallest counterexamples, and the findings by consumer and topic."""
     crown, causal, fifo = document["crown"], document["causal_pair"], document["fifo_pair"]
     if document.get("model"):
         yield _format_conformance(document["model"])
@@ -190,7 +266,7 @@ def format_findings(document: Document) -> Iterator[str]:
         yield from (f"  {line}" for line in _format_counterexample(causal))
     if fifo and any(fifo[part] != causal[part] for part in ("early", "late", "process")):
         yield f"not FIFO: {format_violation(fifo)} ({format_location(fifo['early_delivered'])})"
-    if crown:
+    if crown and verbose:
         names = [f"{shorten(link['message'])} ({format_location(link['sent'])})" for link in crown["messages"][:4]]
         names += ["..."] * (crown["size"] > 4)
         yield f"not synchronous: {crown['size']} messages cross each other: {', '.join(names)}"
@@ -200,7 +276,8 @@ def format_findings(document: Document) -> Iterator[str]:
         time = f", {delays['time_total']:g} in the log's time" if delays["time_total"] is not None else ""
         cost = f"; holding back would have cost {counted(delays['events_total'], 'event')} of delay{time}"
         early = counted(document["early_deliveries"], "delivery", "deliveries")
-        yield f"{early} too early{only}{cost * bool(delays['held'])}"
+        yield f"{early} too early{only}{cost * bool(delays['events_total'])}"
+    yield from _format_groups(document)
 
 
 def _format_counterexample(pair: Document) -> Iterator[str]:
@@ -219,13 +296,19 @@ def _format_counterexample(pair: Document) -> Iterator[str]:
         yield f"the log has no delivery of {shorten(pair['late'])} at {shorten(pair['process'])}"
 
 
-def _format_other_violations(document: Document) -> Iterator[str]:
-    for row in document["violations"][:MAX_SHOWN_PROBLEMS] if document["early_deliveries"] > 1 else ():
-        late = shorten(row["late"]) if row["late"] else "a message that it never delivers"
-        where = f"{_shorten_path(row['early_file'])}:{row['early_line']}"
-        yield f"  {where}: {shorten(row['process'])} delivers {shorten(row['early'])} before {late}"
-    if document["early_deliveries"] > MAX_SHOWN_PROBLEMS:
-        yield "  ... --html and --out have the others"
+def _format_groups(document: Document) -> Iterator[str]:
+    """Yield the count and one example for each consumer and topic, and then the keys."""
+    for group in document["groups"][:MAX_SHOWN]:
+        topic = f", topic {shorten(group['topic'])}" if group["topic"] else ""
+        yield f"{shorten(group['consumer'])}{topic}: {counted(group['count'], *GROUP_NOUNS[group['kind']])}"
+        yield f"  {format_location(group['example'])}: {format_finding(group['kind'], group['example'])}"
+    if len(document["groups"]) > MAX_SHOWN:
+        yield "... --json has more groups"
+    for kind, keys in (document["keys"] or {}).items():
+        if keys:
+            label = {"early": "violated", "race": "racing"}.get(kind, kind)
+            more = ", ... (--json has all)" * (len(keys) > MAX_SHOWN)
+            yield f"{counted(len(keys), 'key')} {label}: {', '.join(map(shorten, keys[:MAX_SHOWN]))}{more}"
 
 
 def _format_conformance(model: Document) -> str:
@@ -270,8 +353,11 @@ def _format_costs(document: Document) -> Iterator[str]:
 class AuditResult(JobResult):
     """The verdict on some logs; true if it `holds`. `details` is None after `follow`, which has only lines of text."""
 
-    def __init__(self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = ()) -> None:
+    def __init__(
+        self, exit_code: int, details: AuditOutcome | None, followed: Iterable[str] = (), verbose: bool = False
+    ) -> None:
         self._exit_code, self.details, self._followed = exit_code, details, list(followed)
+        self._verbose = verbose
 
     @property
     def exit_code(self) -> int:
@@ -287,13 +373,19 @@ class AuditResult(JobResult):
         return self.holds
 
     @property
+    def keys(self) -> dict[str, list[str]]:
+        """With `key`: the keys with an "early" delivery, with a "race", and with an "undecided" order."""
+        found = [document["keys"] for document in self.details.documents if document["keys"]] if self.details else []
+        return {kind: list(dict.fromkeys(key for keys in found for key in keys[kind])) for kind in GROUP_NOUNS}
+
+    @property
     def trace(self) -> Trace | None:
         """The events around one violation of causal order, as a run; None without one, and after `follow`."""
         return headline_trace(self.details) if self.details else None
 
     def lines(self) -> Iterable[Text | str]:
         """Return the verdict, a table of the executions, the details of each, and how the logs were read."""
-        return format_report(self.details) if self.details else self._followed
+        return format_report(self.details, self._verbose) if self.details else self._followed
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON object of `precede audit`. Raises UsageError after `follow`."""

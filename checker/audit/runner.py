@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -20,13 +20,16 @@ import pyarrow.compute as pc
 from precede.checker.core.loading.digest import model_digest
 from precede.checker.spark.session import check_options, resolve_master, spark_session
 from precede.checker.spark.storage import StoragePath
+from precede.checker.support.errors import VIOLATED
 from .conformance import FOLLOWS, UNDECIDED, ModelChoice, load_replayable_model
+from .documents import NOTHING_COMPARED
 from .execution_analysis import PROBLEM_CODES
 from .execution_audit import LONG_LOG_EVENTS, AuditOptions, AuditOutcome, audit
+from .handler_order import OrderRules
 from .message_ids import replace_column
 from .read_stats import ONE_PROCESS_HINT, STATS_COLUMNS, LogSurvey
-from .readers.detection import CLOCKS, SHIVIZ
-from .report import build_json_report, format_location, severity
+from .readers.detection import CLOCKS, SHIVIZ, SPANS
+from .report import build_json_report, format_key_doubt, format_location, severity
 from .sources import Log, ReadOptions, find_logs, read_all
 from .store import AuditStore
 from .tables import IGNORED, shorten
@@ -44,6 +47,13 @@ NO_MESSAGE_HINT = (
     "no message has both a send and a delivery, so nothing was checked; add the other processes' logs with "
     "--together NAME, or say how to read the log with --field, --send and --deliver, or --parser"
 )
+NO_DELIVERY_HINT = (
+    "no message has both a send and a delivery: the log has only sends; the consumers' logs are missing (add them, "
+    "with --together NAME), or they use another word (--deliver WORD)"
+)
+NO_MESSAGING_SPAN_HINT = (
+    "the spans show no message with both a producer and a consumer span, so there is no order to check"
+)
 MAX_DOCUMENTS = 1000
 """The number of execution documents that a large result is cut down to. --out has all of them."""
 
@@ -58,12 +68,14 @@ class AuditRequest:
     master: str | None = None
     memory: int = 2 * 2**30
     diagrams: int = 5
-    order: str | None = None
+    rules: OrderRules = field(default_factory=OrderRules)
     algorithm: ModelChoice | None = None
     traces: int = 0
     """How many trace excerpts around violations the result should include, for an HTML page."""
     spark: SparkSession | None = None
     """A session of the caller, which is used in place of `master`."""
+    command: str = AuditOutcome.command
+    """The command line that repeats this audit, for hints."""
 
 
 VERDICTS = ("synchronous", "causal", "fifo", "none", "incomplete")
@@ -85,7 +97,7 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     done = store.finished_executions() if store else set()
     diagrams = max(request.diagrams if store else 0, request.traces)
     files, words = [request.read_options.name(log.path) for log in logs], request.read_options.words
-    options = AuditOptions(files, diagrams, bool(store), words=words, order=request.order, algorithm=request.algorithm)
+    options = AuditOptions(files, diagrams, bool(store), words=words, rules=request.rules, algorithm=request.algorithm)
     survey = LogSurvey(logs, request.read_options)
     if uses_spark:
         from .on_spark import audit_on_spark
@@ -104,9 +116,11 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
     doubts: dict[str, str] = {}
     traces_left, worst = request.traces, None
     for row in store.read_rows(["document", "traces"]) if store else (row for rows in batches for row in rows):
-        document = json.loads(row["document"])
+        stored = json.loads(row["document"])
+        document = stored | {name: value for name, value in NOTHING_COMPARED.items() if name not in stored}
+        result.totals["old"] += "ordered_pairs" not in stored
         new_doubts = _collect_doubts(document)
-        if new_doubts.keys() - {"model"} and not document["early_deliveries"]:
+        if new_doubts.keys() - {"model"} and not document["early_deliveries"] + document["races"]:
             document["verdict"] = "incomplete"  # an earlier version may have stored another verdict
         doubts = new_doubts | doubts
         _add_to_result(result, document)
@@ -118,8 +132,15 @@ def run_audit(request: AuditRequest, progress: Callable[[str], None]) -> AuditOu
                 traces_left -= len(row["traces"])
     result.documents.sort(key=lambda document: document["execution"])
     result.logs = [stats.as_json(options.files[stats.log.number]) for stats in survey.stats]
+    if "no-message" in doubts and all(log.format == SPANS for log in logs):
+        doubts = {**doubts, "no-message": NO_MESSAGING_SPAN_HINT}
     found = [doubts[code] for code in ("one-process", *PROBLEM_CODES, "no-message", "model") if code in doubts]
     result.doubts = survey.doubts() or found[:1] or ([] if result.executions else [NO_MESSAGE_HINT])
+    result.rules, result.command = request.rules, request.command
+    keys = (name for log in logs for name in log.form.layout.fields.get("key", ()))
+    result.key_field = None if request.rules.key or not any(s.keys for s in survey.stats) else next(keys, None)
+    if result.key_field and result.exit_code != VIOLATED and (doubt := format_key_doubt(result)):
+        result.doubts.insert(0, doubt)
     if store:
         store.finish(build_json_report(result), request.diagrams)
     return result
@@ -130,7 +151,8 @@ def _collect_doubts(document: dict[str, Any]) -> dict[str, str]:
     problems = reversed(document["problems"])
     doubts = {p["code"]: f"{format_location(p)}: {PROBLEM_CODES[p['code']]}" for p in problems}
     if document["copies"] == document["undelivered"]:
-        doubts["no-message"] = f"{shorten(document['execution'])}: {NO_MESSAGE_HINT}"
+        hint = NO_DELIVERY_HINT if document["messages"] else NO_MESSAGE_HINT
+        doubts["no-message"] = f"{shorten(document['execution'])}: {hint}"
     elif document["processes"] < 2:
         doubts["one-process"] = f"{shorten(document['execution'])}: {ONE_PROCESS_HINT}"
     if (model := document.get("model")) and model["verdict"] == UNDECIDED:
@@ -143,7 +165,9 @@ def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:
     result.events += document["events"]
     result.deliveries += document["copies"] - document["undelivered"]
     result.problems += sum(document["problem_counts"].values())
-    result.verdicts[document["verdict"]] += 1
+    result.verdicts[document["verdict"]] = result.verdicts.get(document["verdict"], 0) + 1
+    result.totals.update({name: document[name] for name in ("early_deliveries", "races", "ordered_pairs")})
+    result.totals.update(document["not_compared"] | (document["within_key"] or {}), clocks=document["compares_clocks"])
     if (model := document.setdefault("model", None)) and model["verdict"] not in (FOLLOWS, UNDECIDED):
         result.deviation = result.deviation or model
     result.documents.append(document)
@@ -154,7 +178,7 @@ def _add_to_result(result: AuditOutcome, document: dict[str, Any]) -> None:
 
 def _priority(document: dict[str, Any]) -> tuple[bool, int, str]:
     """Return a sort key that puts executions with violations first, then those with problems."""
-    return not document["early_deliveries"], -len(document["problem_counts"]), document["execution"]
+    return not document["early_deliveries"] + document["races"], -len(document["problem_counts"]), document["execution"]
 
 
 def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any]:
@@ -162,7 +186,9 @@ def describe_inputs(request: AuditRequest, logs: Sequence[Log]) -> dict[str, Any
     options = {
         "fields": dict(request.read_options.fields),
         "words": dict(request.read_options.words.custom),
-        "order": request.order,
+        "order": request.rules.order,
+        "attempt": request.rules.attempt != "successful" and request.rules.attempt,
+        "skew": request.rules.skew,
         "model": request.algorithm and model_digest(load_replayable_model(request.algorithm).model),
     }
     return {

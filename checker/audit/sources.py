@@ -13,7 +13,7 @@ import tempfile
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 import pyarrow as pa
@@ -24,8 +24,9 @@ from precede.checker.spark.storage import StoragePath, parse_storage_path
 from precede.checker.support.errors import EnvironmentProblem
 from .readers import encodings, json_documents, ndjson, parquet_logs, precede_traces, shiviz, spans
 from .readers.detection import JSON, NDJSON, PARQUET, SPANS, TRACE, LogFormat, ReadOptions, detect_format, escape_name
+from .readers.fields import FieldLayout, unknown_field_error
 from .readers.records import Entry, build_events_table
-from .tables import IGNORED
+from .tables import EVENTS, IGNORED
 
 __all__ = ["Log", "ReadOptions", "fetch", "find_logs", "read_all", "read_log", "read_log_or_skip"]
 
@@ -50,6 +51,8 @@ class Log:
     default: str
     inside: bool = False
     original: HdfsPath | None = None
+    events: pa.Table | None = field(default=None, compare=False)
+    """The `EVENTS` rows of a log of spans, which is read together with the others."""
 
     @property
     def place(self) -> StoragePath:
@@ -93,6 +96,7 @@ def local_copies(logs: Sequence[str], reading: ReadOptions) -> Iterator[list[Pat
                 opened = nullcontext(sys.stdin.buffer) if log == "-" else open(log, "rb")  # noqa: SIM115
                 with opened as source, paths[index].open("ab") as copy:
                     shutil.copyfileobj(source, copy)
+        reading.piped.update(path for path in paths if path.name == parquet_logs.FRAME_NAME)
         try:
             yield paths
         except EnvironmentProblem as problem:
@@ -124,16 +128,55 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
             if is_inside and path.suffix in NON_LOG_SUFFIXES:
                 raise EnvironmentProblem(f"{path}: no log, by the ending of its name")
             form = detect_format(path, reading)
-            if len(files) > 1 and form.layout.missing == ["process"]:
+            has_no_host = form.parser and "process" not in form.layout.fields
+            if has_no_host or (len(files) > 1 and form.layout.missing == ["process"]):
                 name = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
                 form = replace(form, layout=replace(form.layout, process=escape_name(name)))
-            if is_inside and path.name[0] in "._" and len(form.layout.missing) > 1:
+            if is_inside and path.name[0] in "._" and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")
             original = reading.fetched.get(path)
             default = reading.together or (path.name if names[path.name] == 1 else str(original or path))
             logs.append(Log(path, len(logs), form, escape_name(default), is_inside, original))
     if not logs:
         raise no_logs_error(reading)
+    _require_fields(logs, reading)
+    return _read_spans(logs, reading)
+
+
+def _require_fields(logs: Sequence[Log], reading: ReadOptions) -> None:
+    """Raise UsageError if --field names a field that the first records of no log have."""
+    layouts = [log.form.layout for log in logs]
+    for meaning, name in reading.fields.items() if all(log.format != SPANS for log in logs) else ():
+        if name and meaning != "key" and not any(layout.sampled_fields(meaning) for layout in layouts):
+            raise unknown_field_error(meaning, name, (name for layout in layouts for name in layout.examples))
+
+
+def _read_spans(logs: list[Log], reading: ReadOptions) -> list[Log]:
+    """Return the logs with the events of those that hold spans. Raises EnvironmentProblem or UsageError.
+
+    Spans have unique ids and absolute times, so their files form one execution, unless they repeat each other's ids.
+    """
+    files: dict[int, spans.SpanFile] = {}
+    for log in (log for log in logs if log.format == SPANS):
+        with _skip_if_unreadable(log.path, log.inside, reading):
+            files[log.number] = spans.read_span_file(log.path, log.number)
+    if not files:
+        return logs
+    attributes = spans.choose_attributes([span for file in files.values() for span in file.spans], reading.fields)
+    ids = [{(span.trace, span.id, span.kind) for span in file.spans} for file in files.values()]
+    is_joined = reading.together or sum(map(len, ids)) == len(set().union(*ids))
+    for numbers in [list(files)] if is_joined else [[number] for number in files]:
+        name = reading.together or (f"spans of {len(numbers):,} files" if numbers[1:] else logs[numbers[0]].default)
+        events = spans.SpanEvents((span for number in numbers for span in files[number].spans), dict(attributes))
+        table = events.build_table(name, (line for number in numbers for line in files[number].broken))
+        layout = FieldLayout(events.names, examples={n: "" for names in events.names.values() for n in names})
+        table, start = table.sort_by("file"), 0
+        counts = Counter(table["file"].to_pylist())
+        for number in numbers:
+            logs[number] = replace(
+                logs[number], form=LogFormat(SPANS, layout), events=table.slice(start, counts[number])
+            )
+            start += counts[number]
     return logs
 
 
@@ -204,8 +247,10 @@ def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = l
         return parquet_logs.read_events(log.path, form.layout, *origin)
     if log.format == TRACE:
         return precede_traces.read_events(log.path, *origin)
-    if log.format in (JSON, SPANS):
-        entries = json_documents.read_entries(log.path) if log.format == JSON else spans.read_entries(log.path)
+    if log.format == SPANS:
+        return EVENTS.empty_table() if log.events is None else log.events
+    if log.format == JSON:
+        entries = json_documents.read_entries(log.path, reading.words)
     elif form.parser:
         entries = shiviz.read_entries(log.path, form.parser, reading.seconds, form.skip, reading.words, log.default)
     else:

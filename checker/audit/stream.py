@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import codecs
 import io
+import json
 import os
 import re
 import sys
@@ -19,25 +20,43 @@ from pathlib import Path
 from queue import Empty, Queue
 from threading import Thread
 
+import pyarrow as pa
+import pyarrow.compute as pc
+
 from precede.checker.support.errors import HOLDS, INCOMPLETE, VIOLATED, EnvironmentProblem, UsageError
 from precede.checker.support.files import CP1252_FALLBACK, detect_encoding
 from precede.checker.support.progress import counted
+from .handler_order import OrderRules
 from .monitor import Event, Finding, Monitor
 from .read_stats import ONE_PROCESS_HINT, ReadStats
-from .readers.detection import SAMPLE_LINES, SHIVIZ, LogFormat, ReadOptions, detect_line_format
+from .readers.detection import (
+    SAMPLE_LINES,
+    SHIVIZ,
+    SPANS,
+    LogFormat,
+    ReadOptions,
+    detect_line_format,
+    has_spans,
+    parser_format,
+)
 from .readers.encodings import GZIP_MAGIC, Line, LineBuffer, split_block
-from .readers.fields import STANDARD_LAYOUT
+from .readers.fields import STANDARD_LAYOUT, unknown_field_error
 from .readers.parquet_logs import PARQUET_MAGIC
-from .readers.records import Entry, build_events_table, skip_line
+from .readers.records import Entry, Skipped, build_events_table, skip_line
 from .readers.shiviz import groups_to_record
+from .readers.span_formats import Span
+from .readers.spans import SpanEvents, choose_attributes, parse_or_skip
+from .report import format_coverage
 from .sources import Log
-from .tables import BROKEN, DELIVER, RECEIVE, SEND, UNCLEAR, shorten
+from .tables import BROKEN, DELIVER, EVENTS, RECEIVE, SEND, UNCLEAR, shorten
+from .window import Window
 
 CHUNK_BYTES = 2**16
 POLL_SECONDS = 0.1
 SEND_TIMEOUT = 10.0
 """The seconds that a delivery waits for the line of its send."""
-MAX_EXECUTIONS = 16
+MAX_WINDOWS = 4
+"""How many windows of messages the monitors of all executions may remember together."""
 MAX_PROBLEMS_SHOWN = 20
 MAX_MATCHED_LENGTH = 10_000
 
@@ -84,16 +103,24 @@ def _is_replaced(path: Path, file: io.FileIO) -> bool:
     return not os.path.samestat(now, os.fstat(file.fileno())) or now.st_size < file.tell()
 
 
-def follow(chunks: Iterable[bytes], name: str, options: ReadOptions, window: int, emit: Callable[[str], None]) -> int:
+def follow(
+    chunks: Iterable[bytes],
+    name: str,
+    options: ReadOptions,
+    window: int,
+    emit: Callable[[str], None],
+    rules: OrderRules | None = None,
+) -> int:
     """Monitor a log until it ends or the user interrupts, and return the exit code. `emit` receives each output line.
 
     Raises UsageError for a log without message ids, and EnvironmentProblem for an unknown format.
     """
-    follower = _Follower(name, options, window, emit)
+    follower = _Follower(name, options, window, emit, rules or OrderRules())
     try:
         for lines in _decode_lines(chunks, name):
             follower.feed(lines)
     except KeyboardInterrupt:
+        follower.analyse_window(follower.line)
         return follower.report_verdict([f"stopped after line {follower.line:,}"])
     follower.finish()
     return follower.report_verdict([])
@@ -119,11 +146,16 @@ class _Follower:
 
     A log may record receipts, deliveries or both, which is not known in advance. So each execution has a monitor for
     either kind. Receipts are checked until the log's first delivery, and only deliveries from then on.
+    Keys, replicas, failed attempts and spans go to a `Window` instead.
     """
 
-    def __init__(self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None]) -> None:
-        self.name, self.options, self.window, self.emit = name, options, window, emit
-        self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words), parser=options.parser)
+    def __init__(
+        self, name: str, options: ReadOptions, window: int, emit: Callable[[str], None], rules: OrderRules
+    ) -> None:
+        self.name, self.options, self.window, self.emit, self.rules = name, options, window, emit, rules
+        self.form = LogFormat(SHIVIZ, replace(STANDARD_LAYOUT, words=options.words))
+        if options.parser:
+            self.form = parser_format(options.parser, options)
         if (parser := options.parser) and (r"\n" in parser[0] or "(?P<message>" not in parser[0] or parser[1]):
             groups = "(?<kind>...) and (?<message>...)"
             raise UsageError(f"--follow needs a --parser for one line, with {groups}, and no --delimiter")
@@ -134,6 +166,12 @@ class _Follower:
         self.checked_kind = RECEIVE
         self.processes_by_kind: dict[int, set[str]] = {RECEIVE: set(), DELIVER: set()}
         self.line = self.violations = self.problems = self.deliveries = 0
+        self.remembered = 0  # messages in all monitors
+        self.latest: Window | None = None
+        self.tables: list[pa.Table] = []  # the events in `latest`
+        self.spans: list[Span] = []  # or its spans
+        self.held = self.analysed = 0  # how many of them, and the last line that was analysed
+        self.field_error: UsageError | None = None
         self.read_at: deque[tuple[float, int]] = deque()  # (time, last line) of recent reads, for SEND_TIMEOUT
 
     def feed(self, lines: list[Line]) -> None:
@@ -142,12 +180,67 @@ class _Follower:
         if lines:
             self.line = lines[-1][0]
             self.read_at.append((time.monotonic(), self.line))
-            if self.options.parser or self._update_format(lines):
+            if self.form.format == SPANS or (not self.stats.events and self._begins_with_spans()):
+                self._read_spans()
+            elif self.options.parser or self._update_format(lines):
                 self._check_pending()
+        if self.latest and self.held > 4 * self.window:
+            numbers = sorted([span.line for span in self.spans] or self._read_window()["line"].to_pylist())
+            self.analyse_window(numbers[-self.window], numbers[-2 * self.window])
+        elif self.latest and self.analysed < self.line and self.latest.is_due:
+            self.analyse_window()
         while not lines and self.read_at and self.read_at[0][0] < time.monotonic() - SEND_TIMEOUT:
             self._stop_waiting(self.read_at.popleft()[1])
         if len(self.read_at) > SAMPLE_LINES:
             self.read_at.popleft()
+
+    def _begins_with_spans(self) -> bool:
+        return not self.options.parser and has_spans("\n".join(line for _, line in self.pending[:20]), self.options)
+
+    def _read_spans(self) -> None:
+        """Add the spans of the pending lines, each of which must be a whole JSON value."""
+        self.form = LogFormat(SPANS)
+        self.stats.log = replace(self.stats.log, form=self.form)
+        self.latest = self.latest or Window(self._read_window, self._drop_lines, self.options.words, self.rules)
+        for number, line in self.pending:
+            try:
+                found = parse_or_skip(json.loads(line))
+            except (ValueError, RecursionError):
+                found = Skipped("not a whole JSON value; --follow needs one on each line")
+            if isinstance(found, Skipped):
+                self._report([Finding(False, number, found.reason or "")])
+            else:
+                self.spans += [replace(span, line=number) for span in found]
+        self.pending, self.held = [], len(self.spans)
+
+    def _read_window(self) -> pa.Table:
+        if not self.spans:
+            return pa.concat_tables([EVENTS.empty_table(), *self.tables])
+        try:
+            attributes, self.field_error = choose_attributes(self.spans, self.options.fields), None
+        except UsageError as error:  # a later span may have the attribute
+            self.field_error = error
+            return EVENTS.empty_table()
+        return SpanEvents(self.spans, attributes).build_table(self.name)
+
+    def _drop_lines(self, last: int) -> None:
+        self.spans = [span for span in self.spans if span.line > last]
+        self.tables = [
+            kept for table in self.tables if (kept := table.filter(pc.greater(table["line"], last))).num_rows
+        ]
+        self.held = len(self.spans) + sum(table.num_rows for table in self.tables)
+
+    def analyse_window(self, settle: int = 0, keep: int = 0) -> None:
+        """Report what is new in the window, if there is one; see `Window.analyse`."""
+        if self.latest:
+            self._report(self.latest.analyse(settle, keep))
+            self.analysed, self.deliveries = self.line, self.latest.totals["deliveries"]
+
+    def _needs_window(self) -> bool:
+        """Return whether the rules or the log's fields need more than the monitors know."""
+        layout = self.form.layout
+        has_handlers = any(layout.fields.get(meaning) for meaning in ("instance", "namespace", "status", "end"))
+        return bool(self.latest or self.rules != OrderRules() or (has_handlers and not self.deliveries))
 
     def _update_format(self, lines: list[Line]) -> bool:
         """Detect the format and fields again while the sample is small; return whether messages can be parsed yet."""
@@ -178,6 +271,12 @@ class _Follower:
         self.pending = []
         self.stats.add(table)
         self.stats.executions.clear()
+        if self._needs_window() or (len(self.sample) < SAMPLE_LINES and not self.deliveries):
+            self.tables.append(table)  # a field that needs the window may come with the first delivery
+        if self._needs_window():
+            self.latest = self.latest or Window(self._read_window, self._drop_lines, self.options.words, self.rules)
+            self.held, self.monitors = sum(table.num_rows for table in self.tables), {}
+            return
         if self.checked_kind == RECEIVE and DELIVER in table["kind"].to_pylist():
             if self.violations:
                 self.emit(f"{self.name}: the log has deliveries too, so the receipts above violate nothing")
@@ -196,11 +295,15 @@ class _Follower:
         found = self.monitors.pop(execution, None)  # inserted again below, as the most recently used
         found = found or {DELIVER: Monitor(self.window), RECEIVE: Monitor(self.window, "received")}
         self.monitors[execution] = found
-        if len(self.monitors) > MAX_EXECUTIONS:
-            oldest = self.monitors.pop(next(iter(self.monitors)))[self.checked_kind]
-            self._report(oldest.stop_waiting(self.line))
-            if oldest.undelivered:
-                self._report([Finding(False, self.line, f"over {MAX_EXECUTIONS} executions at once; one is forgotten")])
+        while len(self.monitors) > 1 and max(self.remembered, len(self.monitors)) > MAX_WINDOWS * self.window:
+            monitors = self.monitors.pop(next(iter(self.monitors)))
+            self.remembered -= monitors[DELIVER].size
+            self._report(monitors[self.checked_kind].stop_waiting(self.line))
+            if (
+                any(not sent.delivered for sent in monitors[self.checked_kind].recent)
+                or monitors[self.checked_kind].undelivered
+            ):
+                self._report([Finding(False, self.line, "an execution with undelivered messages has left --window")])
         return found
 
     def _check_event(self, execution: str, event: Event) -> None:
@@ -209,7 +312,8 @@ class _Follower:
             self.processes_by_kind[event.kind].add(event.process)
         for kind, monitor in self._get_monitors(execution).items():
             if event.kind in (SEND, kind) and kind in (DELIVER, self.checked_kind):
-                before, findings = monitor.deliveries, list(monitor.observe(event))
+                before, size, findings = monitor.deliveries, monitor.size, list(monitor.observe(event))
+                self.remembered += (monitor.size - size) * (kind == DELIVER)
                 if kind == self.checked_kind:
                     self.deliveries += monitor.deliveries - before
                     self._report(findings)
@@ -228,6 +332,11 @@ class _Follower:
     def finish(self) -> None:
         if self.pending and self.form.format != SHIVIZ:
             self._check_pending()
+        self.analyse_window(self.line)
+        if self.field_error:
+            raise self.field_error
+        if self.rules.key and self.stats.events and not self.stats.keys:
+            raise unknown_field_error("key", self.rules.key, self.form.layout.examples)
         self._stop_waiting(self.line)
 
     def report_verdict(self, doubts: list[str]) -> int:
@@ -235,16 +344,20 @@ class _Follower:
         doubts += self.stats.doubts()
         if self.problems:
             doubts.append(f"{counted(self.problems, 'line')} could not be checked")
+        doubts += self.latest.doubts.values() if self.latest else ()
         silent = self.processes_by_kind[RECEIVE] - self.processes_by_kind[DELIVER]
         if self.checked_kind == DELIVER and silent:
             doubts.append(f"{shorten(min(silent))} logs only receipts; if they are its deliveries, give --deliver WORD")
         if not self.deliveries:
             doubts.append("no message with both its send and a delivery was found; give --field or --parser")
-        elif len(self.stats.processes) < 2:
+        elif max(len(self.stats.processes), self.latest.processes if self.latest else 0) < 2:
             doubts.append(ONE_PROCESS_HINT)
         deliveries = counted(self.deliveries, "delivery", "deliveries")
         if self.violations:
-            self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} came too early", *doubts]))
+            how = "came too early" + " or raced" * bool(self.rules.key)
+            self.emit("; ".join([f"violated: {self.violations:,} of {deliveries} {how}", *doubts]))
             return VIOLATED
+        if self.latest and not doubts and not self.latest.has_dropped:
+            deliveries += format_coverage(self.latest.totals, self.rules)
         self.emit("; ".join([f"{'incomplete' if doubts else 'holds'}: no violation in {deliveries}", *doubts]))
         return INCOMPLETE if doubts else HOLDS

@@ -17,6 +17,8 @@ IGNORED = -2
 """The kind of a line that does not look like an event."""
 UNCLEAR = 4
 """The kind of an event that has a message id, but an unknown or missing verb."""
+UNMATCHED = "unmatched consumer"
+"""The `word` of a consumer span whose message comes from outside the log."""
 UNUSABLE_BITS = {"time": 1, "destinations": 2}
 """The bit of each optional field in the column `unusable`."""
 MAX_DISPLAY_LENGTH = 60
@@ -45,8 +47,19 @@ EVENTS = pa.schema(
         _column("sender", pa.string(), "who sent the message; null where the log does not say"),
         _column("channel", pa.string(), "its topic or queue, with the partition; or null"),
         _column("name", pa.string(), "of a send: what to call the message in place of its id; or null"),
-        _column("word", pa.string(), "the log's word for an event of kind 0 or 4; or null"),
+        _column("word", pa.string(), "the log's word for an event of kind 0 or 4, or the problem code for -1; or null"),
         _column("unusable", pa.int8(), "optional fields whose values were unusable: 1 time, 2 destinations, summed"),
+        _column("key", pa.string(), "the key of the message, such as an order id; or null"),
+        _column("group", pa.string(), "the consumer group of a delivery; or null"),
+        _column("service", pa.string(), "the service of which the process is a replica; or null"),
+        _column("instance", pa.string(), "which replica, if `process` names only the service; or null"),
+        _column("namespace", pa.string(), "the namespace of the service; or null"),
+        _column("end", pa.float64(), "when the handler of a delivery ended; or null"),
+        _column("failed", pa.bool_(), "whether that handler failed; or null"),
+        _column("trace", pa.string(), "the trace id; or null"),
+        _column("call", pa.bool_(), "whether the message is a request or reply, which need not be in order; or null"),
+        _column("batch", pa.int64(), "equal for sends, or deliveries, that have no order among them; or null"),
+        _column("sequence", pa.int64(), "the order of the events of spans, which replaces that of lines; or null"),
     ]
 )
 
@@ -106,4 +119,5 @@ def shorten(text: str) -> str:
 
 def events_from_columns(columns: dict[str, pa.Array], rows: int) -> pa.Table:
     """Build an `EVENTS` table from some of its columns, filling the others with nulls."""
-    return pa.table([columns.get(field.name, pa.nulls(rows, field.type)) for field in EVENTS], schema=EVENTS)
+    nulls = {kind: pa.nulls(rows, kind) for kind in {field.type for field in EVENTS if field.name not in columns}}
+    return pa.table([columns.get(field.name, nulls.get(field.type)) for field in EVENTS], schema=EVENTS)

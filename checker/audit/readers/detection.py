@@ -14,11 +14,12 @@ from pathlib import Path
 from precede.checker.spark.hdfs import HdfsPath
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import shorten
-from . import clock_lines, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz, spans
+from . import clock_lines, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz
 from .encodings import Line
 from .fields import STANDARD_LAYOUT, FieldLayout, infer_layout
 from .records import Entry
 from .shiviz import KNOWN_PARSERS, resolve_parser
+from .span_formats import SPANS_MARKER
 from .vocabulary import Vocabulary
 
 NDJSON, JSON, CSV, PAIRS, SENTENCES, CLOCKS = "NDJSON", "JSON", "CSV", "logfmt", "sentences", "clocks"
@@ -30,6 +31,7 @@ LINE_READERS: dict[str, line_formats.LineReader] = {
 }
 SAMPLE_LINES = 2000
 MAX_SAMPLE_LINE_LENGTH = 100_000
+TAIL_BYTES = 2**16
 MAX_SAMPLE_SIZE = 2**20
 """The limit on the total number of characters in the sampled lines."""
 
@@ -88,7 +90,6 @@ class LogFormat:
 
 def detect_format(path: Path, options: ReadOptions) -> LogFormat:
     """Detect the format of a file. Raises EnvironmentProblem if no format fits, or if two fit equally well."""
-    standard = replace(STANDARD_LAYOUT, words=options.words)
     if parquet_logs.is_parquet(path):
         records = parquet_logs.read_first_records(path, SAMPLE_LINES)
         return LogFormat(PARQUET, infer_layout(records, options.fields, options.words))
@@ -99,22 +100,48 @@ def detect_format(path: Path, options: ReadOptions) -> LogFormat:
         raise EnvironmentProblem(f"{path}: {'begins with nothing but blank lines' if head else 'an empty file'}")
     skip = 2 * shiviz.has_embedded_parser(head)
     if options.parser:
-        return LogFormat(SHIVIZ, standard, parser=options.parser, skip=skip)
+        return parser_format(options.parser, options, skip)
     if skip and head.split("\n", 2)[:2] not in ([KNOWN_PARSERS[name][0], ""] for name in ("chord", "simpledb")):
-        return LogFormat(SHIVIZ, standard, parser=shiviz.read_embedded_parser(head, path), skip=skip)
+        return parser_format(shiviz.read_embedded_parser(head, path), options, skip)
     if options.format is None and '\n/\\ Clock = "' in head:
-        return LogFormat(SHIVIZ, standard, parser=resolve_parser("ewd998", None))
-    is_json = head.lstrip()[:1] in ("{", "[")
-    if options.format == SPANS or (options.format is None and is_json and spans.SPANS_MARKER.search(head, 0, 2**16)):
+        return parser_format(resolve_parser("ewd998", None), options)
+    if has_spans(head, options):
         return LogFormat(SPANS)
     if options.format == JSON or (options.format is None and json_documents.is_document(head)):
-        return LogFormat(JSON, _infer_entry_layout(json_documents.read_entries(path)[:SAMPLE_LINES], options))
+        entries = json_documents.read_entries(path, options.words)
+        return LogFormat(
+            JSON, _infer_entry_layout([*entries[:SAMPLE_LINES], *entries[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]], options)
+        )
     for marker in ("", "{") if "{" in head else ("",):  # the second attempt skips a long preamble
         blocks = islice(encodings.read_blocks(path), 1 if marker else 4)
         lines = (x for block in blocks for x in encodings.split_block(*block) if x[0] > skip and marker in x[1])
-        if form := detect_line_format(_sample_lines(lines), options, str(path)):
-            return replace(form, skip=skip)
+        if form := detect_line_format(sample := _sample_lines(lines), options, str(path)):
+            return _add_last_records(replace(form, skip=skip), sample, path, options)
     raise EnvironmentProblem(_unknown_format_message(path, head, options))
+
+
+def has_spans(head: str, options: ReadOptions) -> bool:
+    """Return whether a log that starts with `head` is read as spans."""
+    is_json = any(line.lstrip()[:1] in ("{", "[") for line in head[: 2**16].lstrip().split("\n", 2)[:2])
+    return options.format == SPANS or (options.format is None and is_json and bool(SPANS_MARKER.search(head, 0, 2**16)))
+
+
+def parser_format(parser: shiviz.Parser, options: ReadOptions, skip: int = 0) -> LogFormat:
+    """Return the format of a log that is read with a regular expression. Raises UsageError."""
+    layout = shiviz.parser_layout(parser, options.fields.get("key"), options.words)
+    return LogFormat(SHIVIZ, layout, parser=parser, skip=skip)
+
+
+def _add_last_records(form: LogFormat, sample: list[Line], path: Path, options: ReadOptions) -> LogFormat:
+    """Infer the layout from the end of a long log too: only deliveries may have a group or a status."""
+    is_whole = len(sample) < SAMPLE_LINES // 2 and path.stat().st_size < MAX_SAMPLE_SIZE
+    if form.clock_layout or is_whole or not encodings.is_splittable(path):
+        return form
+    with path.open("rb") as file:
+        file.seek(max(0, path.stat().st_size - TAIL_BYTES))
+        tail = file.read(TAIL_BYTES).decode(errors="replace").partition("\n")[2].replace("\r", "")
+    lines = [*sample, *encodings.split_block(sample[-1][0] + 1, tail)]
+    return replace(form, layout=_infer_entry_layout(form.read_entries(lines), options))
 
 
 def _sample_lines(lines: Iterable[Line]) -> list[Line]:

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
+from difflib import get_close_matches
 from typing import Any
 
+from precede.checker.support.errors import UsageError
 from ..tables import DELIVER, RECEIVE, SEND, shorten
 from .clock_parser import parse_clock
 from .vocabulary import Vocabulary
@@ -20,21 +22,38 @@ CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 _SPELLINGS = {
     "kind": "kind type event op action eventtype eventkind eventname operation verb direction",
     "process": "process proc processid processname node nodeid nodename service servicename svc actor replica host "
-    "hostname pid rank app instance pod site who container",
+    "hostname pid rank app instance pod site who container logstreamname logstream containername podname",
     "message": "messageid msgid mid message msg id seq seqno seqnum sequence sequencenumber offset number num eventid",
     "destinations": "destinations destination dests dest dst to recipients recipient receivers receiver targets target",
     "sender": "sender senderid from src origin source producer publisher",
     "channel": "channel chan topic queue subject stream",
     "partition": "partition",
     "clock": "clock vc vclock vectorclock vector vectortime vt timestamp ts",
-    "time": "time timestamp ts t datetime timems when at date",
+    "time": "time timestamp ts t datetime timems when at date start starttime startedat",
     "execution": "execution run",
     "text": "text msg message description event",
+    "service": "service servicename svc app application deployment",
+    "instance": "instance instanceid serviceinstanceid pod podname replica replicaid host hostname container "
+    "containerid containername logstreamname logstream node worker workerid consumername pid",
+    "namespace": "namespace servicenamespace",
+    "group": "consumergroup group groupid consumergroupname subscription",
+    "status": "status outcome result success ok error",
+    "end": "end endtime endedat finished finishedat",
+    "trace": "traceid trace",
+    "key": "",
 }
+KEY_NAMES = re.compile(
+    r"(?P<key>(?:.*(?:kafka|message|msg|partition|ordering|record|shard|entity|aggregate))?keys?|.*messagegroup(?:id)?)"
+    r"|(?P<entity>.*(?:order|aggregate|entity|account)id|order)|(?P<partition>.*partition(?:id)?|shard)"
+)
+"""The normalised names of fields that --key may be meant for; the groups are in order of likelihood."""
+FAILURE_WORDS = ("error", "err", "failed", "failure", "fail", "exception", "retry", "timeout", "nack", "rejected")
 FIELD_NAMES = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
 """The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
 ALWAYS_READ = ("process", "kind", "message", "destinations", "execution", "time", "text")
 """Fields that are read under these names even if the first records lack them."""
+ENVELOPE = "(envelope)"
+"""The pseudo-field that marks a record which was unwrapped from a string field."""
 MAX_FIELDS = 500
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
@@ -55,6 +74,8 @@ class FieldLayout:
     ignored: Sequence[str] = ()
     doubts: Sequence[str] = ()
     process: str | None = None
+    is_wrapped: bool = False
+    """Whether the events are inside a string field, as in Docker's logs."""
 
     @property
     def names(self) -> list[str]:
@@ -78,12 +99,33 @@ class FieldLayout:
         return [meaning for meaning in needed if not self.sampled_fields(meaning)]
 
 
-STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES, "name")})
+STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES, "name") if meaning != "key"})
 
 
 def normalise_name(name: str) -> str:
     """Strip case, punctuation and unit from a field name: "Message-ID" gives "messageid", "Time (s)" gives "time"."""
     return re.sub(r"[\W_]", "", name[:200].lower().split(" (")[0])
+
+
+def guess_key_field(names: Iterable[str]) -> list[str]:
+    """Return the field that most likely holds the key of a message, in a list; an empty list if none does."""
+    ranks = {name: found.lastindex or 0 for name in names if (found := KEY_NAMES.fullmatch(normalise_name(name)))}
+    return sorted(ranks, key=ranks.__getitem__)[:1]
+
+
+def is_partition(name: str) -> bool:
+    """Return whether a key field numbers partitions, so that its values mean something only within a topic."""
+    found = KEY_NAMES.fullmatch(normalise_name(name))
+    return bool(found and found["partition"])
+
+
+def unknown_field_error(meaning: str, name: str, known: Iterable[str]) -> UsageError:
+    """Return the error for --key or --field with a field that is not among the `known` ones of the log."""
+    names = [shorten(other) for other in dict.fromkeys(known) if not other.startswith("(")][:MAX_FIELDS]
+    similar = [other for other in names if name.lower() in other.lower()] or get_close_matches(name[:200], names, 3)
+    hint = f"did you mean {' or '.join(similar[:3])}?" if similar else f"it has {', '.join(names[:20]) or 'none'}"
+    option = "--key " if meaning == "key" else f"--field {meaning}="
+    return UsageError(f"{option}{shorten(name)}: the log has no such field; {hint}")
 
 
 def to_string(value: Any) -> str:
@@ -124,6 +166,7 @@ class _Sample:
             meaning: [name if name in self.values else by_normal_name.get(normalise_name(name), name)] if name else []
             for meaning, name in overrides.items()
         }
+        self.key = self.fields.pop("key", None)  # the key may have another meaning too, such as the partition
         self.kinds: dict[int, int | None] = {}
 
     def layout(self) -> FieldLayout:
@@ -137,6 +180,11 @@ class _Sample:
         self._assign("channel", [*self._candidates("channel"), *topics])
         for meaning in ("sender", "partition", "time", "execution", "text"):
             self._assign(meaning, self._candidates(meaning))
+        self._choose_replicas()
+        for meaning in ("group", "status", "end", "trace") if not self.fields["clock"] else ():
+            self._assign(meaning, self._candidates(meaning))
+        guessed = guess_key_field([*self._unassigned_fields(), *self.fields["partition"]])
+        self.fields["key"] = guessed if self.key is None else self.key
         ignored, doubts = self._unassigned_fields(), self._doubts()
         if self.fields["kind"] and self.fields["message"] and "clock" not in self.overrides:
             ignored += self.fields.pop("clock")  # message ids are more informative than clocks
@@ -145,9 +193,9 @@ class _Sample:
                 self.fields[meaning].append(meaning)
         examples = {name: _first_nonempty(list(values.values())) for name, values in self.values.items()}
         used = self._assigned_fields()
-        ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP)]
+        ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP, ENVELOPE)]
         ignored = [name for name in ignored if not any(other.startswith(f"{name}.") for other in used)]
-        return FieldLayout(self.fields, self.words, examples, ignored, doubts)
+        return FieldLayout(self.fields, self.words, examples, ignored, doubts, is_wrapped=ENVELOPE in self.values)
 
     def _assigned_fields(self) -> set[str]:
         return {name for names in self.fields.values() for name in names}
@@ -210,6 +258,20 @@ class _Sample:
 
         self._assign("process", sorted(self._candidates("process"), key=rank))
 
+    def _choose_replicas(self) -> None:
+        """If the process field names a service, choose the field that tells its replicas apart; else the service's."""
+        process = self._column("process")
+        is_service = any(normalise_name(n.rpartition(".")[2]) in FIELD_NAMES["service"] for n in self.fields["process"])
+        is_service |= any(normalise_name(name) in FIELD_NAMES["service"] for name in self.fields["process"])
+        if self.fields["clock"] and not (self.fields["kind"] and self.fields["message"]):
+            return
+        if is_service and "process" not in self.overrides:
+            instances = self._candidates("instance")
+            instances.sort(key=lambda n: -len({(process.get(row), to_string(v)) for row, v in self.values[n].items()}))
+            self._assign("instance", instances)
+            self._assign("namespace", self._candidates("namespace"))
+        self._assign("service", self._candidates("service"))
+
     def _processes_in(self, name: str, *kinds: int) -> set[str]:
         values = (v for row, v in self.values[name].items() if not kinds or self.kinds.get(row) in kinds)
         return {process for value in values for process in parse_process_list(value) or ()}
@@ -247,7 +309,7 @@ class _Sample:
         doubts = [
             f"the first records have no field `{shorten(name)}` (--field {meaning}={shorten(name)})"
             for meaning, name in self.overrides.items()
-            if name and self.fields[meaning][0] not in self.values
+            if name and meaning != "key" and self.fields[meaning][0] not in self.values
         ]
         if self.fields["destinations"] or "destinations" in self.overrides:
             return doubts

@@ -5,15 +5,19 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
 from precede.checker.support.errors import EnvironmentProblem
 from .encodings import read_whole_text
+from .line_formats import unwrap_record
 from .records import Entry, Skipped, flatten_record
+from .vocabulary import Vocabulary
 
-DOCUMENT_START = re.compile(r"\s*+(?:\[\s*+\{|\{[ \t]*+\n)")
-_ARRAY = re.compile(r'"\s*+:\s*+\[\s*+\{')
+DOCUMENT_START = re.compile(r"\s*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
+_ARRAY = re.compile(r'"\s*+:\s*+\[[\s\[]*+\{')
+MAX_BROKEN_LINES = 200
 _SEPARATOR = re.compile(r"[\s,\[\]\x1a]*+")
 _COMMENT = re.compile(r"^[ \t]*+(?://|#|```).*+", re.MULTILINE)
 
@@ -26,10 +30,13 @@ def is_document(head: str) -> bool:
     return bool(is_wrapper or DOCUMENT_START.match(head))
 
 
-def read_json_values(path: Path) -> Iterator[tuple[int, Any]]:
-    """Yield the outermost non-array values with their line numbers. Raises EnvironmentProblem with line and cause."""
+def read_json_values(path: Path, skip_broken_lines: bool = False) -> Iterator[tuple[int, Any]]:
+    """Yield the outermost non-array values with their line numbers. Raises EnvironmentProblem with line and cause.
+
+    With `skip_broken_lines`, yield `Skipped` instead, and go on at the next line that begins with a brace.
+    """
     text, decoder = _COMMENT.sub("", read_whole_text(path)), json.JSONDecoder()
-    line, counted, offset, depth = 1, 0, 0, 0
+    line, counted, offset, depth, broken = 1, 0, 0, 0, 0
     while gap := _SEPARATOR.match(text, offset):
         depth += gap[0].count("[") - gap[0].count("]")
         line += text.count("\n", counted, gap.end())
@@ -39,21 +46,45 @@ def read_json_values(path: Path) -> Iterator[tuple[int, Any]]:
         try:
             value, offset = decoder.raw_decode(text, counted)
         except json.JSONDecodeError as error:
-            raise EnvironmentProblem(f"{path}:{error.lineno}: not JSON: {error.msg} (column {error.colno})") from None
+            cause, broken = f"not JSON: {error.msg} (column {error.colno})", broken + 1
+            if not skip_broken_lines or broken > MAX_BROKEN_LINES:
+                raise EnvironmentProblem(f"{path}:{error.lineno}: {cause}") from None
+            value, offset, depth = Skipped(cause), text.find("\n{", counted) + 1 or len(text), 0
         except (ValueError, RecursionError):
             why = "JSON that is nested too deeply or has too long a number"
             raise EnvironmentProblem(f"{path}:{line}: {why}") from None
         yield line, value
-    if depth:
+    if depth and skip_broken_lines:
+        yield line, Skipped("the JSON array is not closed; is the file truncated?")
+    elif depth:
         raise EnvironmentProblem(f"{path}:{line}: the JSON array is not closed; is the file truncated?")
 
 
-def read_entries(path: Path) -> list[Entry]:
+def read_entries(path: Path, words: Vocabulary) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
     found = list(read_json_values(path))
     if len(found) == 1 and isinstance(found[0][1], dict):
-        lists = (v for v in flatten_record(found[0][1]).values() if isinstance(v, list) and v)
-        found = [(1, record) for records in lists if isinstance(records[0], dict) for record in records] or found
+        lists = [v for v in flatten_record(found[0][1]).values() if isinstance(v, list) and v]
+        records = [r for some in lists for r in _read_query_result(some) or some * isinstance(some[0], dict)]
+        found = [(1, record) for record in records] or found
     if len({line for line, _ in found}) < len(found):
         found = [(number, value) for number, (_, value) in enumerate(found, 1)]
-    return [(line, flatten_record(v) if isinstance(v, dict) else Skipped("not a JSON object")) for line, v in found]
+    return [
+        (line, unwrap_record(flatten_record(v), words) if isinstance(v, dict) else Skipped("not a JSON object"))
+        for line, v in found
+    ]
+
+
+def _read_query_result(rows: list[Any]) -> list[Any]:
+    """Return the records of Loki's streams or of CloudWatch Logs Insights, oldest first; [] for other lists."""
+    try:
+        if isinstance(rows[0], list):
+            records = [{cell["field"]: cell["value"] for cell in row if cell["field"] != "@ptr"} for row in rows]
+            return sorted(records, key=lambda record: record.get("@timestamp", ""))
+        lines = [(int(value[0]), value[1], row["stream"]) for row in rows for value in row["values"]]
+        return [
+            {"labels": labels, "line": text, "timestamp": time}
+            for time, text, labels in sorted(lines, key=itemgetter(0))
+        ]
+    except (KeyError, TypeError, ValueError, IndexError, OverflowError):
+        return []

@@ -10,11 +10,12 @@ import csv
 import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple
 
 from ..tables import SEND
 from .encodings import TOO_LONG, Line, split_container_prefix
-from .fields import CONTAINER, FIELD_NAMES, TIMESTAMP, Record, normalise_name
+from .fields import CONTAINER, ENVELOPE, FIELD_NAMES, TIMESTAMP, Record, normalise_name
 from .records import Entry, Skipped, flatten_record, skip_line
 from .vocabulary import Vocabulary
 
@@ -51,6 +52,9 @@ PREPOSITIONS = {
 MAX_SENTENCE_LENGTH = 2000
 CSV_SEPARATORS = ",\t;| "
 MAX_TITLE_LINES = 30
+ENVELOPE_FIELDS = ("log", "message", "line", "msg", "textpayload", "body", "raw")
+"""The fields in which Docker, CloudWatch, Loki and similar tools store the line that an application wrote."""
+_JSON_IN_TEXT = re.compile(r'[^{]{0,200}+(?=\{\s*+")')
 
 LineReader = Callable[[str, Vocabulary], Record | Skipped | None]
 
@@ -81,11 +85,44 @@ def parse_json_line(line: str, words: Vocabulary) -> Record | Skipped | None:
     if line.startswith("{'") and "\\" not in line:
         line = _PYTHON_WORD.sub(_python_token_to_json, line)
     try:
-        return flatten_record(json.loads(line.rstrip(", \t\xa0")))
+        return unwrap_record(flatten_record(json.loads(line.rstrip(", \t\xa0"))), words)
     except json.JSONDecodeError as error:
         return Skipped(f"not JSON: {error.msg} (column {error.colno})")
     except (ValueError, RecursionError):
         return Skipped("not JSON that can be read: too deeply nested, or too long a number")
+
+
+def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record:
+    """Return the record with the fields of JSON objects in its strings.
+
+    An event inside an envelope replaces the string, and its fields take precedence. A payload gives "outer.inner".
+    """
+    for name in [name for name, value in record.items() if type(value) is str and ("{" in value or "=" in value)]:
+        is_envelope = normalise_name(name) in ENVELOPE_FIELDS
+        inner = _parse_embedded(record[name], words, is_envelope) if isinstance(record.get(name), str) else None
+        if inner is None:
+            continue
+        if _has_verb(record, words) or not (_has_verb(inner, words) or is_envelope):
+            record = record | {f"{name[:200]}.{part}": value for part, value in inner.items()}
+        else:
+            outer = {n: v for n, v in record.items() if n not in (name, "eventId") and v not in ("stdout", "stderr")}
+            record = outer | (unwrap_record(inner, words, depth - 1) if depth else inner) | {ENVELOPE: True}
+    return record
+
+
+def _parse_embedded(text: str, words: Vocabulary, is_envelope: bool) -> Record | None:
+    """Parse a string that is a JSON object. In an envelope, it may follow a prefix, or be an event in logfmt."""
+    if (prefix := _JSON_IN_TEXT.match(text)) and (is_envelope or not prefix[0]):
+        with suppress(ValueError, RecursionError):
+            return flatten_record(json.loads(text[prefix.end() :]))
+    pairs = parse_key_values(text, words) if is_envelope else None
+    return pairs if pairs and _has_verb(pairs, words) else None
+
+
+def _has_verb(record: Record, words: Vocabulary) -> bool:
+    """Return whether a field says that the record is a send, a receipt or a delivery."""
+    kinds = (value for name, value in record.items() if normalise_name(name.rpartition(".")[2]) in FIELD_NAMES["kind"])
+    return any(isinstance(value, str) and words.kind(value) for value in kinds)
 
 
 def _python_token_to_json(word: re.Match[str]) -> str:
@@ -124,6 +161,7 @@ def _parse_sentence(line: str, words: Vocabulary) -> Record | None:
         line = passive.expand(r"\3 \2 \1") + line[passive.end() :]
     tokens = [token.strip("[]:\"'") for token in _TOKEN.findall(line.rstrip(". "))]
     numbers = [token.removeprefix("seq=") for token in tokens if token.startswith("seq=")]
+    pairs = {name: value for name, _, value in (token.partition("=") for token in tokens) if value and _is_extra(name)}
     tokens = [token for token in tokens if token and token.lower() not in FILLER_WORDS and "=" not in token]
     verb = next((i for i in (1, 0) if i + (not numbers) < len(tokens) and words.kind(tokens[i]) is not None), None)
     if verb is None:  # accept an unknown verb, to report it later, if the rest looks like an event
@@ -143,7 +181,12 @@ def _parse_sentence(line: str, words: Vocabulary) -> Record | None:
     record: Record = {name: ("," if name == "destinations" else " ").join(part) for name, part in parts.items()}
     if words.kind(tokens[verb]) != SEND:
         record.pop("destinations", None)
-    return record | {"process": tokens[0] if verb else None, "kind": tokens[verb]}
+    return pairs | record | {"process": tokens[0] if verb else None, "kind": tokens[verb]}
+
+
+def _is_extra(name: str) -> bool:
+    """Return whether `name=value` in a sentence adds something, such as a key, that its words do not say."""
+    return not any(normalise_name(name) in FIELD_NAMES[meaning] for meaning in ("kind", "process", "message", "clock"))
 
 
 class CsvHeader(NamedTuple):
@@ -156,7 +199,7 @@ class CsvHeader(NamedTuple):
 
 def find_header(lines: Sequence[Line], user_fields: Iterable[str], words: Vocabulary) -> CsvHeader | None:
     """Return the first leading row with the most known field names, or None if the lines are not a table."""
-    known = {*(name for names in FIELD_NAMES.values() for name in names), *map(normalise_name, user_fields)} - {""}
+    known = {*(n for names in FIELD_NAMES.values() for n in names), "key", *map(normalise_name, user_fields)} - {""}
     best, most = None, 0
     for number, line in lines[:MAX_TITLE_LINES]:
         for separator in CSV_SEPARATORS if len(line) < 20_000 and "{" not in line else "":
@@ -205,4 +248,4 @@ def read_csv_entries(header: CsvHeader, lines: Iterable[Line], words: Vocabulary
         elif filled == 1 or row_lines[0][1].startswith("# "):
             yield number, skip_line(row_lines[0][1], words)
         elif filled and cells != header.names:
-            yield number, dict(zip(header.names, cells, strict=False))
+            yield number, unwrap_record(dict(zip(header.names, cells, strict=False)), words)

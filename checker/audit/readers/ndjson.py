@@ -34,7 +34,7 @@ def parse_block(block: str, first_line: int, layout: FieldLayout, file: int, def
 
 def _parse_with_arrow(data: bytes, first_line: int, layout: FieldLayout) -> tuple[pa.Table, Any] | None:
     """Return a table of the fields and the line number of each row, or None if Arrow rejects the block."""
-    if any("." in name or not name.isprintable() for name in layout.names):
+    if layout.is_wrapped or any("." in name or not name.isprintable() for name in layout.names):
         return None
     ends = np.flatnonzero(np.frombuffer(data, np.uint8) == 10)
     lengths = np.diff(ends, prepend=-1) - 1
@@ -60,6 +60,8 @@ def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     example = layout.examples.get(name, {"destinations": [], "time": 0}.get(name))
     if isinstance(example, list):
         return pa.list_(pa.int64() if example and type(example[0]) is int else pa.string())
+    if isinstance(example, bool):
+        return pa.bool_()
     if isinstance(example, int | float):
-        return pa.float64() if name in layout.fields["time"] else pa.int64()
+        return pa.float64() if name in (*layout.fields["time"], *layout.fields.get("end", ())) else pa.int64()
     return pa.string()

@@ -18,11 +18,29 @@ from pyarrow import parquet
 from precede.checker.spark.storage import StoragePath, arrow_source
 from precede.checker.support.errors import EnvironmentProblem
 from ..tables import EVENTS
-from .fields import FieldLayout, Record
-from .records import normalise_table
+from .fields import FieldLayout, Record, to_string
+from .records import flatten_record, normalise_table
 
 PARQUET_MAGIC = b"PAR1"
 BATCH_ROWS = 1_000_000
+FRAME_NAME = "(DataFrame)"
+"""The name of the temporary file that stands for a DataFrame."""
+
+
+def write_frame(frame: Any, path: Path) -> None:
+    """Write a pandas or Spark DataFrame as Parquet, in the order of its rows. Columns of mixed types become strings."""
+    if hasattr(frame, "toArrow"):
+        parquet.write_table(frame.toArrow(), path)
+        return
+    columns = {}
+    for name, values in (frame.reset_index() if any(frame.index.names) else frame).items():
+        try:
+            column = pa.array(values, from_pandas=True)
+        except (pa.ArrowException, OverflowError):
+            cells = zip(values, values.isna(), strict=True)
+            column = pa.array([None if is_missing else to_string(value) for value, is_missing in cells], pa.string())
+        columns[str(name)] = column.dictionary_decode() if pa.types.is_dictionary(column.type) else column
+    parquet.write_table(pa.table(columns), path)
 
 
 def is_parquet(path: Path) -> bool:
@@ -42,12 +60,15 @@ def _open_parquet(path: StoragePath) -> Iterator[parquet.ParquetFile]:
 
 
 def read_first_records(path: Path, count: int) -> list[Record]:
-    """Return the first `count` rows as records. Raises EnvironmentProblem."""
+    """Return the first `count` rows, and some of the last, as records. Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
         batch = next(source.iter_batches(count), None)
         maps = {column.name for column in source.schema_arrow if pa.types.is_map(column.type)}
         rows = [] if batch is None else batch.to_pylist()
-        return [{name: _convert_value(value, name in maps) for name, value in row.items()} for row in rows]
+        last = source.num_row_groups - 1
+        if source.metadata.num_rows > count and source.metadata.row_group(last).num_rows <= 2 * BATCH_ROWS:
+            rows += source.read_row_group(last)[-count // 4 :].to_pylist()
+        return [flatten_record({name: _convert_value(v, name in maps) for name, v in row.items()}) for row in rows]
 
 
 def _convert_value(value: Any, is_map: bool) -> Any:
@@ -73,9 +94,19 @@ def read_row_groups(
     """Yield `EVENTS` tables for a range of row groups (None: all). Raises EnvironmentProblem."""
     with _open_parquet(path) as source:
         row = 1 + sum(source.metadata.row_group(group).num_rows for group in range(groups.start if groups else 0))
-        names = [name for name in layout.names if name in source.schema_arrow.names] or source.schema_arrow.names[:1]
-        for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=names):
+        stored = source.schema_arrow.names
+        inner = [name for name in layout.names if name not in stored and name.partition(".")[0] in stored]
+        names = [name for name in stored if name in layout.names or any(n.startswith(f"{name}.") for n in inner)]
+        for batch in source.iter_batches(BATCH_ROWS, row_groups=groups, columns=names or stored[:1]):
             table = pa.Table.from_batches([batch])
             table.validate(full=True)  # strings from the file may be invalid UTF-8
+            for name in inner:
+                outer, _, part = name.partition(".")
+                is_map = pa.types.is_map(table[outer].type)
+                values = (_convert_value(value, is_map) for value in table[outer].to_pylist())
+                parts = (flatten_record(value).get(part) if isinstance(value, dict) else None for value in values)
+                table = table.append_column(
+                    name, pa.array([p if p is None else to_string(p) for p in parts], pa.string())
+                )
             yield normalise_table(table, np.arange(row, row + table.num_rows), file, default, layout)
             row += table.num_rows

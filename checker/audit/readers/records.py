@@ -17,7 +17,16 @@ import pyarrow.compute as pc
 from .. import tables
 from ..tables import BROKEN, EVENTS, IGNORED, MAX_NAME_LENGTH, MAX_TEXT_LENGTH, OTHER, SEND, UNCLEAR, UNUSABLE_BITS
 from .encodings import MAX_LINE_LENGTH, TOO_LONG
-from .fields import STANDARD_LAYOUT, FieldLayout, Record, parse_process_list, to_string
+from .fields import (
+    FAILURE_WORDS,
+    STANDARD_LAYOUT,
+    FieldLayout,
+    Record,
+    is_partition,
+    normalise_name,
+    parse_process_list,
+    to_string,
+)
 from .times import parse_times
 from .vocabulary import MAX_WORD_LENGTH, Vocabulary
 
@@ -62,7 +71,7 @@ def build_events_table(entries: Iterable[Entry], layout: FieldLayout, file: int,
         records = [record for _, record in batch if isinstance(record, dict)]
         columns = {
             name: _to_arrow_array([record.get(name) for record in records], meaning)
-            for meaning, names in layout.fields.items()
+            for meaning, names in sorted(layout.fields.items(), key=lambda item: item[0] != "key")
             for name in names
         }
         lines = [line for line, record in batch if isinstance(record, dict)]
@@ -166,9 +175,27 @@ def normalise_table(
         "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
         "unusable": pa.array(bad_time * UNUSABLE_BITS["time"] + bad_dests * UNUSABLE_BITS["destinations"], pa.int8()),
     }
-    nulls = pa.nulls(rows, pa.string())  # the empty columns share their memory
-    empty = {name: nulls for name, one in columns.items() if one.null_count == rows and one.type == pa.string()}
-    return tables.events_from_columns(columns | empty, rows)
+    for meaning in ("key", "group", "service", "instance", "namespace", "trace", "end"):
+        if layout.fields.get(meaning):
+            columns[meaning] = column(meaning, _to_times if meaning == "end" else _to_trimmed_strings)
+    if "key" in columns and is_partition(layout.fields["key"][0]):
+        columns["key"] = pc.coalesce(pc.binary_join_element_wise(channel, columns["key"], "/"), columns["key"])
+    for name in layout.fields.get("status", ()):
+        if name in table.column_names:
+            failed = _to_failures(name, _to_trimmed_strings(table[name]))
+            columns["failed"] = pc.coalesce(columns["failed"], failed) if "failed" in columns else failed
+    filled = {name: one for name, one in columns.items() if one.null_count < rows}  # empty ones share their memory
+    return tables.events_from_columns(filled, rows)
+
+
+def _to_failures(name: str, values: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Return whether each status says that a handler failed: `status=error`, `ok=false`, or any `error`."""
+    values, name = pc.utf8_lower(values), normalise_name(name)
+    if name in ("error", "failed", "err", "exception"):
+        is_failed = pc.invert(pc.is_in(values, pa.array(["false", "0", "none", "null", "nil", "no", "-"])))
+    else:
+        is_failed = pc.is_in(values, pa.array([*FAILURE_WORDS, "false", *["0", "no"] * (name in ("ok", "success"))]))
+    return pc.if_else(pc.is_valid(values), is_failed, None)
 
 
 def _valid_mask(column: pa.ChunkedArray) -> Any:

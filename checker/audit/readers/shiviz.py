@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from precede.checker.support.errors import EnvironmentProblem, UsageError
-from .fields import Record
+from .fields import FIELD_NAMES, STANDARD_LAYOUT, FieldLayout, Record, guess_key_field
 from .records import Entry, Skipped, skip_line
 from .regex_process import run_regex
 from .vocabulary import Vocabulary
@@ -45,7 +45,7 @@ GROUP_FIELDS = {
     "id": "message",
     "topic": "channel",
 }
-GROUP_FIELDS |= {name: name for name in (*GROUP_FIELDS.values(), "kind", "clock", "time", "partition", "execution")}
+GROUP_FIELDS |= {name: name for name in FIELD_NAMES}
 """Maps each named group to the event field that it captures."""
 
 
@@ -73,16 +73,28 @@ def resolve_parser(expression: str, delimiter: str | None) -> tuple[str, str | N
         expression, delimiter = known[0], delimiter or known[1]
     captured_fields = {GROUP_FIELDS.get(group) for group in compile_regex(expression).groupindex}
     missing = [name for name in REQUIRED_GROUPS if GROUP_FIELDS[name] not in captured_fields]
-    if missing and not {"process", "kind", "message"} <= captured_fields:
+    if missing and not {"kind", "message"} <= captured_fields:
         raise UsageError(
-            f"--parser needs the named groups (?<host>...) and (?<clock>...), or (?<host>...), (?<kind>...) and "
-            f"(?<message>...); it lacks {' and '.join(missing)}. Known by name: {', '.join(KNOWN_PARSERS)}"
+            f"--parser needs the named groups (?<host>...) and (?<clock>...), or (?<kind>...) and (?<message>...), "
+            f"with (?<host>...) unless each file is one process; it lacks {' and '.join(missing)}. "
+            f"Known by name: {', '.join(KNOWN_PARSERS)}"
         )
     return translate_regex(expression), translate_regex(delimiter) if delimiter else None
 
 
 Parser = tuple[str, str | None]
 """The regular expression for an event, and the one for the line between two executions (or None)."""
+
+
+def parser_layout(parser: Parser, key: str | None, words: Vocabulary) -> FieldLayout:
+    """Return the layout of the records of a parser. `key` names a group. Raises UsageError if there is none such."""
+    groups = list(re.compile(parser[0]).groupindex)
+    if key and key not in groups:
+        raise UsageError(f"--key {key}: the expression of --parser has no group (?<{key}>...)")
+    captured = {GROUP_FIELDS.get(group) for group in groups}
+    fields = {m: names for m, names in STANDARD_LAYOUT.fields.items() if m in captured or m in ("execution", "text")}
+    keys = [GROUP_FIELDS.get(name, name) for name in ([key] if key else guess_key_field(groups))]
+    return FieldLayout(fields | {"key": keys}, words)
 
 
 def has_embedded_parser(head: str) -> bool:
@@ -112,8 +124,8 @@ def read_entries(
 
 
 def groups_to_record(groups: Mapping[str, str | None]) -> Record:
-    """Convert the named groups of a match to a record. Groups that are not standard fields are added to its text."""
-    record: Record = {GROUP_FIELDS[name]: v for name, v in groups.items() if name in GROUP_FIELDS and v is not None}
+    """Convert the named groups of a match to a record. Groups that are not standard fields also join its text."""
+    record: Record = {GROUP_FIELDS.get(name, name): v for name, v in groups.items() if v is not None}
     others = [f"{name}={value}" for name, value in groups.items() if name not in GROUP_FIELDS and value]
     record["text"] = " ".join([record.get("text", "").strip(), *others])
     if "destinations" in record:

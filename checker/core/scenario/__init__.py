@@ -131,7 +131,7 @@ def load_scenario(path: Path | str) -> Scenario:
 def parse_scenario(text: str, name: str) -> Scenario:
     """Parse the text of a scenario. Raises ConfigurationError with the line number and what to write instead."""
     parser = _Parser(name)
-    for number, line in enumerate(text.split("\n"), 1):
+    for number, line in enumerate(text.replace("\r\n", "\n").replace("\r", "\n").split("\n"), 1):
         if content := line.split("#", 1)[0].strip():
             parser.parse_line(number, content)
     return parser.finish(text)

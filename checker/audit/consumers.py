@@ -1,0 +1,116 @@
+"""Decide who is a process and who is a consumer.
+
+A *process* is one replica of a service; its events are in one order. A *consumer* is a set of processes that share the
+work of handling messages: a consumer group, or else the replicas of a service.
+"""
+
+from __future__ import annotations
+
+import re
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from .execution import Array, Execution, dictionary_encode
+from .message_ids import replace_column
+
+REPLICA_SUFFIX = re.compile(r"(?:-[0-9a-z]{6,10}-[0-9a-z]{5}|[-_.#/ ]?\d{1,10})$")
+"""The end of a replica's name: a number, or the hashes of a Kubernetes pod."""
+PEER_NAMES = ("node", "process", "proc", "peer", "site", "rank", "host", "actor")
+
+
+def split_replicas(table: pa.Table) -> pa.Table:
+    """Add the namespace and the instance to the process names of `EVENTS` rows, for the services that have several."""
+    for column in ("namespace", "instance"):
+        if table[column].null_count == table.num_rows:
+            continue
+        counts = table.group_by("process").aggregate([(column, "count_distinct")])
+        split = counts["process"].filter(pc.greater(counts[f"{column}_count_distinct"], 1)).combine_chunks()
+        if not len(split):
+            continue
+        is_split = pc.is_in(table["process"], split)
+        if column == "namespace":
+            for name in ("service", "process"):
+                longer = pc.binary_join_element_wise(table[column], table[name], "/")
+                table = replace_column(table, name, pc.coalesce(pc.if_else(is_split, longer, None), table[name]))
+        else:
+            table = replace_column(table, "service", pc.coalesce(table["service"], table["process"]))
+            longer = pc.if_else(is_split, pc.binary_join_element_wise(table["process"], table[column], "/"), None)
+            table = replace_column(table, "process", pc.coalesce(longer, table["process"]))
+        lists = table["destinations"].combine_chunks()  # a send to the service does not say which replica will get it
+        names_service = np.zeros(table.num_rows, bool)
+        names_service[np.asarray(pc.list_parent_indices(lists).filter(pc.is_in(pc.list_flatten(lists), split)))] = True
+        if names_service.any():
+            kept = pa.array(np.arange(table.num_rows), mask=names_service)
+            table = replace_column(table, "destinations", lists.take(kept))
+    return table
+
+
+def find_consumers(
+    execution: Execution, table: pa.Table, attempts: Array, succeeded: Array, topic: Array
+) -> tuple[Array, list[str]]:
+    """Return the consumer number of each event (for `attempts`, the delivery events), and the names of the consumers.
+
+    `succeeded` is a mask of `attempts`, and `topic` has the topic number of each message. Replicas without a group that
+    all handle most messages are subscribers of a broadcast, so each is a consumer of its own.
+    """
+    process, message = execution.process[attempts], execution.message[attempts]
+    processes = execution.processes.to_pylist()
+    services, service = dictionary_encode(table["service"])
+    may_be_replicas = not execution.known.any()
+    of_process = [_strip_replica(name) if may_be_replicas else name for name in processes]
+    if len(services):
+        number = np.full(len(processes), -1)
+        number[execution.process[service >= 0]] = service[service >= 0]
+        of_process = [services[n].as_py() if n >= 0 else name for n, name in zip(number, of_process, strict=True)]
+    names = list(dict.fromkeys(of_process))
+    numbers = {name: i for i, name in enumerate(names)}
+    unit = np.array([numbers[name] for name in of_process], np.int64)
+    is_alone = np.bincount(unit)[unit] == 1 if not len(services) else np.zeros(len(unit), bool)
+    if len(names) < len(processes):
+        copies = np.unique(message[succeeded].astype(np.int64) * len(processes) + process[succeeded])
+        pairs, counts = np.unique(
+            copies // len(processes) * len(names) + unit[copies % len(processes)], return_counts=True
+        )
+        shared, total = (np.bincount(some % len(names), minlength=len(names)) for some in (pairs[counts > 1], pairs))
+        is_alone |= (2 * shared > total)[unit]
+    consumer = np.where(is_alone, len(names) + np.arange(len(unit)), unit)[execution.process]
+    names += processes
+    groups, group = dictionary_encode(table["group"])
+    grouped = attempts[group[attempts] >= 0]
+    if len(grouped):
+        rows = np.stack([group[grouped], unit[execution.process[grouped]], topic[execution.message[grouped]]], axis=1)
+        distinct, inverse = np.unique(rows, axis=0, return_inverse=True)
+        merged = _merge_groups(distinct.tolist())
+        consumer[grouped] = len(names) + merged[inverse.reshape(-1)]
+        names += [_name_group(groups[g].as_py(), names[s]) for g, s, _ in distinct.tolist()]
+    return consumer, names
+
+
+def _strip_replica(name: str) -> str:
+    """Return "worker" for "worker-2". The peers of a protocol, such as P1 and node2, keep their names."""
+    stem = REPLICA_SUFFIX.sub("", name)
+    return name if len(stem) < 2 or stem.lower() in PEER_NAMES else stem
+
+
+def _name_group(group: str, service: str) -> str:
+    return group if group == service else f"{service} (group {group})"
+
+
+def _merge_groups(rows: list[list[int]]) -> Array:
+    """Return a label for each (group, service, topic). Services are one consumer if they share a group and a topic."""
+    labels = list(range(len(rows)))
+
+    def root(i: int) -> int:
+        while labels[i] != i:
+            labels[i] = labels[labels[i]]
+            i = labels[i]
+        return i
+
+    first: dict[tuple[int, str, int], int] = {}
+    for i, (group, service, topic) in enumerate(rows):
+        for shared in ((group, "service", service), (group, "topic", topic)):
+            roots = root(i), root(first.setdefault(shared, i))
+            labels[max(roots)] = min(roots)
+    return np.array([root(i) for i in range(len(rows))])

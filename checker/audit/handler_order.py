@@ -1,0 +1,370 @@
+"""Check the order of handlers: per process, or per key across the replicas of a consumer (see `consumers`).
+
+An *attempt* is one delivery event, with the time at which its handler ended if the log has it; one attempt of each
+message counts. For messages a and b, where the send of a causally precedes that of b, b is *early* if it was handled
+before a. Handlers of one key that overlap are a *race*. Different processes are compared by their clocks, and a pair
+that lies within the skew is *undecided*.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from .consumers import find_consumers
+from .execution import Array, Execution, dictionary_encode
+from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
+from .ordered_pairs import Lanes, build_flow, combine
+from .tables import DELIVER, RECEIVE, UNMATCHED
+
+
+class OrderRules(NamedTuple):
+    """What must be in order. `key`: the field of --key, or None. `skew` is in seconds. `order`: see --order."""
+
+    key: str | None = None
+    attempt: str = "successful"
+    skew: float = 0.0
+    order: str | None = None
+
+
+class Pairs(NamedTuple):
+    """Pairs of a delivery `event` and another `message`, with that one's delivery `other` (-1: it has none)."""
+
+    event: Array = np.zeros(0, np.int64)
+    other: Array = np.zeros(0, np.int64)
+    message: Array = np.zeros(0, np.int64)
+
+    def select(self, which: Array) -> Pairs:
+        """Return the pairs that a mask or a list of indices selects."""
+        return Pairs(*(column[which] for column in self))
+
+
+def join_pairs(*parts: Pairs) -> Pairs:
+    """Return the first pair of each event, in the order of the events."""
+    joined = Pairs(*map(np.concatenate, zip(*parts, strict=True)))
+    return joined.select(np.unique(joined.event, return_index=True)[1])
+
+
+@dataclass
+class OrderCheck:
+    """The result of one check. `skipped` has the deliveries with a predecessor that the log never handles there."""
+
+    pairs: int = 0
+    early: Pairs = field(default_factory=Pairs)
+    early_fifo: Pairs = field(default_factory=Pairs)
+    races: Pairs = field(default_factory=Pairs)
+    undecided: Pairs = field(default_factory=Pairs)
+    skipped: Pairs = field(default_factory=Pairs)
+    not_compared: dict[str, int] = field(default_factory=dict)
+    uses_clocks: bool = False
+
+
+def find_attempts(execution: Execution, paired: Pairing) -> Array:
+    """Return the events that deliver a message to the application, including the repeated ones."""
+    is_again = paired.fault == DELIVERED_TWICE
+    if is_again.any():
+        is_again &= (execution.kind != RECEIVE) | ~np.isin(execution.process, execution.process[paired.role == ARRIVAL])
+    return np.flatnonzero((paired.role == DELIVER) | is_again)
+
+
+def _to_mask(column: pa.ChunkedArray) -> Array:
+    return np.array(pc.fill_null(column, False))
+
+
+class Handlers:
+    """The attempts of an execution, with its `EVENTS` rows in `table`. Arrays have one entry per event unless noted."""
+
+    def __init__(
+        self, execution: Execution, table: pa.Table, paired: Pairing, failed: Array, rules: OrderRules
+    ) -> None:
+        self.execution, self.table, self.paired, self.rules = execution, table, paired, rules
+        self.failed = failed | _to_mask(table["failed"])
+        self.is_call = _to_mask(table["call"])
+        attempts = find_attempts(execution, paired)
+        self.role = paired.role.copy()  # every attempt carries causality, also one that does not count
+        self.role[attempts] = DELIVER
+        self.order = order_events(execution, paired._replace(role=self.role))
+        attempts = attempts[self.order.rank[attempts] >= 0]
+        self.attempts, self.calls = attempts[~self.is_call[attempts]], attempts[self.is_call[attempts]]
+        is_repeated = (paired.fault[attempts] == DELIVERED_TWICE).any()
+        self.has_ends = table["end"].null_count < table.num_rows
+        self.start = self.end = execution.time
+        if self.has_ends:
+            self.end = np.fmax(self.start, table["end"].to_numpy())
+        elif rules.order == "lines":
+            self.start = self.end = (np.arange(execution.events) if _is_one_file(execution) else self.start) * 1.0
+        self.has_batches = table["batch"].null_count < table.num_rows
+        self.is_plain = not (self.has_ends or self.has_batches or len(self.calls) or is_repeated or self.failed.any())
+        self.position = self._tie_batches() if self.has_batches else paired.position
+        self.flow = build_flow(
+            self.order.events, execution.process, execution.message, self.role, paired.send, self.position
+        )
+        self.keys, self.key = self._per_message(table["key"])
+        channel = table["channel"]
+        if channel.null_count < len(channel):
+            channel = pc.replace_substring_regex(channel, r"/\d+$", "")  # without the partition
+        self.topics, self.topic = self._per_message(channel)
+        succeeded = ~self.failed[self.attempts]
+        self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic)
+        self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
+        self.unit = _units_per_second(execution.time)
+        self.contradiction = self._find_contradiction(attempts)
+
+    def _tie_batches(self) -> Array:
+        """Return the position of each event in its process; the sends or deliveries of a batch share the first."""
+        batch, position = np.array(pc.fill_null(self.table["batch"], -1)), self.paired.position.copy()
+        events = np.flatnonzero(batch >= 0)
+        _, first, inverse = np.unique(batch[events] * 8 + self.execution.kind[events], True, True)
+        position[events] = position[events[first]][inverse]
+        return position
+
+    def _per_message(self, column: pa.ChunkedArray) -> tuple[pa.Array, Array]:
+        """Return the distinct values of a column, and each message's: that of its send, else that of a delivery."""
+        names, numbers = dictionary_encode(column)
+        found, send = np.full(len(self.paired.send), -1), self.paired.send
+        for events in (self.attempts[::-1], send[send >= 0]) if len(names) else ():
+            events = events[numbers[events] >= 0]
+            found[self.execution.message[events]] = numbers[events]
+        return names, found
+
+    def _find_contradiction(self, attempts: Array) -> float:
+        """Return the most seconds by which a delivery is stamped before its send; the clocks differ by that much."""
+        sends = self.paired.send[self.execution.message[attempts]]
+        return float(np.fmax.reduce(self.start[sends] - self.start[attempts], initial=0)) / self.unit
+
+    @property
+    def skew(self) -> float:
+        """The tolerance between two processes in the log's unit; infinite if their clocks contradict --skew."""
+        if self.contradiction > self.rules.skew:
+            return np.inf
+        rounding = 2 * np.spacing(np.fmax.reduce(np.abs(self.start), initial=0)) if self.rules.skew else 0
+        return float(self.rules.skew * self.unit + rounding)
+
+    def choose(self, per_key: bool, last: bool) -> Array:
+        """Return the attempt that counts for each message at each consumer, or without `per_key` at each process.
+
+        That is the first or the `last` one; with --attempt successful, among the successful ones if there are any.
+        """
+        events, e = self.attempts, self.execution
+        if self.rules.attempt == "successful" and self.failed[events].any():
+            copy = combine(self.consumer[events], e.message[events])
+            events = events[~self.failed[events] | ~np.isin(copy, copy[~self.failed[events]])]
+        if np.bincount(e.message[events]).max(initial=0) < 2:
+            return events
+        if per_key and np.isfinite(self.start[events]).all():
+            events = events[np.argsort(self.start[events], kind="stable")]
+        events = events[::-1] if last else events
+        receiver = self.consumer[events] if per_key else combine(self.consumer[events], e.process[events])
+        return np.sort(events[np.unique(combine(receiver, e.message[events]), return_index=True)[1]])
+
+    def _pairs(self, events: Array, latest: Array) -> Pairs:
+        """Return each of `events` that has an index in `latest`, with the event at that index."""
+        others = events[latest[latest >= 0]]
+        return Pairs(events[latest >= 0], others, self.execution.message[others].astype(np.int64))
+
+    def _lanes(self, events: Array, lane: Array) -> Lanes:
+        return Lanes(self.flow, self.execution.message[events], lane)
+
+    def _split_failures(self, events: Array) -> tuple[Array, Array]:
+        is_failed = self.failed[events] & (self.rules.attempt == "successful")
+        return events[~is_failed], events[is_failed]
+
+    def _find_overtakers(self, events: Array, lane: Array, messages: Array, lanes: Array) -> Pairs:
+        """Return the `events` that have a predecessor among `messages`, which are never handled in their `lanes`."""
+        if not len(messages):
+            return Pairs()
+        message = np.concatenate([self.execution.message[events], messages])
+        is_missing = np.arange(len(message)) >= len(events)
+        dense = np.unique(np.concatenate([lane, lanes]), return_inverse=True)[1]
+        latest = Lanes(self.flow, message, dense).find_latest(is_missing)[0][: len(events)]
+        found = latest >= len(events)
+        return Pairs(events[found], np.full(found.sum(), -1), message[latest[found]].astype(np.int64))
+
+    def _undelivered(self) -> tuple[Array, Array]:
+        """Return the messages and destinations of the copies that are addressed to a process, but never delivered."""
+        p = self.paired
+        copies = np.flatnonzero(p.delivered < 0)
+        message = p.message_of[copies]
+        is_used = (p.copy_start[message] <= copies) & (copies < p.copy_end[message])
+        copies = copies[is_used & (self.order.rank[p.send[message]] >= 0)]
+        return p.message_of[copies], p.to[copies]
+
+    def count_pairs(self, events: Array) -> OrderCheck:
+        """Return the numbers of ordered pairs that a check of each process compares and does not compare."""
+        process, consumer = self.execution.process[events], self.consumer[events]
+        check = OrderCheck(self._lanes(events, process).count_pairs())
+        replicas = np.flatnonzero(np.bincount(consumer * len(self.execution.processes) + process))
+        if len(np.unique(replicas // len(self.execution.processes))) < len(replicas):
+            together = self._lanes(events, consumer).count_pairs()
+            check.not_compared["replicas"] = together - self._lanes(events, combine(consumer, process)).count_pairs()
+        self._record_omissions(check, events, process)
+        return check
+
+    def _record_omissions(self, check: OrderCheck, events: Array, lane: Array) -> None:
+        """Record the pairs within batches, and the unmatched sends and spans, as not compared."""
+        if self.has_batches:
+            check.not_compared["batches"] = self._lanes(events, combine(lane, self.position[events])).count_pairs()
+            check.pairs -= check.not_compared["batches"]
+        sent = self.paired.send[(self.paired.send >= 0) & (self.paired.copy_end == self.paired.copy_start)]
+        check.not_compared["unmatched"] = pc.sum(pc.equal(self.table["word"], UNMATCHED)).as_py() or 0
+        check.not_compared["unconsumed"] = int((~self.is_call[sent]).sum())
+
+    def check_processes(self, chosen: Array) -> OrderCheck:
+        """Check that each process starts its handlers in causal order. `races`: those that end in the other order."""
+        e, sender = self.execution, self.flow.sender
+        events, failures = self._split_failures(chosen)
+        check, lane = self.count_pairs(events), e.process[events].astype(np.int64)
+        _, first, counts = np.unique(combine(lane, e.message[events]), return_index=True, return_counts=True)
+        has_groups = np.isin(lane, lane[first[counts > 1]])  # a process that handles a message once for each group
+        lane = np.where(has_groups, len(e.processes) + combine(lane, self.consumer[events]), lane)
+        lost, to = self._undelivered()
+
+        def find_early(lane: Array, lost_lane: Array) -> Pairs:
+            dense = np.unique(lane, return_inverse=True)[1]
+            found = self._pairs(events, self._lanes(events, dense).find_latest(self.position[events])[0])
+            found = found.select(self.position[found.other] > self.position[found.event])
+            return join_pairs(found, self._find_overtakers(events, lane, lost, lost_lane))
+
+        check.early = find_early(lane, to)
+        if len(check.early.event):
+            n = len(e.processes)
+            check.early_fifo = find_early(lane * n + sender[e.message[events]], to.astype(np.int64) * n + sender[lost])
+        check.not_compared["failed"] = len(failures)
+        check.skipped = self._find_overtakers(events, e.process[events], e.message[failures], e.process[failures])
+        if self.has_ends:
+            found = self._pairs(events, self._lanes(events, lane).find_latest(np.nan_to_num(self.end[events]))[0])
+            overlaps = found.select(self._overlap(found.other, found.event))
+            check.not_compared["overlaps"] = len(overlaps.event)
+            check.races = overlaps.select(self.end[overlaps.other] > self.end[overlaps.event])
+        return check
+
+    def _overlap(self, first: Array, second: Array) -> Array:
+        """Return whether each handler in `first` started before the one in `second`, at its process, and still ran."""
+        is_running = (self.end[first] > self.start[second]) & (self.end[first] > self.start[first])
+        return is_running & (self.position[first] < self.position[second])  # type: ignore[no-any-return]
+
+    def check_keys(self, chosen: Array) -> OrderCheck:
+        """Check that each consumer handles the messages of each key in causal order, and one at a time."""
+        e, has_key = self.execution, self.key[self.execution.message[chosen]] >= 0
+        events, failures = self._split_failures(chosen[has_key])
+        doubtful = failures[:0]
+        if self.table["sequence"].null_count == e.events:  # outside spans, a status may be that of the order
+            doubtful, failures = failures, doubtful
+        lost, to = self._undelivered()
+        consumer_of = np.full(len(e.processes), -1)
+        consumer_of[e.process[events]] = self.consumer[events]
+        is_kept = (self.key[lost] >= 0) & (consumer_of[to] >= 0)
+        missing = np.concatenate([e.message[failures], lost[is_kept]])
+        missing_lane = self._key_lane(np.concatenate([self.consumer[failures], consumer_of[to][is_kept]]), missing)
+        lane = self._key_lane(self.consumer[events], e.message[events])
+        check = self._compare(events, lane)
+        check.early = join_pairs(check.early, self._find_overtakers(events, lane, missing, missing_lane))
+        if len(check.early.event):
+            n, sender, some = (
+                len(e.processes),
+                self.flow.sender,
+                np.isin(lane, lane[np.isin(events, check.early.event)]),
+            )
+            own, own_lane = events[some], lane[some] * n + sender[e.message[events[some]]]
+            overtakers = self._find_overtakers(own, own_lane, missing, missing_lane * n + sender[missing])
+            check.early_fifo = join_pairs(self._compare(own, own_lane).early, overtakers)
+            check.early_fifo = check.early_fifo.select(np.isin(check.early_fifo.event, check.early.event))
+        check.skipped = self._find_overtakers(events, lane, *self._find_unhandled(chosen))
+        doubtful_lane = self._key_lane(self.consumer[doubtful], e.message[doubtful])
+        check.skipped = join_pairs(
+            check.skipped, self._find_overtakers(events, lane, e.message[doubtful], doubtful_lane)
+        )
+        check.not_compared |= {"keyless": int((~has_key).sum()), "failed": len(failures) + len(doubtful)}
+        if not (self.names_consumers or e.known.any()) and np.bincount(e.message[events]).max(initial=0) == 1:
+            everywhere = self._lanes(events, self.key[e.message[events]]).count_pairs()
+            check.not_compared["processes"] = everywhere - check.pairs
+        return check
+
+    def _key_lane(self, consumer: Array, message: Array) -> Array:
+        return consumer.astype(np.int64) * len(self.keys) + self.key[message]  # type: ignore[no-any-return]
+
+    def _find_unhandled(self, chosen: Array) -> tuple[Array, Array]:
+        """Return the messages without destinations that a consumer of their topic never tries, and their lanes."""
+        e, send = self.execution, self.paired.send
+        is_open = (send >= 0) & (self.key >= 0) & (e.known[send] == 0) & (self.order.rank[send] >= 0)
+        is_handled = np.bincount(e.message[chosen], minlength=len(send)) > 0
+        if self.names_consumers:
+            is_open &= ~is_handled
+        else:  # the log does not say who the replicas are, so another handler of the topic may be one
+            is_open &= ~is_handled | (self.topic >= 0)
+        candidates, messages, lanes = np.flatnonzero(is_open), [Pairs().message], [Pairs().message]
+        for consumer in np.unique(self.consumer[chosen]) if len(candidates) else ():
+            own = e.message[chosen[self.consumer[chosen] == consumer]]
+            found = candidates[np.isin(self.topic[candidates], self.topic[own]) & ~np.isin(candidates, own)]
+            found = found[np.isin(self.key[found], self.key[own])]
+            messages.append(found)
+            lanes.append(self._key_lane(np.full(len(found), consumer), found))
+        return np.concatenate(messages), np.concatenate(lanes)
+
+    def _compare(self, events: Array, lane: Array) -> OrderCheck:
+        """Compare the handlers in each lane: by position within a process, and by the clocks between processes."""
+        process = self.execution.process[events]
+        lane = np.unique(lane, return_inverse=True)[1]
+        one_process = np.zeros(len(lane), np.int64)
+        one_process[lane] = process
+        is_shared = np.bincount(lane, one_process[lane] != process)[lane] > 0 if len(lane) else np.zeros(0, bool)
+        local_lane = combine(lane, process) if is_shared.any() else lane
+        latest, pairs = self._lanes(events, local_lane).find_latest(self.position[events])
+        found = self._pairs(events, latest)
+        found = found.select(self.position[found.other] > self.position[found.event])
+        check = OrderCheck(pairs, found.select(~self._overlap(found.event, found.other)))
+        if self.has_ends:
+            found = self._find_running(events, local_lane)
+            check.races = found.select(self._overlap(found.other, found.event))
+        self._record_omissions(check, events, local_lane)
+        if is_shared.any():
+            self._compare_replicas(check, events[is_shared], lane[is_shared])
+            check.pairs -= self._lanes(events[is_shared], local_lane[is_shared]).count_pairs()
+        return check
+
+    def _compare_replicas(self, check: OrderCheck, events: Array, lane: Array) -> None:
+        """Add the findings on the lanes that have several processes, and all their ordered pairs."""
+        start, end, skew, process = self.start, self.end, self.skew, self.execution.process
+        lanes = self._lanes(events, lane)
+        latest, pairs = lanes.find_latest(np.nan_to_num(start[events], nan=-np.inf), process[events])
+        found = self._pairs(events, latest)
+        gap = start[found.other] - end[found.event]
+        is_early = (gap > skew) | ((gap == skew) & (end[found.event] > start[found.event]))
+        check.early = join_pairs(check.early, found.select(is_early))
+        check.pairs, check.uses_clocks = check.pairs + pairs, bool(len(found.event))
+        last = self._pairs(events, lanes.find_latest(np.nan_to_num(end[events], nan=np.inf), process[events])[0])
+        is_after = (start[last.event] - end[last.other] >= skew) & (start[found.event] > start[found.other])
+        unclear = last.select(~is_after)
+        if self.has_ends:
+            running = join_pairs(self._find_running(events, lane))
+            running = running.select(process[running.event] != process[running.other])
+            for some in (running, unclear):
+                overlap = np.minimum(end[some.other] - start[some.event], end[some.event] - start[some.other])
+                check.races = join_pairs(check.races, some.select(overlap > skew))
+            unclear = join_pairs(unclear, running.select(end[running.other] > start[running.event]))
+        decided = np.concatenate([check.early.event, check.races.event, check.races.other])
+        check.undecided = unclear.select(~np.isin(unclear.event, decided))
+
+    def _find_running(self, events: Array, lane: Array) -> Pairs:
+        """Pair each handler with the one that ends last among those of its lane that start before it."""
+        order = np.lexsort((self.position[events], self.start[events], lane))
+        events, lane = events[order], lane[order]
+        by_end = np.lexsort((np.nan_to_num(self.end[events]), lane))
+        rank = np.empty(len(events), np.int64)
+        rank[by_end] = np.arange(len(events))
+        latest = np.roll(by_end[np.maximum.accumulate(rank)], 1)
+        return self._pairs(events, np.where(np.diff(lane, prepend=-1) == 0, latest, -1))
+
+
+def _is_one_file(execution: Execution) -> bool:
+    return bool((execution.file == execution.file[0]).all())
+
+
+def _units_per_second(times: Array) -> float:
+    """Return 1, or for times since 1970 in milliseconds, microseconds or nanoseconds, how many make a second."""
+    largest = np.fmax.reduce(times, initial=0)
+    return next((unit for unit in (1e9, 1e6, 1e3) if largest > 1e8 * unit), 1.0)

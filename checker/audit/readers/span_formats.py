@@ -1,0 +1,180 @@
+"""Parse the trace formats into one span model: OTLP JSON, the Python SDK's console output, Jaeger and Zipkin v2."""
+
+from __future__ import annotations
+
+import re
+from base64 import b64decode
+from collections import ChainMap
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from .fields import Record
+
+SPANS_MARKER = re.compile(
+    r'"(?:resource_?(?:Spans|spans|Metrics|Logs)|scopeSpans|instrumentationLibrarySpans|localEndpoint)"\s*+:'
+    r'|"kind":\s*+"SpanKind\.|"operationName"\s*+:(?=[^\0]{0,2000}?"(?:references|startTime)")'
+)
+INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = KINDS = ("INTERNAL", "SERVER", "CLIENT", "PRODUCER", "CONSUMER")
+"""The span kinds. OTLP numbers them from 1."""
+OTHER_SIGNALS = ("resourceMetrics", "resourceLogs", "resourceProfiles", "resource_metrics", "resource_logs", "body")
+PARSE_ERRORS = (KeyError, TypeError, AttributeError, ValueError, OverflowError, IndexError, RecursionError)
+
+
+@dataclass(eq=False, slots=True)
+class Span:
+    """The parts of a span that the audit needs. Times are in nanoseconds, and ids in lower case."""
+
+    trace: str
+    id: str
+    parent: str
+    kind: str
+    name: str
+    start: int
+    end: int
+    attributes: Mapping[str, Any]
+    """Its own attributes, followed by those of its resource."""
+    links: list[tuple[str, str, Record]]
+    """The trace id, span id and attributes of each link."""
+    failed: bool = False
+    dropped_links: int = 0
+    is_zipkin: bool = False
+    file: int = 0
+    line: int = 0
+
+
+def parse_spans(value: Any) -> list[Span]:
+    """Return the spans of a JSON value: none for metrics, logs and empty requests. Raises one of `PARSE_ERRORS`."""
+    if isinstance(value, list):
+        return [span for part in value for span in parse_spans(part)]
+    if "context" in value:
+        return [_parse_console_span(value)]
+    if "traceId" in value and "id" in value:
+        return [_parse_zipkin_span(value)]
+    if "spanID" in value:
+        return [_parse_jaeger_span(value, value["process"])]
+    if "spans" in value:
+        return [_parse_jaeger_span(s, s.get("process") or value["processes"][s["processID"]]) for s in value["spans"]]
+    for wrapper in ("data", "result", "trace"):  # the query APIs of Jaeger and Tempo
+        if wrapper in value:
+            return parse_spans(value[wrapper] or [])
+    if not value or any(signal in value for signal in OTHER_SIGNALS):
+        return list(_parse_otlp(value.get("resourceSpans")))
+    return list(_parse_otlp(value[next((n for n in ("batches", "resource_spans") if n in value), "resourceSpans")]))
+
+
+def _normalise_id(value: Any) -> str:
+    """Return an id as lower-case hex without leading zeros, which Jaeger omits. Protobuf's own JSON has base64."""
+    text = str(value or "")
+    if text.endswith("="):
+        with suppress(ValueError):
+            text = b64decode(text, validate=True).hex()
+    return text.lower().removeprefix("0x").lstrip("0")
+
+
+def _trace_id(value: Any) -> str:
+    """Return a trace id as the tracing tools show it: in hex, with its leading zeros."""
+    text = str(value or "")
+    return _normalise_id(text).zfill(32) if text.endswith("=") else text.lower().removeprefix("0x")
+
+
+def _parse_kind(value: Any) -> str:
+    if str(value) in ("1", "2", "3", "4", "5"):
+        return KINDS[int(value) - 1]
+    return next((kind for kind in KINDS if str(value).upper().endswith(kind)), INTERNAL)
+
+
+def _get(holder: Any, name: str) -> Any:
+    """Return a field of OTLP by its name in lowerCamelCase, or by the original name that some exporters write."""
+    return holder[name] if name in holder else holder.get(_SNAKE_CASE[name])
+
+
+_SNAKE_CASE = {
+    name: re.sub("[A-Z]", lambda capital: f"_{capital[0].lower()}", name)
+    for name in (
+        "scopeSpans", "instrumentationLibrarySpans", "traceId", "spanId", "parentSpanId", "startTimeUnixNano",
+        "endTimeUnixNano", "droppedLinksCount",
+    )
+}  # fmt: skip
+
+
+def _parse_otlp(resources: Any) -> Iterator[Span]:
+    for resource in resources or ():
+        shared = _parse_attributes(resource.get("resource") or {})
+        for scope in _get(resource, "scopeSpans") or _get(resource, "instrumentationLibrarySpans") or ():
+            for span in scope.get("spans") or ():
+                start = int(_get(span, "startTimeUnixNano") or span["startTimeUnixNano"]) % 2**63
+                links = [
+                    (_trace_id(_get(link, "traceId")), _normalise_id(_get(link, "spanId")), _parse_attributes(link))
+                    for link in span.get("links") or ()
+                ]
+                yield Span(
+                    _trace_id(_get(span, "traceId")), _normalise_id(_get(span, "spanId") or span["spanId"]),
+                    _normalise_id(_get(span, "parentSpanId")), _parse_kind(span.get("kind")), str(span.get("name", "")),
+                    start, max(start, int(_get(span, "endTimeUnixNano") or 0) % 2**63),
+                    _merge(_parse_attributes(span), shared), links,
+                    str((span.get("status") or {}).get("code")).upper().endswith(("2", "ERROR")),
+                    int(_get(span, "droppedLinksCount") or 0),
+                )  # fmt: skip
+
+
+def _merge(own: Record, resource: Record) -> Mapping[str, Any]:
+    """Join the attributes of a span and of its resource, without copying a large resource for every span."""
+    return resource | own if len(resource) < 50 else ChainMap(own, resource)
+
+
+def _parse_attributes(holder: Any) -> Record:
+    return {a["key"]: next(iter((a.get("value") or {}).values()), None) for a in holder.get("attributes") or ()}
+
+
+def _parse_console_span(span: Any) -> Span:
+    def nanoseconds(text: str) -> int:
+        return round(datetime.fromisoformat(text).timestamp() * 1e6) * 1000
+
+    def ids(holder: Any) -> tuple[str, str]:
+        return _trace_id(holder["context"].get("trace_id")), _normalise_id(holder["context"]["span_id"])
+
+    start = nanoseconds(span["start_time"])
+    return Span(
+        *ids(span), _normalise_id(span.get("parent_id")), _parse_kind(span["kind"]), str(span["name"]), start,
+        max(start, nanoseconds(span.get("end_time") or span["start_time"])),
+        _merge(dict(span.get("attributes") or {}), dict(span["resource"]["attributes"])),
+        [(*ids(link), dict(link.get("attributes") or {})) for link in span.get("links") or ()],
+        (span.get("status") or {}).get("status_code") == "ERROR",
+    )  # fmt: skip
+
+
+def _parse_jaeger_span(span: Any, process: Any) -> Span:
+    """Jaeger stores the parent as the first CHILD_OF reference within the trace, and links as the other references."""
+    own, resource = ({tag["key"]: tag.get("value") for tag in one.get("tags") or ()} for one in (span, process))
+    trace, parent, links = _trace_id(span.get("traceID")), _normalise_id(span.get("parentSpanID")), []
+    for reference in span.get("references") or ():
+        other, id = _trace_id(reference.get("traceID")), _normalise_id(reference["spanID"])
+        if parent in ("", id) and reference.get("refType", "CHILD_OF") == "CHILD_OF" and other in (trace, ""):
+            parent = id
+        else:
+            links.append((other, id, Record()))
+    start = int(span["startTime"]) * 1000 % 2**63
+    return Span(
+        trace, _normalise_id(span["spanID"]), parent, _parse_kind(own.get("span.kind")),
+        str(span.get("operationName", "")), start, start + int(span.get("duration") or 0) * 1000 % 2**62,
+        _merge(own, resource | {"service.name": process["serviceName"]}), links,
+        str(own.get("error")).lower() == "true" or own.get("otel.status_code") == "ERROR",
+        int(own.get("otel.dropped_links_count") or 0),
+    )  # fmt: skip
+
+
+def _parse_zipkin_span(span: Any) -> Span:
+    """Zipkin has no links. Any tag `error`, even an empty one, marks a failure. A fragment has no timestamp."""
+    tags, endpoint = dict(span.get("tags") or {}), span.get("localEndpoint") or {}
+    resource = {"service.name": endpoint.get("serviceName"), "ip": endpoint.get("ipv4") or endpoint.get("ipv6")}
+    start = int(span.get("timestamp") or 0) * 1000 % 2**63
+    return Span(
+        _trace_id(span["traceId"]), _normalise_id(span["id"]), _normalise_id(span.get("parentId")),
+        _parse_kind(span.get("kind")), str(span.get("name", "")), start,
+        start + int(span.get("duration") or 0) * 1000 % 2**62, tags | resource, [],
+        tags.get("error", "false") != "false" or tags.get("otel.status_code") == "ERROR",
+        int(tags.get("otel.dropped_links_count") or 0), is_zipkin=True,
+    )  # fmt: skip

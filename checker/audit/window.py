@@ -1,0 +1,102 @@
+"""Follow a log with the rules of a whole audit (keys, replicas, attempts, spans), by analysing its latest part anew.
+
+The window holds the events or spans of one to two times --window messages. When it is full, the older half is dropped.
+A line's problems are counted only once later lines could have resolved them: a send may be logged after its delivery.
+"""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+from collections.abc import Callable, Iterator
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.compute as pc
+
+from .execution_analysis import PROBLEM_CODES, Analysis, analyse_execution
+from .findings import describe_finding, format_finding
+from .handler_order import OrderRules
+from .message_pairs import NEVER_SENT
+from .monitor import Finding
+from .readers.vocabulary import Vocabulary
+from .runner import group_by_execution
+from .tables import IGNORED
+
+IDLE_FACTOR = 4
+"""The pause after an analysis, as a multiple of its duration."""
+
+
+class Window:
+    """Reports each finding in the latest lines once. `read` returns their `EVENTS`; `drop(n)` forgets lines to n."""
+
+    def __init__(self, read: Callable[[], pa.Table], drop: Callable[[int], None], words: Vocabulary, rules: OrderRules):
+        self.read, self.drop, self.words, self.rules = read, drop, words, rules
+        self.reported: dict[tuple[str, str, str], int] = {}  # (execution, process, message): its line
+        self.settled = 0  # the last line whose problems and deliveries are counted
+        self.next_analysis = 0.0
+        self.totals: Counter[str] = Counter()
+        self.doubts: dict[str, str] = {}
+        self.processes = 0
+        self.has_dropped = False
+
+    @property
+    def is_due(self) -> bool:
+        """Whether enough time has passed since the last analysis."""
+        return time.monotonic() >= self.next_analysis
+
+    def analyse(self, settle: int = 0, keep: int = 0) -> Iterator[Finding]:
+        """Yield the new findings. Count the lines up to `settle` for good, and then drop the lines up to `keep`."""
+        started, table = time.monotonic(), self.read()
+        table = table.filter(pc.not_equal(table["kind"], IGNORED))
+        table = table.sort_by("line")
+        for name, rows in group_by_execution(table) if table.num_rows else ():
+            analysis = analyse_execution(name, rows(table), self.words, self.rules)
+            yield from self._find_violations(analysis, settle)
+            if settle:
+                yield from self._settle(analysis, settle, keep)
+        self.settled = max(self.settled, settle)
+        if keep:
+            self.drop(keep)
+            self.has_dropped = True
+            self.reported = {finding: line for finding, line in self.reported.items() if line > keep}
+        self.next_analysis = time.monotonic() + IDLE_FACTOR * (time.monotonic() - started)
+
+    def _find_violations(self, analysis: Analysis, settle: int) -> Iterator[Finding]:
+        if (handlers := analysis.handlers) is None:
+            return
+        e = handlers.execution
+        for kind, pairs in (("early", analysis.check.early), ("race", analysis.check.races)):
+            lines = e.line[pairs.event]
+            for index in np.flatnonzero((pairs.other >= 0) | (lines <= settle)):  # a missing delivery may yet come
+                one = describe_finding(handlers, pairs, int(index), [""])
+                if (identity := (analysis.name, one["process"], one["message"])) not in self.reported:
+                    self.reported[identity] = one["line"]
+                    yield Finding(True, one["line"], "race: " * (kind == "race") + format_finding(kind, one))
+
+    def _settle(self, analysis: Analysis, settle: int, keep: int) -> Iterator[Finding]:
+        """Count the deliveries and report the problems of the lines that are new up to `settle`."""
+        for problem in analysis.problems:
+            if self.settled < problem.line <= settle:
+                self.doubts.setdefault(problem.code, PROBLEM_CODES[problem.code])
+                yield Finding(False, problem.line, problem.text)
+        for code, count in analysis.problem_counts.items():
+            lines = [problem.line for problem in analysis.problems if problem.code == code]
+            if count > len(lines) and code not in ("never-sent", "unmatched-span"):  # those also come from dropping
+                self.doubts.setdefault(code, PROBLEM_CODES[code])
+        if (handlers := analysis.handlers) is None:
+            return
+        e, paired = handlers.execution, handlers.paired
+        is_new = (e.line > self.settled) & (e.line <= settle)
+        self.totals["deliveries"] += int(is_new[handlers.attempts].sum())
+        self.processes = max(self.processes, len(e.processes))
+        lacks_send = (paired.fault == NEVER_SENT) & is_new
+        sends = paired.send[(paired.send >= 0) & (paired.deliveries == 0)]
+        if lacks_send.any() or (keep and (e.line[sends] <= keep).any()):
+            self.doubts.setdefault("window", "a message's send and delivery are not both within --window")
+        if (guess := analysis.key_check) and len(guess.early.event) + len(guess.races.event) + len(
+            guess.undecided.event
+        ):
+            self.doubts.setdefault("key", "messages of one key may be out of order across replicas; give --key FIELD")
+        self.totals.update(analysis.check.not_compared, clocks=analysis.check.uses_clocks)
+        self.totals["ordered_pairs"] += analysis.check.pairs
