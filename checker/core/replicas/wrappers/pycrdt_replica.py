@@ -34,7 +34,8 @@ class PycrdtReplica:
         updates = []
         subscription = self.doc.observe(lambda event: updates.append(event.update))
         change(*arguments)
-        self.doc.unobserve(subscription)
+        if hasattr(self.doc, "unobserve"):
+            self.doc.unobserve(subscription)
         self.own += updates[:1]
         return bool(updates) and updates[0]
 
