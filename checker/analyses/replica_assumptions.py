@@ -61,7 +61,13 @@ class ReplicaAssumptions:
     def lines(self) -> Iterator[object]:
         """Yield the answer, the table, and the bound."""
         style = STYLES[{"unordered": "holds", "fails": "violated"}.get(self.needs(), "incomplete")]
-        yield Text(f"{self.problem.replicas.source.name} {ANSWERS[self.needs()]}\n", style=style)
+        answers = [f"{self.problem.replicas.source.name} {ANSWERS[self.needs()]}"]
+        answers += [
+            f"with a {fault} it {ANSWERS[self.needs(fault)]}"
+            for fault in self.rows
+            if self.needs(fault) != self.needs()
+        ]
+        yield Text("; ".join(answers) + "\n", style=style)
         table: list[list[str | Text]] = [["", "operations", *REPLICA_CHANNELS, ""]]
         for fault, row in self.rows.items():
             cells = [_format_cell(row.get(channel)) for channel in REPLICA_CHANNELS]

@@ -205,6 +205,8 @@ def scenario(file: Path, output: str, model: str | None) -> None:
     from precede.checker.search.directed.scenario_export import format_scenario, require_reproduced
 
     trace = read_trace(file)
+    if trace.is_of_replicas:
+        raise UsageError("replicas have no scenarios; `precede trace export` writes a script for this run")
     text = format_scenario(trace, "FILE" if output == STDOUT else output)
     require_reproduced(trace, text, model)
     write_output(output, text)
@@ -329,7 +331,7 @@ def html(
             if len(files) > 1:
                 documents[-1]["called"] = f"{file.stem}: {documents[-1]['called']}"
     for document in documents:
-        if model is not None and document.get("notExecuted"):
+        if model is not None and document.get("notExecuted") and "compared" not in document:
             click.echo(f"note: the page shows only what the trace holds, because {document['notExecuted']}", err=True)
     page = render_page(documents, documents[0]["called"])
     if output is not None:

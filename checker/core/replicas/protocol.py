@@ -109,7 +109,8 @@ def parse_interface(line: bytes) -> Interface:
         raise refuse(f'"channel" must be one of {", ".join(REPLICA_CHANNELS)}')
     if sends is not None and (type(sends) is not int or not 1 <= sends <= MAX_SENDS):
         raise refuse(f'"sends" must be a number from 1 to {MAX_SENDS}')
-    return Interface(operations, snapshots, batches, *(bool(fields.get(f)) for f in ("reload", "sync")), channel, sends)
+    reload, sync = bool(fields.get("reload")), bool(fields.get("sync"))
+    return Interface(operations, snapshots, batches, reload, sync, channel, sends)
 
 
 def _parse_object(line: bytes) -> dict[str, Any]:

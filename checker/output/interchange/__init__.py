@@ -43,6 +43,8 @@ def export(trace: Trace | TlaTrace, format: str, name: str = "Trace", model: str
         if format == "itf":
             return {FORMATS[format]: states_to_itf(trace)}
         trace = to_message_trace(trace, global_steps=format != "shiviz")
+    if format == "tla" and trace.is_of_replicas:
+        raise UsageError("--to tla: replicas have no TLA+ specification; --to python writes a script for this run")
     if format == "tla":
         module, configuration = to_tla(trace, name)
         return {".tla": module} | ({} if configuration is None else {".cfg": configuration})

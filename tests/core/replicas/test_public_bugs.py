@@ -3,6 +3,7 @@
 The tests are marked `sweep` because they install these releases.
 """
 
+import re
 import shutil
 import subprocess
 import sys
@@ -19,7 +20,7 @@ pytestmark = pytest.mark.sweep
 
 def install(package, wrapper=None):
     """Install a release in a folder of its own, write the wrapper there, and return the command or the folder."""
-    folder = Path(package.replace("/", "-")).absolute()
+    folder = Path(re.sub(r"\W", "_", package)).absolute()
     folder.mkdir()
     if "==" in package:
         if sys.version_info >= (3, 13) and "==0.8." in package:

@@ -45,6 +45,7 @@ function unpack(value) {
 async function serve(Replica) {
   console.log = console.info = console.debug = console.error; // standard output belongs to the protocol
   let replica, peers, panic;
+  const has = (method) => typeof replica[method] === "function";
   const { error: log } = console;
   console.error = (...parts) => { // a panic in WebAssembly only logs its reason
     panic ??= /^panicked at[^]*?(?=\n\n|$)/.exec(typeof parts[0] === "string" ? parts[0] : "")?.[0];
@@ -60,25 +61,25 @@ async function serve(Replica) {
       } catch {} // it may have failed before
       replica = new Replica(input.me, input.processes);
       peers = Array.from({ length: input.processes }, (_, i) => i + 1).filter((peer) => peer !== input.me);
-      for (const field of ["operations", "snapshots", "batches", "channel", "sends"]) reply[field] = Replica[field] ?? replica[field];
-      reply.operations ??= [];
-      const missing = [...reply.operations, "receive", "view"].find((name) => typeof replica[name] !== "function");
+      for (const field of ["snapshots", "batches", "channel", "sends"]) reply[field] = Replica[field];
+      reply.operations = Replica.operations ?? replica.operations ?? [];
+      const missing = [...reply.operations, "receive", "view"].find((name) => !has(name));
       if (missing) throw new TypeError(`${Replica.name} has no method ${missing}`);
-      Object.assign(reply, { reload: Boolean(replica.reload), sync: Boolean(replica.sync) });
+      Object.assign(reply, { reload: has("reload"), sync: has("sync") });
     } else if (input.type === "operation") {
       const update = await replica[input.name](input.value);
       if (update === false) reply.skip = true;
-      else if (!replica.sync) reply.update = pack(update);
+      else if (!has("sync")) reply.update = pack(update);
     } else if (input.type === "receive") await replica.receive(unpack(input.body), input.from);
     else await replica.reload();
-    if (replica.sync && input.type !== "init" && !reply.skip) {
+    if (has("sync") && input.type !== "init" && !reply.skip) {
       reply.packets = [];
       for (const to of peers) {
         const body = pack(await replica.sync(to));
         if (body !== null) reply.packets.push({ to, body });
       }
     }
-    if (replica.sync && replica.state) reply.state = pack(await replica.state());
+    if (has("sync") && has("state")) reply.state = pack(await replica.state());
     reply.view = pack(await replica.view());
     return reply;
   }

@@ -83,6 +83,13 @@ def unpack(value):
     return {key: unpack(item) for key, item in value.items()}
 
 
+def list_names(names):
+    """Return the names in a class attribute: a string, or a collection of names or of methods."""
+    if isinstance(names, str):
+        return names.replace(",", " ").split()
+    return [getattr(name, "__name__", name) for name in (sorted(names) if isinstance(names, Set) else names)]
+
+
 class Server:
     """Answers the inputs of the protocol with an instance of a replica class."""
 
@@ -101,7 +108,8 @@ class Server:
         random.seed(me)
         replica = self.replica = self.call("__init__", self.replica_class, me, processes)
         self.peers = [peer for peer in range(1, processes + 1) if peer != me]
-        reply = {name: list(getattr(replica, name, ())) for name in ("operations", "snapshots", "batches")}
+        reply = {name: list_names(getattr(self.replica_class, name, ())) for name in ("snapshots", "batches")}
+        reply["operations"] = list_names(getattr(self.replica_class, "operations", getattr(replica, "operations", ())))
         for name in (*reply["operations"], "receive", "view"):
             if not callable(getattr(replica, name, None)):
                 raise TypeError(f"{self.replica_class.__name__} has no method {name}")
