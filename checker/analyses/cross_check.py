@@ -49,7 +49,7 @@ from precede.checker.tlc import (
     trace_to_schedule,
 )
 from precede.checker.tlc.configuration import NO_DEADLOCK_CHECK, PROPERTY_OF, format_configuration, select_invariants
-from precede.checker.tlc.custom_specs import use_specification
+from precede.checker.tlc.custom_specs import COARSER_MARKER, use_specification
 from precede.checker.tlc.process import OnProgress
 from precede.checker.tlc.report import format_comparison, format_simulation
 from precede.checker.tlc.transitions import describe_precede_path, describe_tlc_path
@@ -291,8 +291,11 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
         ours = model_check(replace(problem, properties=properties, search=STATE_SEARCH, limits=limits), run.on_progress)
         ours = replace(ours, notes=(*ours.notes, *problem.notes))
         sets, left_out = _compare_state_sets(run, ours, tlc, dump) if compares_states else (None, None)
-    tlc = align_vacuity(ours, tlc)
+    is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
+    tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
     lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
+    if is_coarser and ours.complete and tlc.complete and ours.distinct_states > (tlc.distinct_states or 0):
+        lines.append("\nprecede counts more states: the order of a dict, and shared lists, do not exist in TLA+")
     lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
     return CrossCheck(run.specification, lines, tlc, ours, compare_results(ours, tlc), sets, left_out, reports_replay)
 

@@ -79,9 +79,13 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
         rows.append(ComparisonRow("violated first", ", ".join(names) or None, name, same_property))
         rows.append(_build_row("trace length", shortest, tlc.trace_length, same_property is not None))
     whole = result.complete and tlc.complete
-    rows.append(_build_row("distinct states", result.distinct_states, tlc.distinct_states, whole and not tlc.symmetry))
-    rows.append(_build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry))
-    rows.append(_build_row("depth", result.depth, tlc.depth, whole))
+    counts = [
+        _build_row("distinct states", result.distinct_states, tlc.distinct_states, whole and not tlc.symmetry),
+        _build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry),
+        _build_row("depth", result.depth, tlc.depth, whole),
+    ]
+    merges_states = tlc.is_coarser and result.distinct_states > (tlc.distinct_states or 0)
+    rows += [row._replace(equal=row.equal or None) if merges_states else row for row in counts]
     return tuple(rows)
 
 

@@ -16,6 +16,8 @@ from precede.checker.support.files import read_bytes
 from . import mapping
 from .state_mappings import STATE_MAPPINGS, StateMapping, TlaState, get_fields, map_value
 
+COARSER_MARKER = "The order of a dict, and whether two lists are one object, are not represented."
+"""Marks a generated module that may have fewer states than the Python model."""
 MAX_MODULE_BYTES = 2**22
 MODULE_HEADER = re.compile(r"^-{4,}\s*MODULE\s+(\w+)\s*-{4,}", re.MULTILINE | re.ASCII)
 IMPORT_CLAUSE = re.compile(r"\b(?:EXTENDS|INSTANCE)\s+(\w+(?:\s*,\s*\w+)*)", re.ASCII)

@@ -56,6 +56,8 @@ class TlcResult:
     coverage: tuple[ActionCount, ...] | None = None
     judges_nothing: bool = False
     """Whether the verdict is incomplete because the runs, although fully explored, exercised no property."""
+    is_coarser: bool = False
+    """Whether states that differ in Python, by the order of a dict or by an alias, may be one state for TLC."""
 
     @property
     def complete(self) -> bool:

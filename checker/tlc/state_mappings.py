@@ -9,11 +9,14 @@ message t of process s must still reach the destinations D.
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, fields, is_dataclass
 from enum import Enum
+from functools import cached_property
 from typing import Any
 
+from precede.checker.core.identity import slots_of
 from precede.models import Message
 from precede.models.ks import KSState
 from .values import Function, Value, function, record
@@ -23,26 +26,32 @@ TlaState = dict[str, Value]
 
 
 def get_fields(value: Any) -> dict[str, Any]:
-    """Return the fields of a named tuple or a dataclass by name; an empty dict for any other value."""
-    names = [f.name for f in fields(value)] if is_dataclass(value) else getattr(value, "_fields", ())
-    return {name: getattr(value, name) for name in names}
+    """Return the fields of a named tuple, an object or a dict with strings as keys; else an empty dict."""
+    if isinstance(value, dict):
+        return value if all(type(key) is str for key in value) else {}
+    if isinstance(value, tuple | int | str | Enum):
+        return dict(zip(getattr(value, "_fields", ()), value, strict=False)) if isinstance(value, tuple) else {}
+    names = [f.name for f in fields(value)] if is_dataclass(value) else []
+    names += [*getattr(value, "__dict__", ()), *slots_of(type(value))]
+    return {
+        name: getattr(value, name)
+        for name in names
+        if not isinstance(getattr(type(value), name, None), cached_property)
+    }
 
 
 def map_value(value: Any) -> Value:
-    """Convert a Python value to a TLA+ value: named tuples become records, and None becomes "none"."""
+    """Convert a Python value to a TLA+ value. Whatever has fields is a record, any other dict a set of pairs, and None
+    is "none"."""
     if value is None:
         return "none"
     if isinstance(value, Enum) and not isinstance(value, int | str):
         return value.name
-    if isinstance(value, frozenset):
-        return frozenset(map(map_value, value))
-    if isinstance(value, tuple):
-        if hasattr(value, "_fields"):
-            return record(**{name: map_value(part) for name, part in zip(value._fields, value, strict=True)})
-        return tuple(map(map_value, value))
-    if not isinstance(value, int) and is_dataclass(value):
-        return record(**{name: map_value(part) for name, part in get_fields(value).items()})
-    return value
+    if parts := get_fields(value):
+        return record(**{name: map_value(part) for name, part in parts.items()})
+    if isinstance(value, set | frozenset | dict):
+        return frozenset(map(map_value, value.items() if isinstance(value, dict) else value))
+    return tuple(map(map_value, value)) if isinstance(value, tuple | list | deque) else value
 
 
 def map_fields(state: Any) -> TlaState:

@@ -17,7 +17,7 @@ from precede.checker.prover.smt.evaluation import Interpretation
 from precede.checker.prover.smt.solver import check_implication, is_valid, operator_axioms
 from precede.checker.prover.smt.terms import MEMBER, group
 from precede.checker.prover.symexec import shapes
-from precede.checker.prover.symexec.concrete import ValueReader, tabulate
+from precede.checker.prover.symexec.concrete import ValueReader, tabulate, to_immutable
 from precede.checker.prover.symexec.interpreter import Interpreter
 from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
 from precede.checker.prover.symexec.values import Unsupported
@@ -63,7 +63,7 @@ def count_agreements(code, shape, cells, obligations, tries=40, numbers=range(-1
         tabulate(ARGUMENTS, arguments, "in", tables)
         sample = Interpretation(n, numbers, tables, {})
         if all(sample.evaluate(smt.forall(list(o.formula.free), o.formula)) for o in obligations):
-            assert ValueReader(cells, sample).read(shape, "out") == code(*arguments), arguments
+            assert ValueReader(cells, sample).read(shape, "out") == to_immutable(code(*arguments)), arguments
             count += 1
     return count
 
@@ -146,22 +146,12 @@ REFUSED = {
     "return max(V, W)": "max or min is applied",
     "return list(V) == V": "is compared with",
     "return (*V[:i], 0, *V[i:])": "do not replace exactly one",
-    "def g(X): return X\nL = list(V)\nK = g(L)\nK[i - 1] = 9\nreturn L": "another name may refer",
-    "def g(X): return [X]\nL = list(V)\nK = g(L)\nL[i - 1] = 9\nreturn K": "another name may refer",
-    "K = L = list(V)\nK[i - 1] = 9\nreturn L": "another name may refer",
     "x = 0\nif i in D and (x := 1): pass\nreturn x": "is not understood",
     "return tuple(D)": "varying length is stored",
     "return frozenset(zip(D, V))": "paired by their positions",
     "return frozenset({t: k for k, t in S}.items())": "not determined by its key",
-    "L = list(V)\nfor k, t, x in list((k, t, L[k - 1]) for k, t in S): L[k - 1] = max(x, t)\nreturn L": "another one",
-    "L = [[0] * n] * n\nL[i - 1][j - 1] = 1\nreturn L": "another name may refer",
-    "r = [0] * n\nL = [r for _ in V]\nL[i - 1][j - 1] = 1\nreturn L": "another name may refer",
-    "L = list(V)\nK = L\nL[i - 1] = 9\nreturn K": "another name may refer",
-    "L = [list(r) for r in M]\nK = list(L)\nL[i - 1][j - 1] = 9\nreturn K": "another name may refer",
-    "L = [list(r) for r in M]\nL[i - 1] = L[j - 1]\nL[i - 1][j - 1] = 9\nreturn L": "another name may refer",
-    "A = set(D)\nB = A\nB |= {i}\nreturn frozenset(A)": "another name may refer",
+    "L = list(V)\nfor k, t, x in list((k, t, L[k - 1]) for k, t in S): L[k - 1] = max(x, t)\nreturn L": "the order",
     "T = {i: 1}\nkeys = T.keys()\nT[j] = 2\nreturn j in keys": "another name may refer",
-    "def g(L): L[i - 1] = 9\nL = list(V)\ng(L)\nreturn L": "another name may refer",
     "g = (x > 0 for x in V)\nreturn any(g), all(g)": "iterator is used twice",
     "g = (x > i for x in V)\ni = j\nreturn any(g)": "after a variable changed",
     "g = (x for x in V)\nreturn all(w in g for w in W)": "iterator is used twice",

@@ -30,7 +30,7 @@ CASES = Path(__file__).parent.parent / "cases" / "prove"
 WRONG_MODELS = {
     "a3_replace_namedtuple": "dataclasses.replace is applied to a Local",
     "a5_reversed_set": "reversed is applied to a frozenset",
-    "a7_clock_dataclasses": "Local defines __post_init__",
+    "a7_clock_dataclasses": "object.__setattr__ is used",
     "a8_descriptor_field": "the field V of Local is a descriptor",
     "a10_generator_in_tuple": "an iterator is kept in a collection",
     "b2_pairs_after_loop": "the state after the loop depends on its list of results",
@@ -83,7 +83,7 @@ def test_a_function_that_a_notebook_compiles_apart_from_its_imports_is_accepted(
 
 
 REFUSED = {
-    "L = [[]]\nL.setdefault(0, []).clear()": "is compared with a number",
+    "L = [[]]\nL.setdefault(0, []).clear()": "attribute setdefault of a list",
     "return {[i]}": "is hashed",
     "return {}.get([i])": "is hashed",
     "return [i] in frozenset()": "is hashed",
@@ -162,7 +162,7 @@ def test_an_operation_within_its_precondition_is_exact(body):
     ("Pair.k = Pair.t", "Pair(1, 2).k", "hides its field k"),
     ("class Meta(type): pass\nclass C(Pair, metaclass=Meta): pass", "C(1, 2)", "has a metaclass"),
     ("class C(Pair):\n def __str__(self): return self.missing", "f'{C(1, 2)}'", "attribute missing"),
-    ("@dataclass(frozen=True, init=False)\nclass C(Record): pass", "C(1)", "no plain frozen dataclass"),
+    ("@dataclass(frozen=True, init=False)\nclass C(Record): pass", "C(1)", "no plain dataclass"),
     ("class C(dict): pass", "C.fromkeys(())", "is a classmethod_descriptor"),
     ("from enum import Enum\nclass C(Enum):\n A = 1\n __hash__ = None", "{C.A}", "attribute A"),
     ("@cache\ndef g(): yield 1", "sum(g()) + sum(g())", "an iterator is cached"),

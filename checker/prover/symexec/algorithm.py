@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from precede.checker.core.protocols import find_hooks
@@ -21,6 +21,7 @@ from ..smt.terms import INT, PROCESS, RANK, Term
 from . import shapes
 from . import values as sym
 from .classes import is_record
+from .heap import Sharing
 from .interpreter import Interpreter
 from .operators import Obligation
 from .preconditions import are_confusable, forget_checked_caches
@@ -66,6 +67,7 @@ class SymbolicAlgorithm:
     internal: Action | None = None
     """The internal events of a `semantic` order, if the model has any."""
     semantic: bool = False
+    sharing: Sharing = field(default_factory=Sharing, compare=False)
 
     @property
     def actions(self) -> list[Action]:
@@ -109,22 +111,31 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
     require_supported_model(model)
     state: Any = None
     control: Any = None
-    for _ in range(8):  # a set that is empty at first shows its shape only after some steps
-        before, actions = (state, control), []
+    sharing = Sharing()
+    for _ in range(10):  # a set that is empty at first shows its shape only after some steps
+        before, actions, errors = (state, control, sharing), [], []
         for name in (*METHODS, *["internal"] * overrides(model, "internal")):
             action, interpreter = Action(name, source_location(getattr(model, name))), Interpreter()
             interpreter.location = action.location
-            with locate_errors(action.location):
-                _execute_method(interpreter, model, action, state, control)
-                state = shapes.widen(state, action.state, PROCESS_CONSTANTS)
-                control = shapes.widen(control, action.control) if name == "send" else control
-                if shapes.has_queue(state) or shapes.has_queue(control):
-                    raise Unsupported("a tuple of varying length is stored", shapes.STORABLE_ADVICE)
+            try:
+                with locate_errors(action.location):
+                    _execute_method(interpreter, model, action, (state, control), sharing)
+                    state = shapes.widen(state, action.state, PROCESS_CONSTANTS)
+                    control = shapes.widen(control, action.control) if name == "send" else control
+                    sharing = widen_sharing(sharing, action.guard, **{STATE: action.state, CONTROL: action.control})
+                    if shapes.has_queue(state) or shapes.has_queue(control):
+                        raise Unsupported("a tuple of varying length is stored", shapes.STORABLE_ADVICE)
+            except Unsupported as error:
+                if state is None or control is None:
+                    raise
+                errors.append(error)  # it may be due to a collection that has only been seen empty
             actions.append((action, interpreter))
-        if before == (state, control):
+        if before == (state, control, sharing):
             break
     else:
         raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(action.location)
+    if errors:
+        raise errors[0]
     for action, interpreter in actions:
         with locate_errors(action.location), interpreter.assuming(action.guard):
             action.cells = list(shapes.to_cells(state, action.state, STATE, interpreter.require))
@@ -134,7 +145,32 @@ def translate_direct(model: Model) -> SymbolicAlgorithm:
         action.obligations = interpreter.obligations
     start, send, receive, *optional = (action for action, _ in actions)
     internal = next((one for one in optional if one.guard is not smt.FALSE), None)
-    return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic)
+    return SymbolicAlgorithm(state, control, start, send, receive, internal, model.semantic, sharing)
+
+
+def widen_sharing(sharing: Sharing, guard: Term, **stored: Value) -> Sharing:
+    """Add the places at which a step stores one object twice. Each of the `stored` values is copied on its own."""
+    for name, value in stored.items():
+        sharing = sharing.widen({name: value}, guard, overlaps=False)
+    return sharing
+
+
+def track_inputs(run: Interpreter, arguments: list[Value], sharing: Sharing) -> list[Value]:
+    """Return the state, and the packet or signal if there is one, as objects that the method may change."""
+    state, *others = arguments
+    for i, one in enumerate(others):
+        if sym.is_a(one, Packet, Signal):
+            control = run.track_input(CONTROL if one.kind is Packet else "signal", one.items[-1], sharing)
+            others[i] = SymTuple(one.kind, (*one.items[:-1], control))
+    return [run.track_input(STATE, state, sharing), *others]
+
+
+def step_sequences(packets: Value, delivered: Value) -> tuple[Value, Value]:
+    """Return the packets and the messages of a Step as tuples. Raises Unsupported unless they are tuples or lists."""
+    if not sym.is_a(packets, tuple, list) or not sym.is_a(delivered, tuple, list):
+        what = f"the step has {sym.describe(packets)} as its packets, and {sym.describe(delivered)} as its messages"
+        raise Unsupported(what, "write Step(state, list of packets, list of messages)")
+    return replace(packets, kind=tuple), replace(delivered, kind=tuple)
 
 
 def overrides(model: Model, name: str) -> bool:
@@ -159,23 +195,26 @@ def require_supported_model(model: Model) -> None:
             raise Unsupported(what, "use `precede check`").at(source_location(getattr(model, name)))
 
 
-def _execute_method(interpreter: Interpreter, model: Model, action: Action, state: Shape, control: Shape) -> None:
+def _execute_method(
+    interpreter: Interpreter, model: Model, action: Action, stored: tuple[Shape, Shape], sharing: Sharing
+) -> None:
     """Execute one method on an arbitrary state and message, and record the model contract as obligations."""
-    method = interpreter.attribute(model, action.name)
+    method, (state, control) = interpreter.attribute(model, action.name), stored
     if action.name == "start":
         action.state = interpreter.call(method, [RANK(ME), smt.PROCESS_COUNT], {})
         return
     argument = symbolic_message(ME, NUMBER) if action.name == "send" else symbolic_packet(control, ME)
     arguments = [shapes.arbitrary_value(state, STATE), *[argument] * (action.name != "internal")]
-    result = interpreter.call(method, arguments, {})
+    result = interpreter.call(method, track_inputs(interpreter, arguments, sharing), {})
     if action.name == "internal" and result in (None, SymTuple(tuple, ()), SymTuple(list, ())):
         action.guard, action.state = smt.FALSE, shapes.arbitrary_value(state, STATE)
         return
     action.guard, step = _extract_single_step(interpreter, result, model.semantic)
     with interpreter.assuming(action.guard):
         action.state, packets, delivered, depends_on, _ = map(interpreter.unwrap, step.items)
-        if (depends_on is not None) != model.semantic or not sym.is_a(packets, tuple) or not sym.is_a(delivered, tuple):
-            raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
+        if (depends_on is not None) != model.semantic:
+            raise Unsupported("the step's depends_on does not fit the model", "give it exactly if `semantic` is True")
+        packets, delivered = step_sequences(packets, delivered)
         if action.name == "send":
             interpreter.require(smt.not_(sym.to_bool(delivered)), "send delivers nothing")
             action.control = _extract_control(interpreter, packets, argument)

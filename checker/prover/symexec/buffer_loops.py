@@ -27,7 +27,6 @@ from ..smt.solver import is_valid
 from . import loop_variables, scopes, shapes
 from . import values as sym
 from .algorithm import CONTROL, ME, NUMBER, PROCESS_CONSTANTS, SENDER, STATE, locate_errors
-from .interpreter import modified_names, mutated_names
 from .item_order import HeadChoices
 from .loop_variables import RESULT_PREFIX, VARIABLE_PREFIX, PartPath, recast, split_parts, symbols_in, with_parts
 from .paths import ONE_ENTRY_ADVICE, Iteration, PathInterpreter, explore_paths
@@ -43,6 +42,7 @@ from .protocol import (
     translate_protocol,
     widen_shapes,
 )
+from .queue_scans import Carried
 from .statements import FALLS_THROUGH, Flow
 from .values import Branch, SymCollection, Unsupported, Value
 from .while_rewriting import body_with_test, normalise_loops
@@ -60,13 +60,18 @@ class _Widened(Exception):
     """An iteration gives a variable a wider shape than was assumed, so the loop must be translated again."""
 
 
+class _ChangesMore(Exception):
+    """An iteration changes further slots, so the method must be translated again."""
+
+
 class MethodPath(PathInterpreter):
     """Executes one path through a method. The callback `at_loop` runs instead of its loop."""
 
     at_loop: Callable[[MethodPath, Loop], None]
     moves: list[Move]
-    initial_parts: dict[PartPath, Value]
-    """The parts of variables that the loop may change, with their values before the first iteration."""
+    written_slots: dict[tuple[str, int], set[str]]
+    """The slots that the loop at each location is known to change."""
+    carried: Carried
     loop_location: tuple[str, int] | None = None
     queue: PartPath | None = None
     """For a `for` loop, the variable that holds the entries which are still to come."""
@@ -86,10 +91,11 @@ class MethodPath(PathInterpreter):
         if isinstance(node, ast.For):
             stops = any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body))
             items = self.evaluate(node.iter) if stops and isinstance(node.iter, ast.Name | ast.Attribute) else None
-            self.queue = next((at for at, part in self.loop_carried(node).items() if part is items), None)
+            self.queue = next((at for at, part in Carried(self, node, ()).parts.items() if part is items), None)
             if self.queue is None or not sym.is_a(items, tuple) or not sym.is_ordered(items):
                 return super().execute(node)
-        self.loop_location, self.initial_parts = self.location, self.loop_carried(node)
+        self.loop_location = self.location
+        self.carried = Carried(self, node, self.written_slots.setdefault(self.location, set()))
         self.at_loop(self, node)
         return FALLS_THROUGH
 
@@ -105,10 +111,18 @@ class StepwiseInterpreter(MethodInterpreter):
         self, model: Model, handler: Handler, protocol: SymbolicProtocol
     ) -> list[tuple[Handler, MethodInterpreter]]:
         """Compute the handler's moves, and create a handler for each loop in its method. Raises Unsupported."""
+        while True:
+            with suppress(_ChangesMore):
+                return self._translate_paths(model, handler, protocol)
+            handler.moves, self.obligations, self.choices = [], [], HeadChoices((ME, SENDER, NUMBER, FROM))
 
+    def _translate_paths(
+        self, model: Model, handler: Handler, protocol: SymbolicProtocol
+    ) -> list[tuple[Handler, MethodInterpreter]]:
         def call(decisions: list[bool], at_loop: Callable[[MethodPath, Loop], None] | None = None) -> MethodPath:
             run = self.path_class(handler)(self.load, handler.location, decisions)
             run.at_loop, run.choices = (at_loop, run.choices) if at_loop else (lambda *_: None, self.choices)
+            run.written_slots = protocol.written_slots
             run.moves = list(execute_method(run, model, handler, protocol, PRE_STATE if at_loop else STATE))
             return run
 
@@ -123,7 +137,7 @@ class StepwiseInterpreter(MethodInterpreter):
                 with locate_errors(path.loop_location):
                     translator = _LoopTranslator(protocol, self.load, path.loop_location)
                     handlers.append(translator.translate(partial(call, path.decisions)))
-                    translator.require_no_duplicates(path, path.initial_parts)
+                    translator.require_no_duplicates(path, path.carried.parts)
                     if shape == protocol.state:
                         translator.require_storable_start(path)
             self.obligations += path.obligations
@@ -199,7 +213,7 @@ class _LoopTranslator:
     def require_no_duplicates(self, run: PathInterpreter, values: dict[PartPath, Value]) -> None:
         """Require that a list whose home is a set has no duplicates; otherwise the state would not determine it."""
         for at, home in self.homes.items():
-            if sym.is_a(self.fields[home], *sym.SETS) and sym.is_a(values[at], list, tuple):
+            if sym.is_a(self.fields[home], *sym.SETS) and sym.is_a(values[at], *sym.SEQUENCES):
                 bag = replace(values[at], kind=tuple, ascending=True)
                 list(shapes.to_cells(shapes.infer_shape(bag), bag, VARIABLE_PREFIX, run.require))
 
@@ -210,7 +224,7 @@ class _LoopTranslator:
         """
         stored, entering = list[tuple[smt.Term, str]](), list[tuple[smt.Term, str]]()
         list(shapes.to_cells(self.protocol.state, _only_move(call).state, STATE, lambda *need: stored.append(need)))
-        initial = self._state_with(call, call.initial_parts)
+        initial = self._state_with(call, call.carried.parts)
         list(shapes.to_cells(self.protocol.state, initial, STATE, lambda *x: entering.append(x)))
         for condition, text in entering:
             if (condition, text) not in stored:
@@ -221,27 +235,30 @@ class _LoopTranslator:
         new = {}
         for at, home in self.homes.items():
             value, field = values[at], self.fields[home]
-            is_listed = sym.is_a(value, *sym.SETS) and field.kind is tuple
+            is_listed = sym.is_a(value, *sym.SETS) and field.kind in sym.SEQUENCES
             new[home] = recast(run.iterate(value) if is_listed else value, field)
         return with_parts(self.state, new)
 
     def _insert_probes(self, call: MethodPath, node: Loop) -> None:
         """In place of the loop, give each changed part a probe, and note the lists that collect results."""
-        carried = call.initial_parts
+        carried, sites = call.carried.parts, call.heap.sites
         self.constants = {
-            at: x for name, value in call.scope.variables.items() for at, x in split_parts(value, (name,))
-            if at not in carried and x not in PROCESS_CONSTANTS
+            at: x for name, value in call.scope.variables.items()
+            if name not in (*call.carried.names, *call.carried.inside) and not (name in sites and sites[name].indexes)
+            for at, x in split_parts(call.resolve(value), (name,), in_objects=False) if x not in PROCESS_CONSTANTS
         }  # fmt: skip
         for at, part in carried.items():
-            is_stored = isinstance(part, SymCollection) and (part.vector or any(map(_is_stored, part.branches)))
-            if sym.is_a(part, tuple, list) and not is_stored:
+            is_stored = isinstance(part, SymCollection) and (
+                part.vector or part.padded or any(map(_is_stored, part.branches))
+            )
+            if sym.is_a(part, *sym.SEQUENCES) and not is_stored:
                 self.result_lists[at] = loop_variables.opaque_sequence(part.kind, f"{RESULT_PREFIX}{at}")
             elif part not in PROCESS_CONSTANTS:
                 with suppress(Unsupported):
                     shape = self.shapes.setdefault(at, loop_variables.variable_shape(part))
                     if symbols_in(probe := loop_variables.arbitrary_like(part, f"{VARIABLE_PREFIX}{at}", shape)):
                         self.probes[at] = probe
-        call.set_parts(self.probes)
+        call.carried.set_parts(self.probes)
 
     def _find_homes(self, state: Value) -> None:
         """Find the field of the returned state that holds each probe. Raises Unsupported if a probe was altered."""
@@ -258,15 +275,15 @@ class _LoopTranslator:
     def _execute_iterations(self, call: MethodPath, node: Loop) -> None:
         """In place of the loop, execute each path through its body from an arbitrary state, into `iterations`. Then
         give the variables values that stand for the outcome of any number of iterations."""
-        scope, initial = call.scope, call.initial_parts
-        before, owned = dict(scope.variables), dict(scope.owned)
+        scope, initial = call.scope, call.carried.parts
+        before, carried = dict(scope.variables), call.carried
         lasting = {str(at[0]) for at in (*self.homes, *self.result_lists)}
         scalars = {at: x for at, x in initial.items() if at in self.probes and isinstance(x, smt.Term) and len(at) == 1}
         tested = scopes.mentioned_names(node.test) if isinstance(node, ast.While) else ()
         # A flag is a Boolean such as `progress` in `while progress:`. It has its initial value until the loop ends.
         flags = {at: x for at, x in scalars.items() if x in (smt.TRUE, smt.FALSE) and at[0] in set(tested) - lasting}
         live = {*lasting, *(str(at[0]) for at, x in initial.items() if at in scalars or _is_empty_set(x))}
-        dead = [name for name in modified_names(node) if name not in live]
+        dead = [name for name in carried.names if name not in live]
         for iterator in call.iterators:
             iterator.spent = True  # each iteration would read it from its beginning
         unreadable: dict[PartPath, Value] = {}
@@ -276,8 +293,8 @@ class _LoopTranslator:
         start = any_values | start | self.result_lists | flags
 
         def execute_path(decisions: list[bool]) -> Iteration:
-            scope.variables, scope.owned = dict(before), dict(owned)
-            call.set_parts(self.constants | start | unreadable)
+            scope.variables = dict(before)
+            call.carried.set_parts(self.constants | start | unreadable)
             body = body_with_test(node) if isinstance(node, ast.While) else node.body
             iteration = Iteration(call, body, lasting, decisions)
             iteration.choices = self.interpreter.choices
@@ -286,11 +303,9 @@ class _LoopTranslator:
                 if isinstance(node, ast.For):
                     iteration.assign(node.target, MethodInterpreter.head(iteration, queue))
                 iteration.run()
-            for name in (name for name in before if name in live):
-                iteration.results |= loop_variables.split_like(iteration.look_up_name(name), before[name], (name,))
-                depth = min(owned.get(name, 0), scopes.mutable_depth(iteration.look_up_name(name)))
-                if name in mutated_names(node) and scope.owned.get(name, 0) < depth:
-                    raise Unsupported(f"{name} is changed in place, and another name may refer to it", "change a copy")
+            for name in (names := [name for name in carried.values if name in live]):
+                iteration.results |= loop_variables.split_like(iteration.read(name), carried.values[name], (name,))
+            carried.require_separate(names, iteration.guard, [str(at[0]) for at in self.result_lists])
             for at, value in iteration.results.items():
                 if at in self.probes and not loop_variables.has_type_of(value, start[at]):
                     raise Unsupported(f"the loop changes the type or the order of {at[0]}", "keep it as it is at first")
@@ -306,10 +321,17 @@ class _LoopTranslator:
                 raise Unsupported(what, "remove the head of the queue in each iteration")
             return iteration
 
-        self.iterations = list(explore_paths(execute_path))
+        try:
+            self.iterations = list(explore_paths(execute_path))
+        finally:  # an error may be due to a slot that was taken for a constant
+            if more := carried.find_other_slots() - (known := call.written_slots[self.handler.location]):
+                known |= more
+                raise _ChangesMore
+        if others := carried.find_other_slots():
+            raise Unsupported(f"the loop changes {min(others)}, which is not in the state", STATE_ADVICE)
         self._widen_probes()
-        scope.variables, scope.owned = before, {n: min(depth, 1) * (n in lasting) for n, depth in owned.items()}
-        call.set_parts(self.probes | self._abstract_results(initial) | unreadable)
+        scope.variables = before
+        call.carried.set_parts(self.probes | self._abstract_results(initial) | unreadable)
 
     def _widen_probes(self) -> None:
         """Raise _Widened unless the code in and after the loop was executed for all values that an iteration leaves."""
@@ -364,7 +386,7 @@ class _LoopTranslator:
 
 
 def _is_empty_set(value: Value) -> bool:
-    return sym.is_a(value, *sym.SETS) and not value.branches
+    return sym.is_a(value, dict, *sym.SETS) and not value.branches
 
 
 def _is_stored(branch: Branch) -> bool:

@@ -1,29 +1,37 @@
 """The whitelist of classes and class members whose behaviour the symbolic executor knows: plain Enums, and *records*
-(named tuples and frozen dataclasses that only hold their fields)."""
+(named tuples, dataclasses, and plain classes whose `__init__` sets their fields)."""
 
 from __future__ import annotations
 
+import ast
 import collections
 import dataclasses
 import inspect
+import sys
 from enum import Enum, EnumType
 from functools import cache
-from types import FunctionType, MemberDescriptorType
+from types import FunctionType, MemberDescriptorType, SimpleNamespace
 from typing import Any
 
-from .values import Unsupported
+from precede.models import Model
+from .sources import find_definition
+from .values import KeyedRecord, Unsupported
 
 CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
 FORMATTERS = ("__repr__", "__str__")
-"""The only special methods that a record or an Enum may define. They are executed when a value is formatted."""
+"""The special methods that any record or Enum may define. They are executed when a value is formatted."""
+COMPARISONS = {ast.Lt: "__lt__", ast.LtE: "__le__", ast.Gt: "__gt__", ast.GtE: "__ge__", ast.Eq: "__eq__"}
+_OF_OBJECTS = {"__lt__", "__le__", "__gt__", "__ge__", "__getitem__", "__post_init__"}
+"""The special methods that a record may also define unless it is a tuple."""
+_OF_MUTABLE_OBJECTS = {"__init__", "__setitem__", "__eq__", "__hash__"}
 _METADATA = {
     "__module__", "__qualname__", "__doc__", "__slots__", "__dict__", "__weakref__", "__annotations__", "__annotate__",
     "__annotate_func__", "__annotations_cache__", "__orig_bases__", "__match_args__", "__firstlineno__",
     "__static_attributes__", "__dataclass_fields__", "__dataclass_params__", "__slotnames__", "__classdictcell__",
 }  # fmt: skip
 _TUPLE = collections.namedtuple("_TUPLE", "field")
-_PLAIN = "use a plain NamedTuple, and functions"
+_PLAIN = "use a plain class or dataclass, and methods with ordinary names"
 
 
 def is_generated(kind: type, name: str) -> bool:
@@ -50,35 +58,112 @@ def is_descriptor(member: Any) -> bool:
     return any(hasattr(type(member), name) for name in ("__get__", "__set__", "__delete__"))
 
 
+def field_names(kind: Any) -> tuple[str, ...]:
+    """Return the field names of a record; none for a plain tuple or list."""
+    if not isinstance(kind, type) or issubclass(kind, tuple | list | KeyedRecord) or not _is_user_class(kind):
+        return _declared_fields(kind)
+    return _assigned_fields(kind)
+
+
+def _declared_fields(kind: Any) -> tuple[str, ...]:
+    is_dataclass = dataclasses.is_dataclass(kind)
+    return tuple(f.name for f in dataclasses.fields(kind)) if is_dataclass else getattr(kind, "_fields", ())
+
+
+@cache
+def _assigned_fields(kind: type) -> tuple[str, ...]:
+    """Return the declared fields, and then the attributes that the constructors of the class and its bases assign."""
+    names = list(_declared_fields(kind) if dataclasses.is_dataclass(kind) else ())
+    for base in reversed(kind.__mro__[:-1]):
+        for method in filter(None, (user_method(base, name) for name in ("__init__", "__post_init__"))):
+            names += _assigned_attributes(kind, method, set())
+    return tuple(dict.fromkeys(names))
+
+
+def _assigned_attributes(kind: type, method: FunctionType, seen: set[str]) -> list[str]:
+    """Return the attributes of `self` that a method assigns, also through the other methods that it names."""
+    names = []
+    for node in ast.walk(find_definition(method)):
+        if isinstance(node, ast.Attribute) and (ast.unparse(node.value),) == method.__code__.co_varnames[:1]:
+            if isinstance(node.ctx, ast.Store):
+                names.append(node.attr)
+            elif node.attr not in seen and (other := user_method(kind, node.attr)):
+                names += _assigned_attributes(kind, other, seen | {node.attr})
+    return names
+
+
+def user_method(kind: Any, name: str) -> FunctionType | None:
+    """Return the method of this name if the class or a base defines it with `def`."""
+    method = next((vars(base)[name] for base in getattr(kind, "__mro__", ()) if name in vars(base)), None)
+    return method if isinstance(method, FunctionType) and not is_generated(kind, name) else None
+
+
+@cache
+def keyed_record(names: tuple[str, ...], real: type = dict) -> type:
+    """Return the `kind` of a dict with these sorted keys, or of a SimpleNamespace. `real` is its class in Python."""
+    return type(real.__name__, (KeyedRecord,), {"_fields": names, "real": real})
+
+
+def is_dict_record(kind: Any) -> bool:
+    """Return whether this is the `kind` of a dict whose keys are fixed strings."""
+    return isinstance(kind, type) and issubclass(kind, KeyedRecord) and vars(kind)["real"] is not SimpleNamespace
+
+
+def _is_user_class(kind: type) -> bool:
+    """Return whether the class and all its bases, except `object`, are written by the user."""
+    modules = [base.__module__ for base in kind.__mro__[:-1]]
+    is_foreign = any(
+        x.partition(".")[0] in sys.stdlib_module_names or x.startswith("precede.checker.") for x in modules
+    )
+    return bool(modules) and not is_foreign and not issubclass(kind, Model)
+
+
 def is_record(kind: Any) -> bool:
-    """Return whether this is a named tuple or a dataclass. Raises Unsupported if it does more than hold its fields."""
+    """Return whether this is a named tuple, a dataclass or a plain class. Raises Unsupported if it has special
+    behaviour that is not translated."""
     if not isinstance(kind, type):
         return False
+    allowed = _OF_OBJECTS | _OF_MUTABLE_OBJECTS
     if dataclasses.is_dataclass(kind):
         _check_dataclass(kind)
+        allowed = _OF_OBJECTS if vars(kind)["__dataclass_params__"].frozen else allowed
     elif issubclass(kind, tuple) and hasattr(kind, "_fields"):
         _check_named_tuple(kind)
-    else:
+        allowed = set()
+    elif not _is_user_class(kind):
         return False
     if type(kind) is not type:
         raise Unsupported(f"{kind.__name__} has a metaclass", _PLAIN)
     for base in (base for base in kind.__mro__ if base not in (tuple, object)):
-        for name in vars(base):
-            if (_is_special(name) or name in ("_replace", "_make")) and not is_generated(base, name):
+        for name, member in vars(base).items():
+            is_allowed = name in allowed and (isinstance(member, FunctionType) or name == "__hash__")
+            is_special = _is_special(name) or (name in ("_replace", "_make") and not allowed)
+            if is_special and not is_allowed and not is_generated(base, name):
                 raise Unsupported(f"{kind.__name__} defines {name}", _PLAIN)
+    for name in field_names(kind) if allowed else ():
+        member = inspect.getattr_static(kind, name, None)
+        if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == name):
+            raise Unsupported(f"the field {name} of {kind.__name__} is a descriptor", _PLAIN)
+        if member is None and not kind.__dictoffset__:
+            raise Unsupported(f"{kind.__name__} has no slot for {name}", "add it to __slots__")
     return True
 
 
 def _check_dataclass(kind: Any) -> None:
     options, fields = vars(kind).get("__dataclass_params__"), dataclasses.fields(kind)
-    plain = options and options.frozen and options.eq and options.init and not issubclass(kind, tuple)
-    stored = {f.name for f in fields if f.init and f.compare}
-    if not plain or len(stored) != len(fields) or stored != inspect.signature(kind).parameters.keys():
-        raise Unsupported(f"{kind.__name__} is no plain frozen dataclass", "use a NamedTuple")
-    for field in fields:
-        member = inspect.getattr_static(kind, field.name, None)
-        if is_descriptor(member) and not (type(member) is MemberDescriptorType and member.__name__ == field.name):
-            raise Unsupported(f"the field {field.name} of {kind.__name__} is a descriptor", _PLAIN)
+    plain = options and (options.eq or not options.frozen) and options.init and not issubclass(kind, tuple)
+    given = {f.name for f in fields if f.init}
+    plain = plain and all(f.compare for f in fields) and (len(given) == len(fields) or not options.frozen)
+    has_two_orders = plain and options.order and any(user_method(kind, name) for name in COMPARISONS.values())
+    if (
+        not plain
+        or has_two_orders
+        or user_method(kind, "__init__")
+        or given != inspect.signature(kind).parameters.keys()
+    ):
+        raise Unsupported(f"{kind.__name__} is no plain dataclass", "leave out the options of @dataclass and of field")
+    if hasattr(kind, "__post_init__") != ("__post_init__" in kind.__init__.__code__.co_names):
+        raise Unsupported(f"{kind.__name__} got __post_init__ after its definition", _PLAIN)
 
 
 def _check_named_tuple(kind: Any) -> None:

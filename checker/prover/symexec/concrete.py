@@ -7,21 +7,89 @@ such as `state.clock` names the function of one part. `Words` lists the possible
 
 from __future__ import annotations
 
+from collections import deque
+from enum import Enum
 from itertools import combinations
+from types import SimpleNamespace
 from typing import Any
 
 from ..smt.evaluation import Interpretation, Tables, compile_enumerator, compile_term
 from ..smt.terms import BOOL, GROUP, PROCESS, Definitions, Symbol, Term, from_bitmask, to_bitmask
-from .shapes import AnyOrder, Entries, Fields, Fixed, Scalar, Shape, Vector, field_names, non_key_shape, order_symbol
-from .values import Maybe, Words
+from .shapes import (
+    AnyOrder,
+    Entries,
+    Fields,
+    Fixed,
+    Padded,
+    Scalar,
+    Shape,
+    Vector,
+    field_names,
+    non_key_shape,
+    order_symbol,
+    sequence_class,
+)
+from .values import KeyedRecord, Maybe, SymTuple, Words, is_mutable
 
 Arguments = tuple[tuple[int, str], ...]
 """The arguments of a function that are fixed so far, each with its sort."""
 
 
+class FrozenDict(frozenset[tuple[Any, Any]]):
+    """The items of a dict. Comparisons skip those that are 0 or empty, which merely reading a defaultdict adds."""
+
+    def significant(self) -> frozenset[tuple[Any, Any]]:
+        """Return the items that count in a comparison."""
+        return frozenset(item for item in self if not _is_blank(item[1]))
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, FrozenDict) and self.significant() == other.significant()
+
+    def __ne__(self, other: object) -> bool:
+        return not self == other
+
+    def __hash__(self) -> int:
+        return hash(self.significant())
+
+
+def _is_blank(value: Any) -> bool:
+    if isinstance(value, FrozenDict):
+        return not value.significant()
+    return all(item == 0 for item in value) if type(value) is tuple else value in (0, frozenset())
+
+
 def field_values(value: Any) -> tuple[Any, ...]:
-    """Return the fields of a tuple or a dataclass."""
-    return value if isinstance(value, tuple) else tuple(getattr(value, name) for name in field_names(type(value)))
+    """Return the items of a sequence, or the fields of a record in the order of its shape."""
+    if isinstance(value, tuple | list):
+        return tuple(value)
+    if isinstance(value, dict | SimpleNamespace):
+        return tuple(item for _, item in sorted((value if isinstance(value, dict) else vars(value)).items()))
+    return tuple(getattr(value, name) for name in field_names(type(value)))
+
+
+def _make_record(kind: Any, parts: list[Any]) -> Any:
+    """Build an immutable record without running its constructor; a plain tuple for a mutable class."""
+    if issubclass(kind, tuple):
+        return tuple.__new__(kind, parts)
+    if is_mutable(SymTuple(kind, ())):
+        return tuple(parts)
+    record = object.__new__(kind)
+    for name, part in zip(field_names(kind), parts, strict=True):
+        object.__setattr__(record, name, part)
+    return record
+
+
+def to_immutable(value: Any) -> Any:
+    """Return a hashable form of a model's value, as `ValueReader` builds it. `tabulate` accepts both forms."""
+    if value is None or isinstance(value, int | str | Enum | FrozenDict | AnyOrder):
+        return value
+    if isinstance(value, set | frozenset):
+        return frozenset(map(to_immutable, value))
+    if isinstance(value, dict) and not (value and all(type(key) is str for key in value)):
+        return FrozenDict(map(to_immutable, value.items()))
+    if isinstance(value, deque | dict | SimpleNamespace):
+        return tuple(map(to_immutable, value if isinstance(value, deque) else field_values(value)))
+    return _make_record(type(value), list(map(to_immutable, field_values(value))))
 
 
 def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments = ()) -> None:
@@ -34,6 +102,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Fields):
         value = tuple(value == word for word in shape.kind[:-1]) if isinstance(shape.kind, Words) else value
+        value = (value[0], value[1:]) if shape.kind is Padded else value
         for (name, part), item in zip(shape.with_paths(path), field_values(value), strict=True):
             tabulate(part, item, name, tables, at)
     elif isinstance(shape, Vector):
@@ -41,7 +110,7 @@ def tabulate(shape: Shape, value: Any, path: str, tables: Tables, at: Arguments 
             tabulate(shape.item, item, path, tables, (*at, (p, PROCESS)))
     elif isinstance(shape, Entries) and value:
         non_key = non_key_shape(shape)
-        for item in value:
+        for item in value.items() if isinstance(value, dict) else value:
             key = (*at, *entry_key(shape, item))
             tabulate(Scalar(BOOL), True, path, tables, key)
             tabulate(non_key, item, f"{path}.entry", tables, key)
@@ -56,8 +125,17 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
         return shape is not None and bool(value == shape.value)
     if isinstance(shape, Scalar):
         return type(value) is (bool if shape.sort == BOOL else int)
-    if type(value) is not (tuple if shape.kind is sorted else shape.kind):
+    if isinstance(shape, Fields) and shape.kind is Padded:
+        return isinstance(value, tuple | list) and has_shape(shape.parts[1], value[1:], processes)
+    kind = _real_class(shape)
+    is_immutable_form = type(value) in (tuple, frozenset, FrozenDict) and is_mutable(SymTuple(kind, ()))
+    if not (type(value) is kind or is_immutable_form or (kind is dict and isinstance(value, dict))):
         return False
+    if isinstance(value, dict | SimpleNamespace):
+        entries = value if isinstance(value, dict) else vars(value)
+        if isinstance(shape, Fields) and entries.keys() != set(field_names(shape.kind)):
+            return False
+        value = value if isinstance(shape, Fields) else entries.items()
     if isinstance(shape, Fields):
         parts = field_values(value)
         return len(parts) == len(shape.parts) and all(map(has_shape, shape.parts, parts, [processes] * len(parts)))
@@ -65,10 +143,16 @@ def has_shape(shape: Shape | None, value: Any, processes: int) -> bool:
     return (has_length) and all(has_shape(shape.item, x, processes) for x in value)
 
 
+def _real_class(shape: Fields | Vector | Entries) -> Any:
+    return sequence_class(shape) or (vars(shape.kind)["real"] if issubclass(shape.kind, KeyedRecord) else shape.kind)
+
+
 def integers_in(value: Any) -> set[int]:
-    """Return all integers in a Python value."""
+    """Return all integers in an immutable value."""
     if isinstance(value, int):
         return {int(value)}
+    if value is None or isinstance(value, str | Enum):
+        return set()
     return set().union(*map(integers_in, value if isinstance(value, frozenset) else field_values(value)))
 
 
@@ -83,7 +167,7 @@ def _part(value: Any, indexes: tuple[int, ...]) -> Any:
 
 
 class ValueReader:
-    """Reconstructs a Python value by evaluating function definitions. `count` is the number of evaluations."""
+    """Rebuilds a value, as `to_immutable` gives it, by evaluating function definitions `count` times."""
 
     def __init__(self, definitions: Definitions, interpretation: Interpretation) -> None:
         self.interpretation, self.count = interpretation, 0
@@ -108,20 +192,29 @@ class ValueReader:
             parts = [self.read(part, name, at, key) for name, part in shape.with_paths(path)]
             if isinstance(shape.kind, Words):
                 return shape.kind.select(parts)
-            names = field_names(shape.kind)
-            return shape.kind(**dict(zip(names, parts, strict=True))) if names else shape.kind(parts)
+            return (parts[0], *parts[1]) if shape.kind is Padded else _make_record(shape.kind, parts)
         if isinstance(shape, Vector):
-            return shape.kind(self.read(shape.item, path, (*at, p)) for p in self.interpretation.domains[PROCESS])
+            return tuple(self.read(shape.item, path, (*at, p)) for p in self.interpretation.domains[PROCESS])
         if shape.item is None:
-            return () if shape.kind in (tuple, sorted, AnyOrder) else frozenset()
+            return (
+                () if shape.kind in (tuple, sorted, AnyOrder) else FrozenDict() if shape.kind is dict else frozenset()
+            )
         axes, has_key = self._by_name[path]
         known = self.interpretation.variables | dict(zip(axes, at, strict=False))
         keys = compile_enumerator(axes[len(at) :], has_key, compile_term)(self.interpretation, known)
         present = (x for x in keys if self._evaluate(path, at + x))
-        found = {x: self.read(shape.item, f"{path}.entry", at + x, iter(x)) for x in present}
-        if shape.kind is AnyOrder:
-            return AnyOrder(found.values())
+        found = {x: self._read_entry(shape, f"{path}.entry", at, x) for x in present}
+        if shape.kind in (AnyOrder, dict):
+            return (FrozenDict if shape.kind is dict else AnyOrder)(found.values())
         if shape.kind is not tuple:
             return tuple(sorted(found.values())) if shape.kind is sorted else frozenset(found.values())
         by_rank = {sum(bool(self._evaluate(order_symbol(shape, path).name, x + y)) for x in found): y for y in found}
         return tuple(found[by_rank[i]] for i in range(len(found)) if i in by_rank)
+
+    def _read_entry(self, shape: Any, path: str, at: tuple[int, ...], key: tuple[int, ...]) -> Any:
+        if shape.kind is not dict:
+            return self.read(shape.item, path, at + key, iter(key))
+        keys = (iter(key), None)  # the value of a dict is no part of the key
+        return tuple(
+            self.read(x, name, at + key, k) for (name, x), k in zip(shape.item.with_paths(path), keys, strict=True)
+        )

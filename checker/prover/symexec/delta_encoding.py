@@ -24,6 +24,7 @@ from . import values as sym
 from .algorithm import CONTROL, ME, NUMBER, SENDER, STATE, source_location
 from .concrete import ValueReader, integers_in, tabulate
 from .protocol import Handler, MethodInterpreter, SymbolicProtocol, translate_protocol
+from .scopes import mutable_depth
 from .shapes import Entries, Fields, Shape, Vector
 from .values import Unsupported, Value
 
@@ -177,7 +178,8 @@ def add_decoded_values(
     in_order = channel == "fifo-delivery" or (channel == "fifo" and is_valid(protocol.handler("receive").enabled))
     sends = [(h.name, x) for h in protocol.handlers for move in h.moves for x in move.transmissions]
     sends_at_once = all(x.number is NUMBER if name == "send" else x.kind is not None for name, x in sends)
-    if not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
+    values = sym.tuple_of(*(shapes.arbitrary_value(x, STATE) for x in (protocol.state, protocol.control)))
+    if mutable_depth(values) or not (in_order and sends_at_once and any(_per_sender_fields(protocol))):
         return None
     try:
         for decoder in _find_decoders(model, load):

@@ -8,18 +8,21 @@ import __future__
 import ast
 import builtins
 import inspect
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType
+from functools import reduce
+from types import ClassMethodDescriptorType, FunctionType, MethodDescriptorType, ModuleType, WrapperDescriptorType
 from typing import Any
 
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.terms import Term
 from . import values as sym
-from .classes import CACHED_FUNCTION, is_descriptor, is_plain_enum
+from .classes import CACHED_FUNCTION, COMPARISONS, is_descriptor, is_dict_record, is_plain_enum, user_method
 from .item_order import flatten
-from .library import EMPTY_TUPLE, Library
+from .library import APPENDING_METHODS, EMPTY_TUPLE, MUTATING_METHODS, make_keyed_record
+from .mutation import Mutation
 from .operators import Slice
 from .preconditions import require_eager
 from .scopes import BoundMethod, Closure, Definition, Scope, StarArgument, assigned_names, mentioned_names, to_symbolic
@@ -30,10 +33,9 @@ MAX_NODES = 200_000
 """The maximum number of expressions and statements that are executed for one method of a model."""
 
 
-class Expressions(Library):
+class Expressions(Mutation):
     """Evaluates expressions in `scope`. Only `:=` changes a variable, where the test of a statement always runs it."""
 
-    scope: Scope
     _nodes = 0
 
     @contextmanager
@@ -63,25 +65,61 @@ class Expressions(Library):
         """Execute `target = value`."""
         raise NotImplementedError
 
-    def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """Evaluate the call at this node."""
-        raise NotImplementedError
-
-    def evaluate_for_storing(self, source: ast.expr) -> Value:
-        """Evaluate an expression whose value will be stored."""
-        raise NotImplementedError
-
     def evaluate(self, node: ast.expr) -> Value:
         """Evaluate an expression. Raises Unsupported."""
         with self.at_node(node):
-            require_eager(found := self._evaluate(node))
+            found = self._evaluate_reference(node)
+            if isinstance(found, sym.Unreadable):
+                raise found.error
             return found
+
+    def _evaluate_reference(self, node: ast.expr) -> Value:
+        require_eager(found := self._evaluate(node))
+        return self.resolve(self.track(found))
+
+    def evaluate_target(self, node: ast.expr) -> Value:
+        """Evaluate an object that may be changed next. A defaultdict gets the key, and the result may be Unreadable."""
+        with self.at_node(node):
+            if not isinstance(node, ast.Subscript) or isinstance(node.slice, ast.Slice):
+                return self._evaluate_reference(node)
+            container = self.unwrap(self.evaluate_target(node.value))
+            if isinstance(container, type):
+                return self.evaluate(node)
+            index = self.evaluate(node.slice)
+            self.insert_default(self.resolve(container), index)
+            return self.resolve(self.track(self.subscript(self.resolve(container), index)))
+
+    def subscript(self, container: Value, index: Value) -> Value:
+        """Evaluate `container[index]`, also by a record's own method."""
+        if isinstance(container, SymTuple) and (method := user_method(container.kind, "__getitem__")):
+            return self.call(method, [container, index], {})
+        return self.item(container, index)
+
+    def _evaluate_all(self, *nodes: ast.expr) -> list[Value]:
+        """Evaluate operands from left to right. A later one may change the object of an earlier one."""
+        values = list(map(self.evaluate, nodes))
+        return [*map(self.resolve, values[:-1]), values[-1]]
+
+    def _compare_operands(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
+        """Evaluate `a op b`, also by the comparison methods of a record."""
+        reflected: dict[Any, Any] = {ast.Lt: ast.Gt, ast.LtE: ast.GtE, ast.Gt: ast.Lt, ast.GtE: ast.LtE}
+        if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
+            if op is ast.NotEq and user_method(a.kind, "__eq__"):
+                return smt.not_(self._compare_operands(ast.Eq, a, b))
+            for which, operands in ((op, [a, b]), (reflected.get(op), [b, a])):
+                if method := user_method(a.kind, COMPARISONS.get(which, "")):
+                    with self.read_only("in a comparison"):
+                        result = self.call(method, operands, {})
+                    if not isinstance(result, Term) or result.sort != smt.BOOL:
+                        raise Unsupported(f"{method.__name__} returns {sym.describe(result)}", "return True or False")
+                    return result
+        return self.compare(op, a, b)
 
     def evaluate_test(self, node: ast.expr) -> Term:
         """Return the formula "this expression is true"."""
         with self.at_node(node):
             if not isinstance(node, ast.BoolOp):
-                return sym.to_bool(self._evaluate(node))
+                return sym.to_bool(self.resolve(self._evaluate(node)))
             is_and = isinstance(node.op, ast.And)
             so_far = smt.constant(is_and)
             for part in node.values:
@@ -98,6 +136,10 @@ class Expressions(Library):
                 return self.look_up_name(name)
             case ast.Attribute(ast.Call(ast.Name("super"), [], []), name) if self.look_up_name("super") is super:
                 return self._super_attribute(name)
+            case ast.Attribute(owner, name) if name in MUTATING_METHODS:
+                target = self.unwrap(self.evaluate_target(owner))
+                is_write_only = isinstance(target, sym.Unreadable) and name in APPENDING_METHODS
+                return BoundMethod(name, target) if is_write_only else self.attribute(target, name)
             case ast.Attribute(owner, name):
                 return self.attribute(self.unwrap(self.evaluate(owner)), name)
             case ast.Tuple(parts) | ast.List(parts) | ast.Set(parts):
@@ -105,25 +147,20 @@ class Expressions(Library):
                 row = self.concatenate(list if isinstance(node, ast.List) else tuple, elements)
                 return self.to_set(row, set) if isinstance(node, ast.Set) else row
             case ast.Dict(keys, values) if not assigned_names([node]):
-                result = SymCollection(dict, ())
-                for key, item in zip(keys, map(self.evaluate, values), strict=True):
-                    if key is None and not sym.is_a(item := self.unwrap(item), dict):
-                        raise Unsupported(f"** is applied to {sym.describe(item)}", "put dict(...) around it")
-                    more = item if key is None else sym.tuple_of(sym.tuple_of(self.evaluate(key), item))
-                    result = self.merge_dicts(result, self.to_dict(more))
-                return result
+                return self._evaluate_dict(keys, values)
             case ast.Subscript(owner, ast.Slice(lower, upper, None)):
                 container = self.unwrap(self.evaluate(owner))
                 start, stop = (sym.to_int(self.evaluate(end)) if end else None for end in (lower, upper))
-                return self.get_slice(container, start, stop)
+                return self.get_slice(self.resolve(container), start, stop)
             case ast.Subscript(owner, index):
                 container = self.unwrap(self.evaluate(owner))
-                if any(container is kind for kind in (frozenset, set, tuple, list, dict)):
+                if any(container is kind for kind in (frozenset, set, tuple, list, dict, deque)):
                     self._check_annotation(index)
                     return container[Any]
-                return self.item(container, self.evaluate(index))
+                key = self.evaluate(index)
+                return self.subscript(self.resolve(container), key)
             case ast.BinOp(left, op, right):
-                return self.binary(type(op), self.evaluate(left), self.evaluate(right))
+                return self.binary(type(op), *self._evaluate_all(left, right))
             case ast.UnaryOp(ast.Not(), operand):
                 return smt.not_(self.evaluate_test(operand))
             case ast.UnaryOp(ast.USub(), operand):
@@ -131,8 +168,10 @@ class Expressions(Library):
             case ast.BoolOp(junction, parts):
                 return self._short_circuit(junction, parts)
             case ast.Compare(left, ops, others) if not assigned_names(others[1:]):
-                sides = [self.evaluate(side) for side in (left, *others)]
-                return smt.and_(*map(self.compare, map(type, ops), sides, sides[1:]))
+                sides = self._evaluate_all(left, others[0])
+                with self.read_only("in a chain of comparisons"):
+                    sides += map(self.evaluate, others[1:])
+                return smt.and_(*map(self._compare_operands, map(type, ops), sides, sides[1:]))
             case ast.IfExp(test, yes, no):
                 holds = self.evaluate_test(test)
                 return self._conditional(holds, lambda: self.evaluate(yes), lambda: self.evaluate(no))
@@ -148,14 +187,36 @@ class Expressions(Library):
             case ast.JoinedStr(parts) if not any(getattr(part, "format_spec", None) for part in parts):
                 return self.format_values([self.evaluate(x.value) for x in parts if isinstance(x, ast.FormattedValue)])
             case ast.NamedExpr(target, source) if self.scope.test_path is self.path:
-                self.assign(target, found := self.evaluate_for_storing(source))
+                self.assign(target, found := self.evaluate(source))
                 return found
             case ast.Lambda():
                 return self.make_closure(node)
             case ast.Call(function, args, keywords) if all(k.arg for k in keywords):
                 callee, arguments = self.evaluate(function), self.evaluate_arguments(args)
-                return self.call_at(node, callee, arguments, {str(k.arg): self.evaluate(k.value) for k in keywords})
+                named = {str(k.arg): self.evaluate(k.value) for k in keywords}
+                return self.call(
+                    callee, list(map(self.resolve, arguments)), {k: self.resolve(x) for k, x in named.items()}
+                )
         raise Unsupported(f"the expression `{ast.unparse(node)[:60]}` is not understood")
+
+    def _evaluate_dict(self, keys: Sequence[ast.expr | None], values: Sequence[ast.expr]) -> Value:
+        """Evaluate `{key: value, **other}`. If all keys are fixed strings, the result is a record."""
+        pairs, parts = list[tuple[Value, Value]](), list[Value]()
+        for key_node, value_node in zip(keys, values, strict=True):
+            if key_node:
+                pairs.append((self.evaluate(key_node), self.evaluate(value_node)))
+                parts.append(sym.tuple_of(sym.tuple_of(*pairs[-1])))
+            elif sym.is_a(other := self.unwrap(self.evaluate(value_node)), dict):
+                pairs.append((None, other))
+                parts.append(other)
+            elif isinstance(other, SymTuple) and is_dict_record(other.kind):
+                pairs += zip(field_names(other.kind), other.items, strict=True)
+                parts.append(other)
+            else:
+                raise Unsupported(f"** is applied to {sym.describe(other)}", "put dict(...) around it")
+        if pairs and all(type(key) is str for key, _ in pairs):
+            return make_keyed_record(dict(pairs))
+        return reduce(self.merge_dicts, map(self.to_dict, parts), SymCollection(dict, ()))
 
     def _evaluate_element(self, node: ast.expr) -> Value:
         if not isinstance(node, ast.Starred):
@@ -245,7 +306,10 @@ class Expressions(Library):
         for level, one in enumerate(loops):
             if read & set(assigned_names([one.target])) & set(assigned_names(other.target for other in loops[:level])):
                 raise Unsupported("two loops of a comprehension have a variable of the same name", "rename one")
-        with self.in_scope(Scope(self.scope.function, {}, names, self.scope, iterators_before=len(self.iterators))):
+        scope = Scope(
+            self.scope.function, {}, names, self.scope, frozenset(), len(self.iterators), is_comprehension=True
+        )
+        with self.in_scope(scope):
             return loop(0, outermost)
 
     def look_up_name(self, name: str) -> Value:
@@ -257,7 +321,7 @@ class Expressions(Library):
                 found = scope.variables.get(name, Unsupported(f"{name} may have no value here", "give it one before"))
                 if isinstance(found, Unsupported):
                     raise found
-                return found
+                return self.resolve(found)
             scope = scope.outer
         function = self.scope.function
         if name in function.__code__.co_freevars and function.__closure__:
@@ -277,10 +341,16 @@ class Expressions(Library):
             return to_symbolic(owner[name])
         if type(owner) is str and name == "format":
             return BoundMethod(name, owner)
-        if isinstance(owner, SymTuple) and name in field_names(owner.kind):
+        if isinstance(owner, SymTuple) and is_dict_record(owner.kind):
+            if name in vars(dict):
+                return BoundMethod(name, owner)
+        elif name == "total" and getattr(owner, "default", None):
+            return BoundMethod(name, owner)
+        elif isinstance(owner, SymTuple) and name in field_names(owner.kind):
             return owner.items[field_names(owner.kind).index(name)]
-        if isinstance(owner, SymTuple | SymCollection) and any(name in vars(base) for base in owner.kind.__mro__):
-            if name == "_replace" or owner.kind in (tuple, list, range, dict, *sym.SETS):
+        elif isinstance(owner, SymTuple | SymCollection) and _has_member(owner.kind, name):
+            is_replace = name == "_replace" and issubclass(owner.kind, tuple)
+            if is_replace or owner.kind in (range, dict, *sym.SEQUENCES, *sym.SETS):
                 return BoundMethod(name, owner)
             return self._bind_member(inspect.getattr_static(owner.kind, name), owner, owner.kind)
         is_model = isinstance(owner, Model) and type(owner).__getattribute__ is object.__getattribute__
@@ -301,9 +371,13 @@ class Expressions(Library):
         if type(member) in (FunctionType, CACHED_FUNCTION):
             return member if instance is None else BoundMethod(member, instance)
         if type(member) is property and instance is not None:
-            return self.call(member.fget, [instance], {})
+            with self.read_only("in a property"):
+                return self.call(member.fget, [instance], {})
         if type(member) in (MethodDescriptorType, ClassMethodDescriptorType) and member.__objclass__ is kind:
             return member
+        if type(member) is WrapperDescriptorType:
+            what = f"{member.__objclass__.__name__}.{member.__name__} is used"
+            raise Unsupported(what, "use ordinary assignments and operators, in a class that is not frozen")
         if is_descriptor(member):
             raise Unsupported(f"a member of {kind.__name__} is a {type(member).__name__}", "use a method or a property")
         return to_symbolic(member)
@@ -312,13 +386,17 @@ class Expressions(Library):
         """Evaluate `super().name`."""
         code = self.scope.function.__code__
         instance = self.look_up_name(code.co_varnames[0]) if code.co_argcount else None
-        is_method = isinstance(instance, Model) and self.scope.outer is None
-        if is_method and isinstance(instance, self.look_up_name("__class__")):
-            bases = type(instance).__mro__
-            for base in bases[bases.index(self.look_up_name("__class__")) + 1 :]:
+        kind = instance.kind if isinstance(instance, SymTuple) else type(instance)
+        is_method = isinstance(instance, Model | SymTuple) and self.scope.outer is None
+        if is_method and issubclass(kind, self.look_up_name("__class__")):
+            for base in kind.__mro__[kind.__mro__.index(self.look_up_name("__class__")) + 1 :]:
                 if name in vars(base):
-                    return self._bind_member(vars(base)[name], instance, type(instance))
-        raise Unsupported(f"super().{name} is not found", "use super() directly in a method of the model")
+                    return self._bind_member(vars(base)[name], instance, kind)
+        raise Unsupported(f"super().{name} is not found", "use super() directly in a method")
+
+
+def _has_member(kind: type, name: str) -> bool:
+    return not issubclass(kind, sym.KeyedRecord) and any(name in vars(base) for base in kind.__mro__)
 
 
 def _require_unmangled(name: str) -> None:

@@ -15,7 +15,9 @@ A *cell* is one SMT function of a variable's value (see `shapes`); a `Branch` is
 from __future__ import annotations
 
 import ast
-from dataclasses import replace
+from collections import deque
+from collections.abc import Callable
+from dataclasses import dataclass, field, replace
 from itertools import count
 
 from ..smt import terms as smt
@@ -23,16 +25,44 @@ from ..smt.solver import is_valid
 from ..smt.terms import Symbol, Term
 from . import scopes, shapes
 from . import values as sym
+from .heap import CONSTANT, COPY_ADVICE, LOST, Sharing, Variables, Write, as_constant, find_sites
 from .item_order import flatten
-from .library import MUTATING_METHODS
+from .library import APPENDING_METHODS, MUTATING_METHODS
+from .mutation import RENEWED, SET_ITEM
+from .operators import empty
 from .preconditions import components
 from .scopes import YIELDED, Exit
 from .shapes import Cell
-from .statements import Flow, Statements, guard_exits
-from .values import Branch, SymCollection, SymTuple, Unsupported, Value
+from .statements import FALLS_THROUGH, Flow, Statements, guard_exits
+from .values import Branch, SymCollection, Unsupported, Value
 
 ORDER_ADVICE = "let each iteration read and change only its own items, or use a comprehension with max, any or all"
+CHANGES_SOURCE, SOURCE_ADVICE = "the loop changes what it iterates over", "iterate over list(...) of it"
+SEVERAL_COLLECTIONS = "the loop goes through several collections in a row", "write one loop for each, or make a set"
+MAX_ROUNDS = 12
 _serial = count()
+
+
+@dataclass
+class _Source:
+    """What a `for` loop iterates over. Python reads it while the loop runs, so changes of `watched` slots matter."""
+
+    node: ast.expr
+    watched: set[str]
+    is_lazy: bool
+    select: Callable[[Value], Value] = lambda items: items
+    """Returns the part of the items that is being summarised."""
+
+
+@dataclass
+class _LoopEffects:
+    """What the iterations are known to change. It grows with each execution of the body, up to a fixed point."""
+
+    written: dict[str, set[str]] = field(default_factory=dict)
+    """The slots that they change, each with the methods that do so."""
+    shapes: dict[str, shapes.Shape | None] = field(default_factory=dict)
+    """The shape of each loop-carried variable or slot; None if it has none, and so cannot be read."""
+    sharing: Sharing = field(default_factory=Sharing)
 
 
 class Interpreter(Statements):
@@ -42,49 +72,102 @@ class Interpreter(Statements):
         """Execute one statement."""
         if not isinstance(node, ast.For) or node.orelse:
             return super().execute(node)
-        changed, read = modified_names(node), scopes.mentioned_names(node.iter)
-        inherited = self.iterators[: self.scope.iterators_before]
-        sources = (x for name in read for x in components(self.scope.variables.get(name)))
-        iterators = [x for x in sources if isinstance(x, sym.Transient) and x not in inherited]
-        if iterators and any(name in self.scope.variables for name in changed):
-            raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
-        items = self.iterate(self.evaluate(node.iter))
-        if scopes.mutable_depth(items):
-            self.mark_aliased(node.iter)
-        if isinstance(items, SymCollection) and len(items.branches) > 1 and self._only_accumulates(node):
+        items, source = self._evaluate_source(node)
+        if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body)):
+            return self._execute_padded(node, items, source)
+        if isinstance(items, SymCollection) and len(items.branches) > 1 and not _has_exit(node):
             for branch in items.branches:
-                self._summarise_loop(node, replace(items, branches=(branch,)))
-            return smt.TRUE, []
+                self._summarise_loop(node, replace(items, branches=(branch,)), source, only_appends=True)
+            return FALLS_THROUGH
         if isinstance(items, SymCollection):
-            return self._summarise_loop(node, items)
-        if set(read) & set(changed):
-            raise Unsupported("the loop changes what it iterates over", "iterate over a copy with another name")
-        reached, exits = smt.TRUE, []
+            return self._summarise_loop(node, items, source)
+        reached, exits, start = smt.TRUE, [], len(self.heap.writes)
         for item in items.items:
             if reached is not smt.FALSE:
                 with self.assuming(reached):
                     falls_through, more = self._execute_iteration(node, item)
                 exits += guard_exits(reached, more)
                 reached = smt.and_(reached, falls_through)
+        if self._disturbs(node, source, {one.slot for one in self.heap.writes[start:]}):
+            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
         return self._join_jumps((reached, exits), ast.Break)
+
+    def _evaluate_source(self, node: ast.For) -> tuple[Value, _Source]:
+        """Return the items of a loop, and what they depend on while it runs."""
+        inherited, first_site = self.iterators[: self.scope.iterators_before], self.heap.count
+        values = [self.scope.find(name) for name in scopes.mentioned_names(node.iter)]
+        hidden = [x for value in values for x in components(value) if isinstance(x, sym.Transient)]
+        if any(x not in inherited for x in hidden) and any(n in self.scope.variables for n in self.rebound_names(node)):
+            raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
+        iterable = self.unwrap(self.evaluate(node.iter))
+        if not (is_lazy := isinstance(iterable, scopes.OneShotIterator)):
+            watched = [slot for one in sym.origins_of(iterable) for slot in one.site.initial]
+        elif hidden:
+            limit = max(getattr(x, "sites_before", self.heap.count) for x in hidden)
+            watched = [slot for slot, site in self.heap.sites.items() if not limit <= site.serial < first_site]
+            watched += self.heap.reachable_slots(values, self.memory)
+        else:
+            watched = self.heap.reachable_slots(values, self.memory)
+            watched += [slot for slot, site in self.heap.sites.items() if site.serial >= first_site]
+        return self.iterate(iterable), _Source(node.iter, set(watched), is_lazy)
+
+    def _disturbs(self, node: ast.For, source: _Source, written: set[str]) -> bool:
+        """Return whether the loop, which changes these slots, may change its own items."""
+        rebinds = source.is_lazy and not set(self.rebound_names(node)).isdisjoint(scopes.mentioned_names(source.node))
+        return rebinds or not source.watched.isdisjoint(written)
+
+    def _evaluate_again(self, source: _Source) -> Value:
+        """Return the items as Python would read them now. Objects that this creates cannot be changed."""
+        first_site = self.heap.count
+        with self.read_only("in the head of a loop"):
+            items = self.iterate(self.evaluate(source.node))
+        for site in find_sites(items):
+            site.is_shared |= site.serial >= first_site
+        return source.select(items)
+
+    def _execute_padded(self, node: ast.For, items: SymCollection, source: _Source) -> Flow:
+        """Execute a loop over n + 1 items: one iteration for the first, then a summary of the others."""
+
+        def rest(all_items: Value) -> SymCollection:
+            if not sym.is_padded(all_items):
+                raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+            return sym.unpad(all_items)[1]
+
+        source.select, start = rest, len(self.heap.writes)
+        reached, exits = self._execute_iteration(node, items.branches[0].item)
+        if reached is smt.FALSE:
+            return reached, exits
+        with self.assuming(reached), self.in_statement():
+            is_stale = self._disturbs(node, source, {one.slot for one in self.heap.writes[start:]})
+            ends, more = self._summarise_loop(node, self._evaluate_again(source) if is_stale else rest(items), source)
+        return smt.and_(reached, ends), exits + guard_exits(reached, more)
 
     def order_error(self, name: str, advice: str = ORDER_ADVICE) -> Unsupported:
         """Return the error for reading a variable whose value depends on the order of the current loop."""
         return Unsupported(f"{name} depends on the order of this loop", advice).at(self.location)
 
-    def _accumulators(self, node: ast.For) -> list[str]:
-        """Return the collections to which the loop adds, and which it never reads."""
-        variables = self.scope.variables
-        collections = (n for n in modified_names(node) if sym.is_a(variables.get(n), tuple, list, *sym.SETS))
-        return [n for n in collections if _only_grows(n, node, self.scope)]
+    def rebound_names(self, *code: ast.AST) -> list[str]:
+        """Return the variables that the code may give another value. `L += [x]` changes the list, and not L."""
+        names, nodes = scopes.assigned_names(code), list(scopes.walk_scope(code))
+        augmented = [n.target.id for n in nodes if isinstance(n, ast.AugAssign) and isinstance(n.target, ast.Name)]
+        names += [YIELDED for node in nodes if isinstance(node, ast.Yield | ast.YieldFrom)]
+        in_place = {n for n in augmented if sym.is_a(self.scope.variables.get(n), list, set, dict, deque)}
+        return [n for n in dict.fromkeys(names) if n not in in_place or names.count(n) > augmented.count(n)]
 
-    def _only_accumulates(self, node: ast.For) -> bool:
-        """Return whether no iteration affects another, so that the loop may be split into several."""
-        changed = set(modified_names(node))
-        live = {n for n, value in self.scope.variables.items() if n in changed and not isinstance(value, Unsupported)}
-        has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
-        harmless = {*self._accumulators(node), *scopes.assigned_names([node.target])}
-        return not has_exit and live <= harmless and changed.isdisjoint(scopes.mentioned_names(node.iter))
+    def _is_accumulator(self, name: str, value: Value, node: ast.For, methods: set[str]) -> bool:
+        """Return whether the loop only adds to this variable or slot, so that it need not be read."""
+        if (site := self.heap.sites.get(name)) is None:
+            return sym.is_a(value, tuple, list, *sym.SETS) and _only_grows(name, node, self.scope)
+        if site.record or self._own_indexes(name) or not methods <= set(APPENDING_METHODS):
+            return False
+        holders = (n for n, x in self.scope.variables.items() if [one.site for one in sym.origins_of(x)] == [site])
+        is_unread = name in self.heap.write_only or any(_only_grows(n, node, self.scope) for n in holders)
+        return sym.is_a(value, list, deque) or (sym.is_a(value, set) and is_unread)
+
+    def _own_indexes(self, name: str) -> tuple[Term, ...]:
+        """Return the variables that tell the objects of a slot apart, such as the process of a row."""
+        site = self.heap.sites.get(name)
+        return tuple(x for x in site.indexes if x not in self.loop_variables) if site else ()
 
     def _execute_iteration(self, node: ast.For, item: Value) -> Flow:
         self.assign(node.target, item)
@@ -92,106 +175,156 @@ class Interpreter(Statements):
 
     def _join_jumps(self, flow: Flow, kind: type[ast.stmt]) -> Flow:
         """Merge the paths that reach the end of a block with those that leave it by `continue`, or by `break`."""
-        ends = [(one.test, one.value) for one in flow[1] if one.kind is kind]
+        ends = [(one.test, one.variables) for one in flow[1] if one.kind is kind]
         if flow[0] is not smt.FALSE:
-            ends.append((flow[0], (self.scope.variables, self.scope.owned)))
+            ends.append((flow[0], self.scope.variables))
         self.merge_branches(ends)
         return smt.or_(*(test for test, _ in ends)), [one for one in flow[1] if one.kind is not kind]
 
-    def _summarise_loop(self, node: ast.For, items: SymCollection) -> Flow:
+    def _classify(self, node: ast.For, effects: _LoopEffects) -> tuple[Variables, Variables]:
+        """Return the accumulators and the loop-carried variables and slots, with their values before the loop. A slot
+        is left out if its object is part of another value that is carried."""
+        variables, targets = self.scope.variables, scopes.assigned_names([node.target])
+        names = [*self.rebound_names(node), *(slot for slot, how in effects.written.items() if LOST not in how)]
+        first = {n: self.read(n) for n in names if not isinstance(variables.get(n, Unsupported("")), Unsupported)}
+        appended = {n: x for n, x in first.items() if self._is_accumulator(n, x, node, effects.written.get(n, set()))}
+        carried = {n: x for n, x in first.items() if n not in (*appended, *targets)}
+        effects.shapes |= {n: _widen_shape(None, x) for n, x in carried.items() if n not in effects.shapes}
+        carried = {n: x for n, x in carried.items() if effects.shapes[n]}
+        renewed = carried | {n: x for n, x in appended.items() if n not in self.heap.sites}
+        known = Sharing(effects.sharing.ancestors).widen(renewed, smt.FALSE)
+        inside = {n for n in first if n in self.heap.sites and known.covers(self.heap.sites[n])}
+        effects.sharing = effects.sharing.widen({n: x for n, x in renewed.items() if n not in inside}, self.path)
+        return {n: x for n, x in appended.items() if n not in inside}, {
+            n: x for n, x in carried.items() if n not in inside
+        }
+
+    def _summarise_loop(self, node: ast.For, items: SymCollection, source: _Source, only_appends: bool = False) -> Flow:
         """Execute a loop of unknown length for an arbitrary item, and apply its summary to the variables. Accumulators
-        are only added to; the other changed variables are loop-carried, and start with arbitrary values of their
-        shapes."""
-        scope, prefix, checkpoint = self.scope, f"loop{next(_serial)} ", len(self.obligations)
-        before, owned, changed = dict(scope.variables), dict(scope.owned), modified_names(node)
+        are only added to; the other changed variables and slots are loop-carried, and start with arbitrary values."""
         if not items.branches:
-            return smt.TRUE, []
-        appended = self._accumulators(node)
-        targets = scopes.assigned_names([node.target])
-        carried = _widen_shapes({n: None for n in changed if n in before and n not in (*appended, *targets)}, before)
-        unreadable = {n: self.order_error(n) for n in changed}
-        for _ in range(8):  # until the shapes, and what may be changed in place, reach a fixed point
+            return FALLS_THROUGH
+        scope, heap, prefix, effects = self.scope, self.heap, f"loop{next(_serial)} ", _LoopEffects()
+        before, checkpoint, write_only = dict(scope.variables), len(self.obligations), set(heap.write_only)
+        first_site, first_write = heap.count, len(heap.writes)
+        for _ in range(MAX_ROUNDS):
             del self.obligations[checkpoint:]
-            scope.variables, scope.owned = before | unreadable, dict(owned)
-            scope.variables |= {n: shapes.arbitrary_value(shape, prefix + n) for n, shape in carried.items()}
-            for n in appended:
-                scope.variables[n] = (SymCollection if before[n].kind in sym.SETS else SymTuple)(before[n].kind, ())
-            if set(scopes.mentioned_names(node.iter)) & set(changed):  # Python may read the items while the loop runs
-                items = self.iterate(self.evaluate(node.iter))
-                is_stable = sym.is_vector(items) or _is_snapshot(node.iter, scope) or not mutated_names(node)
-                if not is_stable or not isinstance(items, SymCollection):
-                    raise Unsupported("the loop changes what it iterates over", "iterate over a copy with another name")
-            iteration = _one_branch(items)
-            with self.assuming(iteration.test, loops=1):
+            scope.variables, heap.write_only = dict(before), set(write_only)
+            appended, carried = self._classify(node, effects)
+            known = _LoopEffects({n: set(x) for n, x in effects.written.items()}, dict(effects.shapes), effects.sharing)
+            start = {n: shapes.arbitrary_value(known.shapes[n], prefix + n, self._own_indexes(n)) for n in carried}
+            unreadable = {n: self.order_error(n) for n in (*self.rebound_names(node), *effects.written)}
+            scope.variables |= unreadable
+            for name, value in start.items():
+                self.renew(name, value, effects.sharing)
+            for name, value in appended.items():
+                scope.variables[name] = empty(value.kind) if name in heap.sites else as_constant(empty(value.kind))
+            heap.write_only |= appended.keys() & heap.sites.keys()
+            own_sites = range(first_site, heap.count)
+            if is_live := self._disturbs(node, source, set(effects.written)):
+                items = self._evaluate_again(source)
+            if not isinstance(items, SymCollection) or (only_appends and (carried or is_live)):
+                raise Unsupported(*((CHANGES_SOURCE, SOURCE_ADVICE) if is_live else SEVERAL_COLLECTIONS))
+            iteration, body_writes = _one_branch(items), len(heap.writes)
+            with self.assuming(iteration.test, iteration.bound):
                 flow = self._execute_iteration(node, iteration.item)
                 breaks = smt.or_(*(one.test for one in flow[1] if one.kind is ast.Break))
                 falls_through, returns = self._join_jumps(flow, ast.Break)
-            wider = _widen_shapes(dict(carried), scope.variables)
-            new_owned = {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
-            if (wider, new_owned) == (carried, owned):
+            for write in heap.written_since(body_writes, first_site):
+                effects.written.setdefault(write.slot, set()).update({write.how} - {RENEWED})
+            after = {n: self.resolve(scope.variables.get(n, unreadable[n])) for n in (*carried, *appended)}
+            effects.shapes |= {n: _widen_shape(effects.shapes[n], after[n]) for n in carried}
+            sharing = effects.sharing.widen({n: after[n] for n in carried}, smt.and_(self.path, iteration.test))
+            effects.sharing = sharing.before(first_site)
+            if effects == known:
                 break
-            carried, owned = wider, new_owned
         else:
             raise Unsupported("a value grows deeper in each iteration of the loop", shapes.STORABLE_ADVICE)
+        heap.write_only, at_end = write_only, scope.variables
         if (breaks is not smt.FALSE and appended) or (returns and (breaks is not smt.FALSE or YIELDED in appended)):
             raise Unsupported("the result depends on where the loop stops", ORDER_ADVICE)
-        after = {n: self.look_up_name(n) for n in (*carried, *appended)}
+        after |= {n: self.read(n) for n in appended}
+        for site in find_sites(*(after[n] for n in appended)):
+            if site.serial in own_sites or (site.serial >= first_site and sharing.covers(site)):
+                raise Unsupported("the loop both keeps and collects one object", COPY_ADVICE)
         with self.assuming(smt.and_(iteration.test, falls_through)):
-            last = {n: list(shapes.to_cells(s, after[n], prefix + n, self.require)) for n, s in carried.items()}
-        first = [c for n, s in carried.items() for c in shapes.to_cells(s, before[n], prefix + n, self.require)]
+            last = {n: self._to_cells(n, after[n], effects, prefix) for n in carried}
+        first = [cell for n, value in carried.items() for cell in self._to_cells(n, value, effects, prefix)]
         summary = LoopSummary(iteration, first, last, breaks)
+        if is_live and not _keeps_items(items, summary, [effects.written.get(n, set()) for n in source.watched]):
+            raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
         body_obligations = self.obligations[checkpoint:]
         self.obligations[checkpoint:] = [o._replace(formula=summary.in_iteration(o.formula)) for o in body_obligations]
         # This also checks that no iteration changes the item of another.
         test, _ = sym.map_terms(sym.tuple_of(iteration.test, iteration.item), summary.in_iteration).items
-        scope.variables, scope.owned = before | unreadable, owned
-        for name, shape in carried.items():
-            if name in summary.summarised:
-                self.bind(name, sym.map_terms(shapes.arbitrary_value(shape, prefix + name), summary.at_end))
-        for name in appended:
-            if not sym.is_a(after[name], before[name].kind):
+        scope.variables = before | unreadable
+        exits = [self._summarise_returns(returns, test, summary, first_site)] if returns else []
+        for name in filter(summary.summarised.__contains__, carried):
+            self.renew(name, sym.map_terms(start[name], summary.at_end), sharing)
+        for name, old in appended.items():
+            if not sym.is_a(after[name], old.kind):
                 raise Unsupported(f"the loop changes the type of {name}", "keep it as it is at first")
+            for slot in (slot for site in find_sites(after[name]) for slot in site.initial if slot not in before):
+                scope.variables[slot] = sym.map_terms(at_end[slot], summary.in_iteration)
             added = Branch(iteration.bound, test, sym.map_terms(after[name], summary.in_iteration), iteration.ahead)
-            more, old = flatten(replace(items, branches=(added,))), before[name]
-            if old.kind in sym.SETS:
-                self.bind(name, self.binary(ast.BitOr, old, self.to_set(more)))
-            else:
-                self.bind(name, self.concatenate(old.kind, (old, more)))
-        if not returns:
-            return smt.TRUE, []
+            more = flatten(replace(items, branches=(added,)))
+            is_set = old.kind in sym.SETS
+            value = (
+                self.binary(ast.BitOr, old, self.to_set(more)) if is_set else self.concatenate(old.kind, (old, more))
+            )
+            self.renew(name, self._deque(value) if old.kind is deque else value, sharing)
+        heap.writes[first_write:] = [Write(n, self.path, how) for n, x in effects.written.items() for how in x or [""]]
+        return smt.not_(smt.or_(*(one.test for one in exits))), exits
+
+    def _to_cells(self, name: str, value: Value, effects: _LoopEffects, prefix: str) -> list[Cell]:
+        """Define the functions of a loop-carried variable or slot. The indexes of a slot are their first arguments."""
+        shape = effects.shapes[name]
+        axes = {x: smt.variable(f"axis{i}", x.sort) for i, x in enumerate(self._own_indexes(name))}
+        assert shape is not None
+        value = sym.substitute(value, axes) if axes else value
+        return list(shapes.to_cells(shape, value, prefix + name, self.require, tuple(axes.values())))
+
+    def _summarise_returns(self, returns: list[Exit], test: Term, summary: LoopSummary, first_site: int) -> Exit:
+        """Return the exit for "some iteration returns". What the loop changes cannot be read there."""
+        bound = summary.iteration.bound
         result = sym.map_terms(sym.merge_cases([(one.test, one.value) for one in returns]), summary.in_iteration)
-        if any(x in term.free for term in sym.terms_of(result) for x in iteration.bound):
+        is_new = {site.serial >= first_site for site in find_sites(result) if site is not CONSTANT}
+        if len(is_new) > 1 or any(x in term.free for term in sym.terms_of(result) for x in bound):
             raise Unsupported("what is returned depends on the order of the loop", "return None, True or False there")
         does_return = summary.in_iteration(smt.or_(*(one.test for one in returns)))
-        any_returns = smt.exists(iteration.bound, smt.and_(test, does_return))
-        return smt.not_(any_returns), [Exit(ast.Return, any_returns, result)]
+        result = as_constant(result) if any(is_new) else sym.forget_indexes(result, bound)
+        return Exit(ast.Return, smt.exists(bound, smt.and_(test, does_return)), dict(self.scope.variables), result)
+
+
+def _has_exit(node: ast.For) -> bool:
+    return any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
+
+
+def _keeps_items(items: SymCollection, summary: LoopSummary, methods: list[set[str]]) -> bool:
+    """Return whether a loop that changes its source by these methods still goes through the same positions or keys."""
+    symbols = {symbol for term in sym.terms_of(items) for symbol in term.symbols}
+    if items.vector or not any(methods) or symbols.isdisjoint(summary.first):
+        return True
+    return set().union(*methods) <= {SET_ITEM} and summary.iteration.test.symbols.isdisjoint(summary.changing)
 
 
 def _one_branch(items: SymCollection) -> Branch:
     if len(items.branches) != 1:
-        what = "the loop goes through several collections in a row"
-        raise Unsupported(what, "write one loop for each, or make a set")
+        raise Unsupported(*SEVERAL_COLLECTIONS)
     return items.branches[0].freshen()
 
 
-def _widen_shapes(known: dict[str, shapes.Shape | None], variables: dict[str, Value]) -> dict[str, shapes.Shape]:
-    """Widen the shapes by the values of the variables, and omit the variables that have no shape."""
-    found = {}
-    for name, shape in known.items():
-        try:
-            found[name] = shapes.join(shape, shapes.infer_shape(variables[name]))
-        except (Unsupported, KeyError):
-            continue
-    return {name: x for name, x in found.items() if not shapes.has_queue(x) and not shapes.has_optional(x)}
-
-
-def _is_snapshot(node: ast.expr, scope: scopes.Scope) -> bool:
-    name = ast.unparse(node.func) if isinstance(node, ast.Call) else ""
-    return name in ("list", "tuple", "sorted", "frozenset") and scope.is_builtin(name)
+def _widen_shape(known: shapes.Shape | None, value: Value) -> shapes.Shape | None:
+    """Widen a shape to cover the value; return None if no summary can describe such values."""
+    try:
+        found = shapes.join(known, shapes.infer_shape(value))
+    except Unsupported:
+        return None
+    return None if shapes.has_queue(found) or shapes.has_optional(found) else found
 
 
 def mutated_names(*code: ast.AST) -> list[str]:
-    """Return the variables whose collections the code may mutate, once for each mutation."""
+    """Return the variables through which the code evidently changes an object."""
     targets = []
     for node in scopes.walk_scope(code):
         if isinstance(node, ast.Subscript) and not isinstance(node.ctx, ast.Load):
@@ -200,13 +333,7 @@ def mutated_names(*code: ast.AST) -> list[str]:
             targets.append(node.value)
         if isinstance(node, ast.AugAssign):
             targets.append(node.target)
-    return [name for name, _ in map(scopes.subscript_root, targets) if name]
-
-
-def modified_names(*code: ast.AST) -> list[str]:
-    """Return the variables that the code may assign or mutate."""
-    yields = [YIELDED for node in scopes.walk_scope(code) if isinstance(node, ast.Yield | ast.YieldFrom)]
-    return list(dict.fromkeys([*scopes.assigned_names(code), *mutated_names(*code), *yields]))
+    return [name for name in map(scopes.root_name, targets) if name]
 
 
 def _only_grows(name: str, loop: ast.For, scope: scopes.Scope) -> bool:

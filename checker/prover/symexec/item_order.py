@@ -78,6 +78,8 @@ def flatten(collections: Value) -> Value:
             return sym.tuple_of(*(item for b in outer for item in b.item.items))
         if collections.vector and len(outer[0].item.items) == 1:
             return SymCollection(tuple, tuple(flatten_branch(outer[0])), vector=True)
+        if collections.padded and all(len(b.item.items) == 1 for b in outer):
+            return SymCollection(tuple, tuple(b for one in outer for b in flatten_branch(one)), padded=True)
     inner = [list(sym.branches(one.item)) for one in outer]
     if sym.is_ordered(collections) and all([b.bound for b in found] in ([], [()]) for found in inner):
         flat = tuple(b._replace(ahead=one.ahead) for one in outer for b in flatten_branch(one))

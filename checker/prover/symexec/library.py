@@ -15,15 +15,17 @@ A number or a Boolean is an SMT `Term`. A `SymTuple` has a known length; a *reco
 from __future__ import annotations
 
 import ast
+import copy
 import dataclasses
 import gc
 import inspect
 import itertools
 import operator
+from collections import Counter, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial, reduce
-from types import GenericAlias, MethodDescriptorType
+from types import GenericAlias, MethodDescriptorType, SimpleNamespace
 from typing import Any, cast
 
 from precede.models import Step
@@ -31,12 +33,13 @@ from ..smt import terms as smt
 from ..smt.terms import Term
 from . import item_order, preconditions
 from . import values as sym
-from .classes import CACHED_FUNCTION, FORMATTERS, is_generated, is_record
+from .classes import CACHED_FUNCTION, FORMATTERS, is_dict_record, is_generated, is_record, keyed_record, user_method
+from .heap import as_constant, find_sites
 from .item_order import as_integer, begins_with_variables, flatten, flatten_branch, leading_numbers, leaves
-from .operators import Operators, Slice
+from .operators import Operators, Slice, default_value, empty, is_counter, is_defaultdict
 from .preconditions import components, is_string, require_data, require_hashable, require_one_type, sortable_condition
-from .scopes import OneShotIterator, StarArgument, to_symbolic
-from .shapes import field_names
+from .scopes import BoundMethod, Closure, OneShotIterator, StarArgument, to_symbolic
+from .shapes import field_names, infer_shape
 from .values import SETS, Branch, EnumWord, SymCollection, SymString, SymTuple, Unsupported, Value, possible_words
 
 MISSING = object()
@@ -59,12 +62,14 @@ class Aggregates(Operators):
         """Return the collection with `change` applied to each item."""
         changed = []
         for branch in sym.branches(items):
-            with self.assuming(branch.test, loops=1):
-                changed.append(branch._replace(item=change(branch.item)))
+            with self.assuming(branch.test, branch.bound), self.read_only("in a comprehension"):
+                changed.append(branch._replace(item=self.track(change(branch.item))))
         if isinstance(items, SymTuple):
             return sym.tuple_of(*(b.item for b in changed))
         ordered, by_variables = items.ordered, items.by_variables
-        return SymCollection(tuple, tuple(changed), items.vector, ordered=ordered, by_variables=by_variables)
+        return SymCollection(
+            tuple, tuple(changed), items.vector, ordered=ordered, by_variables=by_variables, padded=items.padded
+        )
 
     def _sum(self, iterable: Value, /, start: Value = smt.ZERO) -> Value:
         items = self.map_items(self.iterate(iterable), self.unwrap)
@@ -78,11 +83,11 @@ class Aggregates(Operators):
 
     def _len(self, value: Value, /) -> Value:
         """Evaluate `len`. The collection behind each size is remembered, so that `compare` can avoid the sum."""
-        value = self.unwrap(value)
+        value = self.with_all_keys(self.unwrap(value))
         if not isinstance(value, SymCollection):
             return smt.constant(len(list(sym.branches(value))))
-        if value.vector:
-            return smt.PROCESS_COUNT
+        if value.vector or value.padded:
+            return smt.plus(smt.PROCESS_COUNT, value.padded)
         size = self._sum(self.map_items(self.iterate(value), lambda _: smt.ONE))
         if size.op != "const":
             self._collection_by_size[size] = value
@@ -246,12 +251,14 @@ def _keep_best(op: str, branches: list[Branch], numbers: Callable[[Branch], list
 
 
 SET_METHODS = {"union": ast.BitOr, "intersection": ast.BitAnd, "difference": ast.Sub}
-_ADDING_METHODS = ("append", "extend", "add", "update", "setdefault")
-MUTATING_METHODS = (*_ADDING_METHODS, "discard", "remove", "pop", "clear", "difference_update", "intersection_update")
-"""The methods that change a collection in place. They are supported only as statements."""
+APPENDING_METHODS = ("append", "extend", "add", "update")
+MUTATING_METHODS = (
+    *APPENDING_METHODS, "setdefault", "discard", "remove", "pop", "popleft", "clear", "difference_update",
+    "intersection_update",
+)  # fmt: skip
+"""The methods that change a collection in place."""
 EMPTY_TUPLE = SymTuple(tuple, ())
-ADVICE = {"deque": "use a list", "deepcopy": "write list(V), or [list(row) for row in M]"}
-ADVICE |= dict.fromkeys(("Counter", "defaultdict"), "use a dict, and .get(key, default)")
+COUNTER = sym.Default(Counter, smt.ZERO)
 KEYWORDS: dict[Any, set[str]] = {
     max: {"key", "default"}, min: {"key", "default"}, sorted: {"key", "reverse"}, sum: {"start"}, zip: {"strict"},
     enumerate: {"start"}, itertools.product: {"repeat"}, print: {"sep", "end", "flush"},
@@ -268,10 +275,14 @@ class Library(Aggregates):
         if type(function) is GenericAlias:
             return self.call(function.__origin__, args, keywords)
         if is_record(function):
-            given = _bind_arguments(function, function.__name__, args, keywords)
-            parts = (given[n] if n in given else self._field_default(function, n) for n in field_names(function))
-            return _make_record(function, tuple(parts))
+            return self._construct(function, args, keywords)
+        if function in (dict, SimpleNamespace) and keywords and not args:
+            return make_keyed_record(keywords, function)
+        if function is dict and len(args) == 1 and isinstance(args[0], SymTuple) and is_dict_record(args[0].kind):
+            return make_keyed_record(dict(zip(field_names(args[0].kind), args[0].items, strict=True)) | keywords)
         if type(function) is MethodDescriptorType and args and sym.is_a(args[0], function.__objclass__):
+            if getattr(args[0], "default", None):
+                raise Unsupported(f"a method of dict is applied to {sym.describe(args[0])}", "call its own method")
             return self.call_method(args[0], function.__name__, args[1:], keywords)
         if isinstance(function, operator.itemgetter | operator.attrgetter) and len(args) == 1 and not keywords:
             get = self.item if isinstance(function, operator.itemgetter) else self._getattr
@@ -283,11 +294,13 @@ class Library(Aggregates):
             result = self.call(function.__wrapped__, args, keywords)
             if any(isinstance(part, OneShotIterator) for part in components(result)):
                 raise Unsupported("an iterator is cached", "return a tuple")
-            return result
+            return as_constant(result)
         handlers: dict[Any, Callable[..., Value]] = {
             tuple: lambda x=EMPTY_TUPLE, /: self.iterate(x), list: lambda x=EMPTY_TUPLE, /: self.iterate(x, list),
             frozenset: lambda x=EMPTY_TUPLE, /: self.to_set(x), set: lambda x=EMPTY_TUPLE, /: self.to_set(x, set),
-            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: sym.to_bool, int: sym.to_int,
+            dict: lambda x=EMPTY_TUPLE, /: self.to_dict(x), bool: lambda x, /: sym.to_bool(x),
+            int: lambda x=smt.ZERO, /: sym.to_int(x), copy.copy: self._copy, copy.deepcopy: self.deep_copy,
+            deque: self._deque, Counter: self._counter, defaultdict: self._defaultdict,
             any: lambda x, /: sym.any_item(self.members(x), sym.to_bool),
             all: lambda x, /: smt.not_(sym.any_item(self.members(x), lambda item: smt.not_(sym.to_bool(item)))),
             max: partial(self._min_or_max, "max"), min: partial(self._min_or_max, "min"),
@@ -308,7 +321,7 @@ class Library(Aggregates):
         }  # fmt: skip
         translate = next((handler for builtin, handler in handlers.items() if builtin is function), None)
         if translate is None:
-            advice = ADVICE.get(sym.describe(function), "use comprehensions with max, min, sum, any and all")
+            advice = "use plain classes, lists, dicts and sets, and comprehensions with max, min, sum, any and all"
             raise Unsupported(f"{sym.describe(function)} is called", advice)
         if function is not dataclasses.replace and (unknown := keywords.keys() - KEYWORDS.get(function, set())):
             what = f"{sym.describe(function)} gets the keyword argument {min(unknown)}"
@@ -316,7 +329,66 @@ class Library(Aggregates):
         if function is zip and len(args) == 1 and isinstance(args[0], StarArgument):
             return self._transpose(args[0].items)
         _bind_arguments(translate, sym.describe(function), args, keywords)
-        return translate(*args, **keywords)
+        with self.read_only(f"in a call of {sym.describe(function)}"):
+            return translate(*args, **keywords)
+
+    def _construct(self, kind: Any, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Create a record. A field that its constructor does not set cannot be read."""
+        given: dict[str, Value] = {}
+        if (initialise := user_method(kind, "__init__")) is None:
+            given = _bind_arguments(kind, kind.__name__, args, keywords)
+            for name in getattr(kind, "_fields", None) or getattr(kind, "__dataclass_fields__", ()):
+                if name in field_names(kind) and name not in given and _has_default(kind, name):
+                    given[name] = self._field_default(kind, name)
+            initialise, args, keywords = user_method(kind, "__post_init__"), [], {}
+            initialise = initialise if dataclasses.is_dataclass(kind) else None
+        unset = (Unsupported(f"{kind.__name__}.{n} may have no value", "set it in __init__") for n in field_names(kind))
+        parts = (given.get(n, sym.Unreadable(error)) for n, error in zip(field_names(kind), unset, strict=True))
+        record = _make_record(kind, tuple(parts))
+        if initialise and self.call(initialise, [record := self.track(record), *args], keywords) is not None:
+            raise Unsupported(f"the constructor of {kind.__name__} returns a value", "return nothing")
+        return record
+
+    def _copy(self, value: Value, /) -> Value:
+        value = self.unwrap(value)
+        require_data(value, "copied")
+        return sym.with_origins(value, ())
+
+    def deep_copy(self, value: Value, /) -> Value:
+        """Evaluate `copy.deepcopy(value)`."""
+        raise NotImplementedError
+
+    def _deque(self, iterable: Value = EMPTY_TUPLE, /) -> SymCollection:
+        items = self.iterate(iterable)
+        return SymCollection(deque, tuple(sym.branches(items)), ordered=sym.is_ordered(items))
+
+    def _counter(self, source: Value = EMPTY_TUPLE, /) -> SymCollection:
+        """Evaluate `Counter(source)`, for a dict or for items that all differ."""
+        if not sym.is_a(source := self.unwrap(source), dict):
+            if source != EMPTY_TUPLE and not sym.is_a(source, range, *SETS):
+                raise Unsupported(f"a Counter is made of {sym.describe(source)}", "count in a `for` loop")
+            source = self._from_keys(source, smt.ONE)
+        return sym.with_default(self.to_dict(source), COUNTER)
+
+    def _defaultdict(self, factory: Value, source: Value = EMPTY_TUPLE, /) -> SymCollection:
+        """Evaluate `defaultdict(factory, source)`. The factory must give a constant that is empty or all zero."""
+        value = self.call(factory, [], {})
+        is_steady = not isinstance(factory, Closure) or factory.reads_only_parameters()
+        if isinstance(value, Term):
+            default = sym.Default(defaultdict, value if value in (smt.ZERO, smt.FALSE) else smt.ZERO)
+        elif sym.is_vector(value) or sym.is_padded(value):
+            default = sym.Default(defaultdict, sym.PerProcess(value.kind, value.padded))
+        else:
+            default = sym.Default(defaultdict, getattr(value, "default", None) or getattr(value, "kind", tuple))
+        is_new = not any(x.serial < self.heap.barrier for x in find_sites(value))
+        is_zero = sym.terms_of(value) == sym.terms_of(default_value(default))
+        is_known = isinstance(value, Term) or sym.is_a(value, dict, *sym.SEQUENCES, *SETS)
+        is_steady = is_steady and not isinstance(factory, BoundMethod)
+        if not (
+            is_steady and is_new and is_known and is_zero and infer_shape(value) == infer_shape(default_value(default))
+        ):
+            raise Unsupported("the default of a defaultdict is not 0 or empty", "use a dict, and .get(key, default)")
+        return sym.with_default(self.to_dict(source), default)
 
     def attribute(self, owner: Value, name: str) -> Value:
         """Evaluate `owner.name`."""
@@ -361,6 +433,8 @@ class Library(Aggregates):
 
     def _field_default(self, record: Any, name: str) -> Value:
         factory = getattr(getattr(record, "__dataclass_fields__", {}).get(name), "default_factory", None)
+        if not callable(factory) and name not in inspect.signature(record).parameters:
+            return to_symbolic(record.__dataclass_fields__[name].default)
         if not callable(factory):
             return to_symbolic(inspect.signature(record).parameters[name].default)
         if not any(cell.cell_contents is factory for cell in record.__init__.__closure__ or ()):
@@ -398,6 +472,8 @@ class Library(Aggregates):
             raise Unsupported("a range skips numbers", "go through all processes, and choose among them with `if`")
         if start.op == "const" and stop is smt.plus(smt.PROCESS_COUNT, start.data):
             return sym.vector(range, lambda p: smt.plus(smt.RANK(p), start.data - 1))
+        if start is smt.ZERO and stop is smt.plus(smt.PROCESS_COUNT, 1):
+            return sym.pad(start, sym.vector(range, lambda p: smt.RANK(p)))
         base, offset = smt.split_offset(stop)
         if start.op == "const" and base is smt.PROCESS_COUNT and 0 <= offset <= min(start.data, 1):
             p = smt.fresh(smt.PROCESS)
@@ -414,7 +490,8 @@ class Library(Aggregates):
         if isinstance(items, SymTuple):
             pairs = (sym.tuple_of(smt.plus(start, i), x) for i, x in enumerate(items.items))
             return self.make_iterator(sym.tuple_of(*pairs))
-        return self._zip(sym.vector(tuple, lambda p: smt.arithmetic("+", smt.plus(smt.RANK(p), -1), start)), items)
+        indexes = sym.vector(tuple, lambda p: smt.arithmetic("+", smt.plus(smt.RANK(p), items.padded - 1), start))
+        return self._zip(sym.pad(start, indexes) if items.padded else indexes, items)
 
     def _zip(self, *iterables: Value, strict: Value = None) -> Value:
         parts = [self.iterate(one) for one in iterables]
@@ -422,6 +499,9 @@ class Library(Aggregates):
             return self.make_iterator(self.map_items(parts[0], sym.tuple_of))
         if parts and all(map(sym.is_vector, parts)):
             return self.make_iterator(sym.vector(tuple, lambda p: sym.tuple_of(*(part.at(p) for part in parts))))
+        if parts and all(map(sym.is_padded, parts)):
+            rest = sym.vector(tuple, lambda p: sym.tuple_of(*(part.at(p) for part in parts)))
+            return self.make_iterator(sym.pad(sym.tuple_of(*(part.branches[0].item for part in parts)), rest))
         if all(isinstance(part, SymTuple) for part in parts) and len({len(part.items) for part in parts}) == 1:
             return self.make_iterator(sym.tuple_of(*map(sym.tuple_of, *(part.items for part in parts))))
         what = "items are paired by their positions"
@@ -477,7 +557,13 @@ class Library(Aggregates):
                 return smt.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
             if isinstance(value, Term):
                 return smt.constant(issubclass(bool if value.sort == smt.BOOL else int, kinds))
-            is_builtin = sym.is_a(value, tuple, list, range, dict, *SETS)
+            if getattr(value, "default", None) or (
+                isinstance(value, SymTuple) and hasattr(value.kind, "real") and issubclass(value.kind, sym.KeyedRecord)
+            ):
+                return smt.constant(
+                    issubclass(value.default.kind if isinstance(value, SymCollection) else value.kind.real, kinds)
+                )
+            is_builtin = sym.is_a(value, range, dict, *sym.SEQUENCES, *SETS)
             if is_builtin or (isinstance(value, SymTuple) and is_record(value.kind)):
                 return smt.constant(issubclass(value.kind, kinds))
         raise Unsupported(f"the type of {sym.describe(value)} is tested")
@@ -486,7 +572,10 @@ class Library(Aggregates):
         if not isinstance(record, SymTuple) or not dataclasses.is_dataclass(record.kind):
             what = f"dataclasses.replace is applied to {sym.describe(record)}"
             raise Unsupported(what, "use ._replace(...) of a NamedTuple")
-        return self._replace(record, **changes)
+        declared = dataclasses.fields(record.kind)
+        if not all(f.init for f in declared):
+            raise Unsupported("dataclasses.replace meets a field with init=False", "assign to the fields of a copy")
+        return self._construct(record.kind, [], {f.name: self.attribute(record, f.name) for f in declared} | changes)
 
     def _replace(self, record: Value, /, **changes: Value) -> SymTuple:
         names = field_names(record.kind) if isinstance(record, SymTuple) else ()
@@ -505,13 +594,18 @@ class Library(Aggregates):
         if keywords or (name not in SET_METHODS and any(isinstance(arg, StarArgument) for arg in args)):
             what = f"the method {name} gets keywords, or an unknown number of arguments"
             raise Unsupported(what, "pass them one by one")
-        if name == "count" and len(args) == 1:
+        if name == "count" and len(args) == 1 and value.kind in (range, *sym.SEQUENCES):
             return self._len(SymCollection(tuple, sym.filter_branches(value, lambda item: sym.equal(item, args[0]))))
         if name == "copy" and not args:
-            return value
+            return sym.with_origins(value, ())
+        if name == "total" and not args and is_counter(value):
+            return self._sum(self.call_method(value, "values", [], {}))
+        if name == "get" and len(args) in (1, 2) and is_defaultdict(value) and args[1:] == [value.default.value]:
+            return sym.merge_cases([*self.lookup(value, args[0]), (smt.TRUE, args[1])])
+        original, value = value, self.with_all_keys(value)
         if value.kind in SETS:
             if name in SET_METHODS:
-                return reduce(partial(self._set_operation, SET_METHODS[name]), args, value)
+                return reduce(partial(self._set_operation, SET_METHODS[name]), args, replace(value))
             if name in ("issubset", "issuperset", "isdisjoint") and len(args) == 1:
                 other = self.to_set(args[0])
                 if name == "isdisjoint":
@@ -522,8 +616,12 @@ class Library(Aggregates):
                 return sym.merge_cases([*self.lookup(value, args[0]), (smt.TRUE, args[1] if args[1:] else None)])
             if name in ("items", "keys", "values") and not args:
                 view = value if name == "items" else self.map_items(value, lambda item: item.items[name == "values"])
-                return SymCollection(sym.Keys if name == "keys" else object, view.branches)
+                return self.view_of(original, SymCollection(sym.Keys if name == "keys" else object, view.branches))
         raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
+
+    def view_of(self, owner: Value, value: Value) -> Value:
+        """Return the value as an object that becomes unreadable when `owner` changes."""
+        raise NotImplementedError
 
     def _set_operation(self, op: type[ast.operator], value: SymCollection, other: Value) -> Value:
         """Evaluate a union, intersection or difference with one operand, or with `*sets` of unknown number."""
@@ -540,8 +638,22 @@ class Library(Aggregates):
 
     def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
         """Return the collection after the statement `value.name(*args)`."""
-        if name == "clear" and not args and sym.is_a(value, list, set, dict):
-            return (SymTuple if value.kind is list else SymCollection)(value.kind, ())
+        if name == "clear" and not args and sym.is_a(value, list, set, dict, deque):
+            return empty(value.kind)
+        if sym.is_a(value, deque) and (name, bool(args)) in (
+            ("popleft", False),
+            ("append", True),
+            ("extend", True),
+            ("remove", True),
+        ):
+            after = self.mutate(
+                replace(value, kind=list), *(("pop", [smt.ZERO]) if name == "popleft" else (name, args))
+            )
+            return self._deque(after)
+        if is_counter(value) and name == "update":
+            raise Unsupported(
+                "update adds the counts of a Counter", "write `for k, t in other.items(): counts[k] += t`"
+            )
         if name.endswith("_update") and sym.is_a(value, set):
             return self.call_method(value, name.removesuffix("_update"), args, {})
         if name == "setdefault" and len(args) == 2 and sym.is_a(value, dict):
@@ -549,6 +661,11 @@ class Library(Aggregates):
         if name == "pop" and args == [smt.ZERO] and sym.is_a(value, list) and sym.is_ordered(value):
             self.require(sym.to_bool(value), "there is a first item")
             return self.get_slice(value, smt.ONE, None)
+        if name == "remove" and len(args) == 1 and isinstance(value, SymCollection) and value.kind is list:
+            twice = sym.has_several(sym.filter_branches(value, lambda item: sym.equal(item, args[0])))
+            self.require(smt.and_(sym.contains(value, args[0]), smt.not_(twice)), "the list has the item exactly once")
+            rest = sym.drop_branches(value, lambda item: sym.equal(item, args[0]))
+            return replace(value, branches=rest, vector=False, padded=False)
         if len(args) == 1 and not isinstance(args[0], StarArgument):
             operands = args[0] if name in ("extend", "update") else sym.tuple_of(args[0])
             if sym.is_a(value, list) and name in ("append", "extend"):
@@ -586,6 +703,16 @@ def _reduce(function: Any, items: Any, result: Any) -> Any:
     for item in items:
         result = function(result, item)
     return result
+
+
+def _has_default(kind: Any, name: str) -> bool:
+    declared = getattr(kind, "__dataclass_fields__", {}).get(name)
+    return not declared or any(x is not dataclasses.MISSING for x in (declared.default, declared.default_factory))
+
+
+def make_keyed_record(fields: dict[str, Value], real: type = dict) -> SymTuple:
+    """Build a dict whose keys are fixed strings, or a SimpleNamespace."""
+    return SymTuple(keyed_record(names := tuple(sorted(fields)), real), tuple(fields[name] for name in names))
 
 
 def _make_record(kind: Any, parts: tuple[Value, ...]) -> SymTuple:

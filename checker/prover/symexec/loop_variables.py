@@ -21,6 +21,7 @@ from ..smt.terms import Symbol, Term
 from . import shapes
 from . import values as sym
 from .algorithm import ME, NUMBER, SENDER, STATE
+from .heap import as_constant
 from .preconditions import are_confusable
 from .protocol import FROM
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
@@ -37,11 +38,14 @@ def _has_parts(value: Value) -> bool:
     return isinstance(value, SymTuple) and value.kind is not list
 
 
-def split_parts(value: Value, path: PartPath = ()) -> Iterator[tuple[PartPath, Value]]:
-    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part."""
+def split_parts(value: Value, path: PartPath = (), in_objects: bool = True) -> Iterator[tuple[PartPath, Value]]:
+    """Yield the fields of nested records and tuples with their paths. A tuple of messages or packets is one part.
+    Without `in_objects`, mutable objects are left out."""
+    if not in_objects and sym.origins_of(value):
+        return
     if _has_parts(value):
         for i, item in enumerate(value.items):
-            yield from split_parts(item, (*path, i))
+            yield from split_parts(item, (*path, i), in_objects)
     else:
         yield path, value
 
@@ -62,7 +66,7 @@ def split_like(value: Value, prototype: Value, path: PartPath) -> Iterator[tuple
 
 def with_parts(value: Value, new: Mapping[PartPath, Value], path: PartPath = ()) -> Value:
     """Return the value with the parts at some paths replaced."""
-    if path in new or not _has_parts(value):
+    if path in new or not _has_parts(value) or not any(at[: len(path)] == path for at in new):
         return new.get(path, value)
     return SymTuple(value.kind, tuple(with_parts(item, new, (*path, i)) for i, item in enumerate(value.items)))
 
@@ -76,17 +80,20 @@ def recast(value: Value, prototype: Value) -> Value:
     """Convert the value to the classes of `prototype`, such as a tuple of tuples to a list of lists."""
     if sym.is_vector(value) and sym.is_vector(prototype):
         return sym.vector(prototype.kind, lambda p: recast(value.at(p), prototype.at(p)))
+    if sym.is_padded(value) and sym.is_padded(prototype):
+        return sym.pad(*map(recast, sym.unpad(value), sym.unpad(prototype)))
     if not isinstance(value, SymCollection) or not isinstance(prototype, SymCollection):
         return value
     ordered, distinct = value.ordered and prototype.ordered, value.distinct or value.kind not in sym.SETS
     found = tuple(b if ordered else b._replace(ahead=None) for b in value.branches)
     distinct = distinct and len(found) == 1
-    return SymCollection(prototype.kind, found, distinct=distinct, ordered=ordered, ascending=prototype.ascending)
+    same = SymCollection(prototype.kind, found, distinct=distinct, ordered=ordered, ascending=prototype.ascending)
+    return sym.with_default(same, prototype.default)
 
 
 def variable_shape(value: Value) -> shapes.Shape:
     """Return the shape of a loop variable. A sequence counts as a queue, or as a set if its order is unknown."""
-    if sym.is_a(value, tuple, list) and isinstance(value, SymCollection) and not value.vector:
+    if sym.is_a(value, *sym.SEQUENCES) and isinstance(value, SymCollection) and not (value.vector or value.padded):
         value = replace(value, kind=tuple if value.ordered else set, ascending=False)
     return shapes.infer_shape(value)
 
@@ -103,6 +110,7 @@ def has_type_of(value: Value, prototype: Value) -> bool:
         return fits and has_type_of(value.at(smt.FIRST_PROCESS), prototype.at(smt.FIRST_PROCESS))
     if isinstance(prototype, SymCollection):
         fits = isinstance(value, SymCollection) and value.kind is prototype.kind
+        fits = fits and (value.padded, value.default) == (prototype.padded, prototype.default)
         return fits and value.ordered >= prototype.ordered and value.ascending >= prototype.ascending
     return not isinstance(prototype, smt.Term) or (isinstance(value, smt.Term) and value.sort == prototype.sort)
 
@@ -209,7 +217,8 @@ class ResultLists:
             self._definitions[symbol] = smt.substitute(term, dict(zip(args, symbol.axes, strict=True)))
             return symbol(*args)
 
-        return repeated._replace(test=smt.and_(repeated.test, hide(added.test)), item=sym.map_terms(added.item, hide))
+        item = sym.map_terms(as_constant(added.item), hide)
+        return repeated._replace(test=smt.and_(repeated.test, hide(added.test)), item=item)
 
     def by_iteration(self, results: Value, paths: int) -> list[SymCollection]:
         """Return the packets or the messages of the Step that each path through the body adds. Raises Unsupported."""

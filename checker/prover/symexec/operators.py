@@ -8,23 +8,31 @@ test`. A *vector* has one item per process, and `RANK(p)` is the number of proce
 from __future__ import annotations
 
 import ast
+from collections import Counter, defaultdict, deque
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
+from itertools import count
 from typing import Any, NamedTuple
 
 from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import values as sym
+from .classes import field_names, is_dict_record
+from .heap import Heap, as_constant
 from .item_order import HeadChoices, begins_with_variables, last_item, leaves
 from .preconditions import require_data, require_eager, require_hashable, require_one_type
 from .scopes import OneShotIterator
-from .shapes import deduplicate
+from .shapes import Entries, arbitrary_value, deduplicate, infer_shape
 from .values import SETS, Branch, EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
+HAS_FIRST = "there is a first item"
 ONLY_ONE = "only one item can come first"
+UNKNOWN_KEYS = "keys that were read"
+"""The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""
+_serial = count()
 SLICE_ADVICE = "replace the item of process k with (*V[: k - 1], item, *V[k:]), or use a comprehension"
 
 
@@ -66,18 +74,35 @@ class Operators:
         self.obligations: list[Obligation] = []
         self.iterators: list[OneShotIterator] = []
         self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
+        self.loop_variables: tuple[Term, ...] = ()  # their variables
+        self.heap = Heap()
         self.choices: HeadChoices | None = None
         """The queue heads taken so far. None if the model has no buffers, relays or signals, and so no queues."""
 
     @contextmanager
-    def assuming(self, test: Term, loops: int = 0) -> Iterator[None]:
-        """Execute the block with `test` added to the path condition, and nested in `loops` more loops."""
-        before = self.path, self.depth
-        self.path, self.depth = smt.and_(self.path, test), self.depth + loops
+    def assuming(self, test: Term, loop: tuple[Term, ...] | None = None) -> Iterator[None]:
+        """Execute the block with `test` added to the path condition; in one more loop, if its variables are given."""
+        before = self.path, self.depth, self.loop_variables
+        self.path, self.depth = smt.and_(self.path, test), self.depth + (loop is not None)
+        self.loop_variables += loop or ()
         try:
             yield
         finally:
-            self.path, self.depth = before
+            self.path, self.depth, self.loop_variables = before
+
+    @contextmanager
+    def read_only(self, reason: str) -> Iterator[None]:
+        """Refuse changes of the existing objects in the block, which Python may run at another time, or not once."""
+        heap, before = self.heap, (self.heap.barrier, self.heap.barrier_reason)
+        heap.barrier, heap.barrier_reason = heap.count, reason
+        try:
+            yield
+        finally:
+            heap.barrier, heap.barrier_reason = before
+
+    def track(self, value: Value) -> Value:
+        """Return the value with an identity for each new object in it."""
+        raise NotImplementedError
 
     def require(self, condition: Term, text: str) -> None:
         """Record the condition as a proof obligation, unless it is valid under the path condition."""
@@ -95,12 +120,31 @@ class Operators:
     def make_iterator(self, items: Value) -> OneShotIterator:
         """Create an iterator over these items."""
         require_eager(items)
-        self.iterators.append(OneShotIterator(items, self.depth))
+        self.iterators.append(OneShotIterator(items, self.depth, self.heap.count))
         return self.iterators[-1]
+
+    def with_all_keys(self, value: Value) -> Value:
+        """Return a dict as a collection with all its keys; any other value as it is.
+
+        Reading a defaultdict adds a key, and is not modelled as a change. So any key may be there with the default.
+        """
+        if isinstance(value, SymTuple) and is_dict_record(value.kind):
+            pairs = map(sym.tuple_of, field_names(value.kind), value.items)
+            return SymCollection(dict, tuple(Branch((), smt.TRUE, pair) for pair in pairs))
+        if not is_defaultdict(value) or not value.branches:
+            return value
+        shape = infer_shape(
+            self.to_set(SymCollection(object, tuple(b._replace(item=b.item.items[0]) for b in value.branches)))
+        )
+        assert isinstance(shape, Entries)
+        (extra,) = arbitrary_value(shape, f"{UNKNOWN_KEYS} {next(_serial)}", self.loop_variables).branches
+        test = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
+        entry = Branch(extra.bound, test, sym.tuple_of(extra.item, as_constant(default_value(value.default))))
+        return sym.with_default(deduplicate(SymCollection(dict, (*value.branches, entry)), self.require), value.default)
 
     def members(self, value: Value) -> Value:
         """Return the result of iterating, as a SymTuple or a SymCollection. An item of a set may occur twice."""
-        value = self.unwrap(value)
+        value = self.with_all_keys(self.unwrap(value))
         if isinstance(value, Slice):
             return value.items()
         if isinstance(value, OneShotIterator):
@@ -130,8 +174,9 @@ class Operators:
 
     def to_dict(self, value: Value) -> SymCollection:
         """Evaluate `dict(value)`."""
+        value = self.with_all_keys(value)
         if isinstance(value, SymCollection) and value.kind is dict:
-            return value
+            return replace(value)
         if isinstance(value, sym.Maybe):
             return self.to_dict(self.unwrap(value))
         found = self.members(value)
@@ -160,6 +205,7 @@ class Operators:
 
     def merge_dicts(self, old: SymCollection, new: SymCollection) -> SymCollection:
         """Evaluate `{**old, **new}`."""
+        old, new = replace(old), replace(new)  # as plain dicts
         require_one_type(self.to_set(old), self.to_set(new))
         added = tuple(sym.branches(new))
         union = SymCollection(dict, added + sym.drop_branches(old, lambda item: sym.contains(new, item.items[0])))
@@ -181,7 +227,7 @@ class Operators:
         found = list(sym.branches(items))
         if not found:
             raise Unsupported(f"the first item of {sym.describe(items)} is taken", "use a loop or a comprehension")
-        self.require(sym.to_bool(items), "there is a first item")
+        self.require(sym.to_bool(items), HAS_FIRST)
         if alone or not sym.is_ordered(items):
             self.require(smt.not_(sym.has_several(found)), ONLY_ONE)
         if self.choices:
@@ -214,16 +260,50 @@ class Operators:
         """Evaluate `value[index]`."""
         if sym.is_vector(value) and value.kind is not object:
             return value.at(self.process_at(index))
+        if sym.is_padded(value) and value.kind is not object:
+            return self._at_padded(value, index)
+        if isinstance(value, SymTuple) and is_dict_record(value.kind):
+            if type(index) is str and index in field_names(value.kind):
+                return value.items[field_names(value.kind).index(index)]
+            value = self.with_all_keys(value)
+        if sym.is_a(value, dict) and value.default:
+            return self._item_or_default(value, index)
         if sym.is_a(value, dict):
             cases = self.lookup(value, index)
             self.require(smt.or_(*(test for test, _ in cases)), "the dict has the key")
             if not cases:
                 raise Unsupported("a key is looked up in a dict that is empty", "use .get(key, default)")
             return sym.merge_cases(cases)
-        if isinstance(value, SymCollection) and value.kind in (tuple, list) and index is smt.ZERO:
+        if isinstance(value, SymCollection) and value.kind in sym.SEQUENCES and index is smt.ZERO:
             return self.head(value)
         position = self._constant_index(value, index)  # raises unless the value is a sequence
         return value.items[position]
+
+    def _padded_index(self, index: Value) -> tuple[Term, Term]:
+        """Return the formula "the index is 0", and the process that the index is otherwise."""
+        index = sym.to_int(self.unwrap(index))
+        if index is smt.ZERO or index.data == smt.RANK:
+            return smt.constant(index is smt.ZERO), smt.FIRST_PROCESS if index is smt.ZERO else smt.process_of(index)
+        with self.assuming(smt.not_(is_first := smt.eq(index, smt.ZERO))):
+            return is_first, self.process(index, "the index is 0 or a process")
+
+    def _at_padded(self, value: SymCollection, index: Value) -> Value:
+        is_first, p = self._padded_index(index)
+        return sym.merge(is_first, value.branches[0].item, value.at(p))
+
+    def _item_or_default(self, mapping: SymCollection, key: Value) -> Value:
+        """Evaluate `mapping[key]` for a Counter or a defaultdict, without adding the key."""
+        assert mapping.default
+        if is_defaultdict(mapping):  # `with_all_keys` takes the type of the keys that were read from the other keys
+            keys = SymCollection(set, tuple(b._replace(item=b.item.items[0]) for b in mapping.branches))
+            wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
+            if infer_shape(keys) != infer_shape(wider):
+                self.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
+        return sym.merge_cases([*self.lookup(mapping, key), (smt.TRUE, self.missing_item(mapping))])
+
+    def missing_item(self, mapping: SymCollection) -> Value:
+        """Return the value of a key that a Counter or a defaultdict does not have yet."""
+        raise NotImplementedError
 
     def _constant_index(self, row: Value, index: Value) -> int:
         known = sym.is_sequence(row) and isinstance(index, Term) and index.op == "const"
@@ -235,24 +315,33 @@ class Operators:
     def with_item(self, value: Value, index: Value, item: Value) -> Value:
         """Return the list or dict after `value[index] = item`."""
         if sym.is_a(value, dict):
-            return self.merge_dicts(value, SymCollection(dict, (Branch((), smt.TRUE, sym.tuple_of(index, item)),)))
+            entry = SymCollection(dict, (Branch((), smt.TRUE, sym.tuple_of(index, item)),))
+            return sym.with_default(self.merge_dicts(value, entry), value.default)
         if not sym.is_a(value, list):
             raise Unsupported(f"an item of {sym.describe(value)} is assigned", "make a list of it first")
         if sym.is_vector(value):
             k = self.process_at(index)
             return sym.vector(list, lambda p: sym.merge(smt.eq(p, k), item, value.at(p)))
+        if sym.is_padded(value):
+            (is_first, k), first = self._padded_index(index), value.branches[0].item
+            rest = sym.vector(list, lambda p: sym.merge(smt.and_(smt.not_(is_first), smt.eq(p, k)), item, value.at(p)))
+            return sym.pad(sym.merge(is_first, item, first), rest)
         i = self._constant_index(value, index)
         return SymTuple(list, (*value.items[:i], item, *value.items[i + 1 :]))
 
     def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
         """Evaluate `value[start:stop]`."""
+        if start is stop is None and sym.is_a(value, list):
+            return replace(value)
+        if sym.is_padded(value) and value.kind in (tuple, list) and start in (None, smt.ONE) and stop is None:
+            return sym.unpad(value)[1] if start else value
         if sym.is_vector(value) and value.kind in (tuple, list):
-            return Slice(value, start, stop) if start or stop else value
+            return Slice(replace(value), start, stop) if start or stop else value
         if sym.is_sequence(value) and all(end is None or end.op == "const" for end in (start, stop)):
             ends = [end.data if end else None for end in (start, stop)]
             return SymTuple(list if value.kind is list else tuple, value.items[ends[0] : ends[1]])
         if sym.is_ordered(value) and isinstance(value, SymCollection) and self.choices:
-            return self.choices.get_slice(value, start or smt.ZERO, stop)
+            return replace(self.choices.get_slice(value, start or smt.ZERO, stop))
         raise Unsupported(f"a slice is taken of {sym.describe(value)}", SLICE_ADVICE)
 
     def concatenate(self, kind: Any, parts: Sequence[Value]) -> Value:
@@ -267,6 +356,8 @@ class Operators:
                 result = replace(result, then=result.then + part.items)
             elif isinstance(result, Slice) or isinstance(part, Slice):
                 result = self._splice(result, part)
+            elif isinstance(result, SymTuple) and len(result.items) == 1 and sym.is_vector(part):
+                result = sym.pad(result.items[0], part)
             else:
                 ordered = sym.is_ordered(result) and sym.is_ordered(part)
                 result = SymCollection(kind, (*sym.branches(result), *sym.branches(part)), ordered=ordered)
@@ -320,20 +411,33 @@ class Operators:
             if op is ast.Sub:
                 return SymCollection(a.kind, sym.drop_branches(a, lambda item: sym.contains(b, item)))
         elif op is ast.BitOr and sym.is_a(a, dict) and sym.is_a(b, dict):
-            return self.merge_dicts(a, b)
+            if is_counter(a) and is_counter(b):
+                return self._counter_union(a, b)
+            default = next((x.default for x in (a, b) if is_defaultdict(x)), None)
+            return sym.with_default(self.merge_dicts(self.to_dict(a), self.to_dict(b)), default)
         elif op is ast.Mult:
             row, times = (b, a) if isinstance(a, Term) else (a, b)
             is_single = isinstance(row, SymTuple) and row.kind in (tuple, list) and len(row.items) == 1
             if is_single and times is smt.PROCESS_COUNT:
                 return sym.vector(row.kind, lambda p: row.items[0])
+            if is_single and times is smt.plus(smt.PROCESS_COUNT, 1):
+                return sym.pad(row.items[0], sym.vector(row.kind, lambda p: row.items[0]))
             what = "this repetition has not one item for each process"
-            raise Unsupported(what, "write (0,) * processes, and V[k - 1]")
+            raise Unsupported(what, "write [0] * processes, or use a dict")
         elif op is ast.Add:
             left, right = (x.vector if isinstance(x, Slice) else x for x in (a, b))
             if sym.is_a(left, tuple, list) and sym.is_a(right, left.kind):
                 return self.concatenate(left.kind, (a, b))
         sign = ast.unparse(ast.BinOp(ast.Name(""), op(), ast.Name(""))).strip()
         raise Unsupported(f"{sign} is applied to {sym.describe(a)} and {sym.describe(b)}")
+
+    def _counter_union(self, a: SymCollection, b: SymCollection) -> SymCollection:
+        """Evaluate `a | b` for two Counters: the greater count of each key, if it is positive."""
+        keys, found = self.iterate(self.binary(ast.BitOr, self.to_set(a), self.to_set(b))), []
+        for bound, test, key, _ in sym.branches(keys):
+            count = smt.arithmetic("max", *(sym.to_int(self.item(x, key)) for x in (a, b)))
+            found.append(Branch(bound, smt.and_(test, smt.lt(smt.ZERO, count)), sym.tuple_of(key, count)))
+        return sym.with_default(SymCollection(dict, tuple(found), distinct=True), a.default)
 
     def compare(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
         """Evaluate the comparison `a op b`."""
@@ -363,3 +467,28 @@ class Operators:
             rest = self.compare(op, sym.tuple_of(*a.items[1:]), sym.tuple_of(*b.items[1:]))
             return smt.ite(sym.equal(a.items[0], b.items[0]), rest, self.compare(op, a.items[0], b.items[0]))
         return (smt.lt if op is ast.Lt else smt.le)(sym.to_int(a), sym.to_int(b))
+
+
+def is_counter(value: Value) -> bool:
+    """Return whether the value is a Counter."""
+    return isinstance(value, SymCollection) and value.default is not None and value.default.kind is Counter
+
+
+def is_defaultdict(value: Value) -> bool:
+    """Return whether the value is a defaultdict."""
+    return isinstance(value, SymCollection) and value.default is not None and value.default.kind is defaultdict
+
+
+def empty(kind: Any) -> Value:
+    """Return a new empty collection of this class, or a Counter or a defaultdict with this `Default`."""
+    if isinstance(kind, sym.Default):
+        return sym.with_default(SymCollection(dict, ()), kind)
+    return SymTuple(kind, ()) if kind in (tuple, list) else SymCollection(kind, (), ordered=kind is deque)
+
+
+def default_value(default: sym.Default) -> Value:
+    """Return a new value for a missing key."""
+    if isinstance(default.value, sym.PerProcess):
+        zeros = sym.vector(default.value.kind, lambda p: smt.ZERO)
+        return sym.pad(smt.ZERO, zeros) if default.value.is_padded else zeros
+    return default.value if isinstance(default.value, Term) else empty(default.value)

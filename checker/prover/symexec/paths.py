@@ -15,7 +15,6 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any, TypeVar
 
 from ..smt import terms as smt
@@ -24,10 +23,11 @@ from ..smt.terms import Term
 from . import scopes
 from . import values as sym
 from .algorithm import STATE
-from .interpreter import modified_names, mutated_names
+from .heap import Write
+from .interpreter import CHANGES_SOURCE
 from .queue_scans import ScanInterpreter
 from .scopes import Scope
-from .statements import FALLS_THROUGH, Flow
+from .statements import Flow
 from .values import Branch, SymCollection, SymTuple, Unsupported, Value
 
 MAX_PATHS = 40
@@ -95,12 +95,17 @@ class Iteration(PathInterpreter):
     iteration of the buffer loop. That is sound if it leaves the other entries of `ready` as they are.
     """
 
+    is_nested = True
+
     def __init__(
         self, outer: PathInterpreter, body: Sequence[ast.stmt], lasting: Collection[str], decisions: list[bool]
     ) -> None:
         super().__init__(outer.load, outer.location, decisions)
         self.scope, self.body, self.lasting, self._loop_scopes = outer.scope, body, lasting, [outer.scope]
         """`lasting` names the variables that outlive an iteration: they go into the state or the step's results."""
+        self.heap, self._first_site, self._first_write = outer.heap, outer.heap.count, len(outer.heap.writes)
+        self._inner_writes = range(0)
+        """The positions in `heap.writes` of the changes that a repeated inner loop makes."""
         self.inner_entries: Branch | None = None
         """The entries of an inner loop that may handle more than one of them."""
         self.iterators, self.continues = list(outer.iterators), False
@@ -120,6 +125,11 @@ class Iteration(PathInterpreter):
         if reached.op != "const" or any(one.kind is ast.Return or one.test is not smt.TRUE for one in exits):
             raise Unsupported("the loop returns in several ways", "leave it with `break`, and return after it")
         self.continues = all(one.kind is ast.Continue for one in exits)
+        for i, write in (
+            enumerate(self.heap.writes[self._first_write :], self._first_write) if self.inner_entries else ()
+        ):
+            if i not in self._inner_writes and self.heap.sites[write.slot].serial < self._first_site:
+                raise Unsupported(f"{write.slot} changes outside the inner loop", ONE_ENTRY_ADVICE)
 
     def _choose_any(self, items: Value) -> Value:
         """Return an arbitrary item of the collection, and add to the guard that the collection has it."""
@@ -153,68 +163,74 @@ class Iteration(PathInterpreter):
         return self._choose_any(items)
 
     def get_slice(self, value: Value, start: Term | None, stop: Term | None) -> Value:
-        """Evaluate `value[start:stop]`. The copy `value[:]` is the same symbolic value."""
-        is_copy = start is stop is None and sym.is_a(value, list, tuple)
+        """Evaluate `value[start:stop]`. The copy of a tuple is the same symbolic value."""
+        is_copy = start is stop is None and sym.is_a(value, tuple)
         return value if is_copy else super().get_slice(value, start, stop)
 
-    def mutate(self, value: Value, name: str, args: list[Value]) -> Value:
-        """Return the collection after `value.name(*args)`. Adds `list.remove` of an item that occurs once."""
-        if name != "remove" or len(args) != 1 or not isinstance(value, SymCollection) or value.kind is not list:
-            return super().mutate(value, name, args)
-        twice = sym.has_several(sym.filter_branches(value, lambda item: sym.equal(item, args[0])))
-        self.require(smt.and_(sym.contains(value, args[0]), smt.not_(twice)), "the list has the item exactly once")
-        return replace(value, branches=sym.drop_branches(value, lambda item: sym.equal(item, args[0])), vector=False)
+    def call_method(self, value: Value, name: str, args: list[Value], keywords: dict[str, Value]) -> Value:
+        """Evaluate `value.name(*args, **keywords)`. `entries.pop()` takes an arbitrary entry."""
+        is_pop = name == "pop" and args in ([], [smt.ZERO]) and not keywords and not self.depth
+        if is_pop and sym.is_a(value, list) and _are_entries(value) and not (args and value.ordered):
+            super().call_method(value, "remove", [entry := self._choose_any(value)], {})
+            return entry
+        return super().call_method(value, name, args, keywords)
 
     def execute(self, node: ast.stmt) -> Flow:
-        """Execute one statement. `x = entries.pop()` and an inner loop over entries take an arbitrary entry."""
+        """Execute one statement. An inner loop over entries takes an arbitrary entry."""
         if self._change_tracker:
             scope, depth, names, paths = self._change_tracker
             header = node.test if isinstance(node, ast.If) else node
-            if self.scope is scope and self.depth == depth and names.intersection(modified_names(header)):
+            if self.scope is scope and self.depth == depth and names.intersection(self.rebound_names(header)):
                 paths.append(self.path)
-        match node:
-            case ast.Assign(
-                [target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [] | [ast.Constant(0)] as at, [])
-            ):
-                items, _ = self.evaluate(owner), self.evaluate_arguments(at)  # the pattern also matches 0.0
-                if not self.depth and sym.is_a(items, list) and _are_entries(items) and not (at and items.ordered):
-                    self._store_mutation(owner, self.mutate(items, "remove", [entry := self._choose_any(items)]), None)
-                    self.assign(target, entry)
-                    return FALLS_THROUGH
         if isinstance(node, ast.For) and self.is_certain:
+            with self.read_only("in the head of a loop"):
+                items = None if self._reads_iterator(node) else self.evaluate(node.iter)
             has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
-            has_effects = (
-                self.scope is self._loop_scopes[0] and sum(name in self.lasting for name in modified_names(node)) > 1
-            )
             if (
-                (has_exit or has_effects)
-                and _are_entries(items := self.evaluate(node.iter))
+                _are_entries(items)
                 and len(items.branches) == 1
+                and (has_exit or self._has_several_effects(node, items))
             ):
                 return self._execute_inner_loop(node, items)
         return super().execute(node)
+
+    def _reads_iterator(self, node: ast.For) -> bool:
+        return any(isinstance(self.scope.find(n), scopes.OneShotIterator) for n in scopes.mentioned_names(node.iter))
+
+    def _has_several_effects(self, node: ast.For, items: SymCollection) -> bool:
+        """Return whether an inner loop changes more than one variable or slot that outlives the iteration."""
+        if self.scope is not self._loop_scopes[0]:
+            return False
+        scope, start, checkpoint = self.scope, len(self.heap.writes), len(self.obligations)
+        before, (entry,) = dict(scope.variables), sym.branches(self.iterate(items))
+        with suppress(Unsupported), self.assuming(entry.test, entry.bound):
+            self._execute_iteration(node, entry.item)
+        slots = {one.slot for one in self.heap.written_since(start, self._first_site)}
+        scope.variables, self.obligations[checkpoint:], self.heap.writes[start:] = before, [], []
+        return len(slots) + sum(name in self.lasting for name in self.rebound_names(node)) > 1
 
     def _execute_inner_loop(self, node: ast.For, items: SymCollection) -> Flow:
         """Execute an inner loop for one arbitrary entry that has an effect, or for none if no entry has one."""
         (entry,), scope, targets = sym.branches(self.iterate(items)), self.scope, scopes.assigned_names([node.target])
         live = {name for name, value in scope.variables.items() if not isinstance(value, Unsupported)}
-        watched = live.intersection(modified_names(node)).difference(targets)
-        temporary = self._mark_unreadable([name for name in modified_names(node) if name not in watched])
+        watched, start = live.intersection(self.rebound_names(node)).difference(targets), len(self.heap.writes)
+        temporary = self._mark_unreadable([name for name in self.rebound_names(node) if name not in watched])
         scope.variables |= temporary
-        has_effect, continues = self._find_effect(node, entry, watched)
+        has_effect, continues, writes = self._find_effect(node, entry, watched)
         any_effect = smt.exists(entry.bound, smt.and_(entry.test, has_effect))
         if not self.fork(any_effect):
             return self.execute_block(node.orelse)
         self.guard = smt.and_(*(x for x in smt.conjuncts(self.guard) if x is not any_effect))
         if repeats := not is_valid(smt.not_(smt.and_(has_effect, continues))):
-            self._require_independence(node, items)
+            self._require_independence(node, items, {one.slot for one in writes})
             self.inner_entries = entry._replace(test=smt.and_(self.guard, entry.test))
-            local = [name for name in modified_names(*self.body) if name not in self.lasting]
+            local = [name for name in self.rebound_names(*self.body) if name not in self.lasting]
             scope.variables |= self._mark_unreadable(local)
             self._find_effect(node, entry, watched)
         self.guard = smt.and_(self.guard, entry.test, has_effect)
         self._loop_scopes.append(scope)
         flow = self._execute_iteration(node, entry.item)
+        self._inner_writes = range(start, len(self.heap.writes)) if repeats else self._inner_writes
         if flow[0] is smt.FALSE:
             return self._join_jumps(flow, ast.Break)
         if flow[1] or not repeats:
@@ -226,26 +242,27 @@ class Iteration(PathInterpreter):
         """Return an error for each variable, to be stored as its value and raised if the code reads it."""
         return {name: self.order_error(name, ONE_ENTRY_ADVICE) for name in names}
 
-    def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term]:
-        """Return the conditions that the body changes a watched variable or exits, and that the loop continues."""
-        scope, paths = self.scope, list[Term]()
-        before, self._change_tracker = (dict(scope.variables), dict(scope.owned)), (scope, 1, watched, paths)
-        with self.assuming(entry.test, loops=1):
+    def _find_effect(self, node: ast.For, entry: Branch, watched: set[str]) -> tuple[Term, Term, list[Write]]:
+        """Return the condition that the body changes a watched variable or an object, or exits; the condition that the
+        loop continues; and the changes of objects."""
+        scope, paths, start, first_site = self.scope, list[Term](), len(self.heap.writes), self.heap.count
+        before, self._change_tracker = dict(scope.variables), (scope, 1, watched, paths)
+        with self.assuming(entry.test, entry.bound):
             continues, exits = self._execute_iteration(node, entry.item)
-        (scope.variables, scope.owned), self._change_tracker = before, None
-        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues
+        scope.variables, self._change_tracker, writes = before, None, self.heap.written_since(start, first_site)
+        paths += [one.path for one in writes]
+        return smt.or_(*paths, *(smt.and_(entry.test, one.test) for one in exits)), continues, writes
 
-    def _require_independence(self, node: ast.For, items: SymCollection) -> None:
+    def _require_independence(self, node: ast.For, items: SymCollection, written: set[str]) -> None:
         """Raise Unsupported unless the rest of the outer loop could run between any two iterations of the inner one."""
-        in_outer, in_inner = ([*scopes.assigned_names(x), *mutated_names(*x)] for x in (self.body, node.body))
+        in_outer, in_inner = (scopes.assigned_names(x) for x in (self.body, node.body))
         if self.inner_entries or len(self._loop_scopes) > 1 or self.scope is not self._loop_scopes[0]:
             raise Unsupported("an iteration has several loops over entries", ONE_ENTRY_ADVICE)
-        for name in self.lasting:
-            if in_outer.count(name) != in_inner.count(name):
-                raise Unsupported(f"{name} changes both in this loop and around it", ONE_ENTRY_ADVICE)
-        is_shared = items.kind not in (tuple, frozenset) and not self._fresh_depth(node.iter)
-        if is_shared and set(scopes.mentioned_names(node.iter)) & set(mutated_names(node)):
-            raise Unsupported("the loop changes what it iterates over", "iterate over list(...) or sorted(...) of it")
+        changed = [name for name in self.lasting if in_outer.count(name) != in_inner.count(name)]
+        if changed := changed + sorted(slot for slot in written if self.heap.sites[slot].serial >= self._first_site):
+            raise Unsupported(f"{changed[0]} changes both in this loop and around it", ONE_ENTRY_ADVICE)
+        if any(slot in written for one in items.origins for slot in one.site.initial):
+            raise Unsupported(CHANGES_SOURCE, "iterate over list(...) or sorted(...) of it")
 
 
 def _are_entries(items: Value) -> bool:

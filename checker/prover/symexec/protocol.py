@@ -31,12 +31,16 @@ from .algorithm import (
     overrides,
     require_supported_model,
     source_location,
+    step_sequences,
     symbolic_message,
     symbolic_packet,
+    track_inputs,
+    widen_sharing,
 )  # fmt: skip
+from .heap import Sharing, map_parts
 from .interpreter import Interpreter
 from .item_order import HeadChoice, HeadChoices
-from .operators import Obligation
+from .operators import UNKNOWN_KEYS, Obligation
 from .preconditions import are_confusable
 from .shapes import Cell, Fields, Fixed, Shape
 from .statements import Flow
@@ -115,6 +119,13 @@ class SymbolicProtocol:
     """Whether `receive` passes messages on. A copy may then go to a process that is no destination."""
     is_stepwise: bool = False
     """Whether loop iterations are separate steps, as `translate_with_loops` makes them."""
+    sharing: Sharing = field(default_factory=Sharing)
+    written_slots: dict[tuple[str, int], set[str]] = field(default_factory=dict)
+    """For the loop at each location, the slots (see `heap`) that it is known to change."""
+
+    def summary(self) -> object:
+        """Return all that the translation of a method depends on."""
+        return self.state, self.control, list(self.signals), self.relays, self.sharing
 
     def handler(self, name: str, kind: int | None = None) -> Handler:
         """Return the handler of a method."""
@@ -178,7 +189,7 @@ def translate_protocol(
     require_supported_model(model)
     protocol = SymbolicProtocol()
     for _ in range(10):  # an empty queue shows its shape only after some steps, and cannot be read until then
-        before, translated, errors = (protocol.state, protocol.control, list(protocol.signals), protocol.relays), [], []
+        before, translated, errors = protocol.summary(), [], []
         for name, kind in _methods_to_translate(protocol):
             handler = Handler(name, kind, source_location(getattr(model, name)))
             try:
@@ -190,7 +201,7 @@ def translate_protocol(
                 if name == "start":
                     raise
                 errors.append(error)
-        if before == (protocol.state, protocol.control, protocol.signals, protocol.relays):
+        if before == protocol.summary():
             break
     else:
         raise Unsupported("the state grows deeper with each step", shapes.STORABLE_ADVICE).at(handler.location)
@@ -201,6 +212,9 @@ def translate_protocol(
     for handler, run in translated:
         for move in handler.moves:
             with locate_errors(handler.location), run.assuming(move.guard):
+                if any(symbol.name.startswith(UNKNOWN_KEYS) for symbol in move.guard.symbols):
+                    what = "a test goes through the keys of a defaultdict, to which reading adds"
+                    raise Unsupported(what, "use a Counter, or send dict(...) of it")
                 move.cells = list(shapes.to_cells(protocol.state, move.state, STATE, run.require))
                 move.transmissions = [_build_transmission(run, protocol, one) for one in sym.branches(move.packets)]
                 move.deliveries = [_build_delivery(run, one) for one in sym.branches(move.delivered)]
@@ -226,7 +240,8 @@ def execute_method(
     method = run.attribute(model, handler.name)
     if handler.name == "start":
         run.choices = None
-        yield Move((), smt.TRUE, run.call(method, [RANK(ME), smt.PROCESS_COUNT], {}))
+        yield Move((), smt.TRUE, state := run.call(method, [RANK(ME), smt.PROCESS_COUNT], {}))
+        protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **{STATE: state})
         return
     arguments = [shapes.arbitrary_value(protocol.state, path)]
     if handler.kind is not None:
@@ -241,7 +256,7 @@ def execute_method(
         arguments.append(
             symbolic_message(ME, NUMBER) if handler.name == "send" else symbolic_packet(protocol.control, ME)
         )
-    has_result, result = sym.split_optional(run.call(method, arguments, {}))
+    has_result, result = sym.split_optional(run.call(method, track_inputs(run, arguments, protocol.sharing), {}))
     with run.assuming(has_result):
         steps = sym.tuple_of()
         if result is not None:
@@ -252,9 +267,13 @@ def execute_method(
                 what = f"the method gives {sym.describe(step)}"
                 raise Unsupported(what, "return a Step, or None while it has to wait")
             state, (packets, delivered, depends_on, _) = step.items[0], map(run.unwrap, step.items[1:])
-        if depends_on is not None or not sym.is_a(packets, tuple) or not sym.is_a(delivered, tuple):
-            raise Unsupported("the step is not Step(state, tuple of packets, tuple of messages)", "write it so")
-        yield Move(bound, smt.and_(has_result, test), state, packets, delivered)
+        if depends_on is not None:
+            raise Unsupported("the step has depends_on, and the order is not semantic", "leave it out")
+        yield Move(bound, smt.and_(has_result, test), state, *step_sequences(packets, delivered))
+        protocol.sharing = widen_sharing(protocol.sharing, smt.and_(has_result, test), **{STATE: state})
+        for one in (b.item for b in sym.branches(packets) if sym.is_a(b.item, Packet, Signal)):
+            control = {CONTROL if one.kind is Packet else SIGNAL: one.items[-1]}
+            protocol.sharing = widen_sharing(protocol.sharing, smt.TRUE, **control)
 
 
 def widen_shapes(protocol: SymbolicProtocol, moves: list[Move]) -> None:
@@ -292,9 +311,14 @@ def _with_original_messages(value: Value) -> Value:
     """Return the value in which each Message outside collections has the destinations with which it was sent."""
     if sym.is_a(value, Message):
         return symbolic_message(*_message_id(value))
-    return (
-        SymTuple(value.kind, tuple(map(_with_original_messages, value.items))) if isinstance(value, SymTuple) else value
-    )
+    return map_parts(value, lambda part, *_: _with_original_messages(part)) if isinstance(value, SymTuple) else value
+
+
+def _messages_in(value: Value) -> list[Value]:
+    """Return the Messages in a value, outside collections."""
+    if sym.is_a(value, Message):
+        return [value]
+    return [one for part in value.items for one in _messages_in(part)] if isinstance(value, SymTuple) else []
 
 
 def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Branch) -> Transmission:
@@ -312,7 +336,8 @@ def _build_transmission(run: Interpreter, protocol: SymbolicProtocol, branch: Br
                 branch = branch._replace(test=smt.and_(branch.test, smt.eq(author, origin)))
             cells = list(shapes.to_cells(protocol.control, control, CONTROL, run.require))
             return Transmission(branch, to, cells, number, origin)
-        run.require(sym.equal(control, _with_original_messages(control)), "a message in a signal is unchanged")
+        for one in _messages_in(control):
+            run.require(sym.equal(one, _with_original_messages(one)), "a message in a signal is unchanged")
         kind = protocol.register_signal(control)
         cells = list(shapes.to_cells(protocol.signals[kind], control, SIGNAL, run.require))
         if sum(not cell.symbol.takes for cell in cells) != len(shapes.Entries(set, protocol.signals[kind]).keys()):

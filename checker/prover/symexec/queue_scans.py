@@ -11,6 +11,7 @@ also append to a list, remove entries from another, and `break`. A *part* is a l
 from __future__ import annotations
 
 import ast
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial, reduce
@@ -21,8 +22,10 @@ from ..smt.solver import is_valid
 from ..smt.terms import Symbol, Term
 from . import loop_variables, scopes, shapes
 from . import values as sym
-from .interpreter import ORDER_ADVICE, modified_names, mutated_names
+from .heap import CONSTANT, COPY_ADVICE, Sharing, Variables, Write, find_objects, find_sites, forget_origins
+from .interpreter import ORDER_ADVICE, mutated_names
 from .loop_variables import PartPath, split_parts, symbols_in
+from .mutation import RENEWED
 from .protocol import MethodInterpreter
 from .statements import FALLS_THROUGH, Flow
 from .values import Branch, SymCollection, Unsupported, Value
@@ -30,50 +33,113 @@ from .values import Branch, SymCollection, Unsupported, Value
 _serial = count()
 
 
-class ScanInterpreter(MethodInterpreter):
-    """The interpreter that supports scans of a queue."""
+class Carried:
+    """The variables and slots that a loop may change, with their `values` before it.
 
-    def loop_carried(self, node: ast.stmt) -> dict[PartPath, Value]:
-        """Return the parts of the variables that have a value and that the loop may change."""
-        known = self.scope.variables
-        return {at: x for name in modified_names(node) if name in known for at, x in split_parts(known[name], (name,))}
+    The loop replaces all objects inside these values by new ones. Other references to them become unreadable: `inside`
+    has their slots. That is exact only if no iteration makes two of the values share an object, or adds an older one.
+    """
+
+    def __init__(self, run: ScanInterpreter, node: ast.stmt, written: Collection[str]) -> None:
+        variables, sites = run.scope.variables, run.heap.sites
+        self.run, self.first_site, self.first_write = run, run.heap.count, len(run.heap.writes)
+        objects = [x for x in map(run.scope.find, mutated_names(node)) if sym.is_a(x, list, set, dict)]
+        evident = [slot for x in objects for one in x.origins for slot in one.site.initial]
+        slots = [n for n in variables if n in (*evident, *written) and set(sites[n].indexes) <= set(run.loop_variables)]
+        values = {n: run.resolve(variables[n]) for n in (*run.rebound_names(node), *slots) if n in variables}
+        everything = Sharing().widen(values, smt.FALSE)
+        self.inside = [n for n, x in run.heap.slots_in(variables).items() if everything.covers(sites[n])]
+        self.values: Variables = {n: x for n, x in values.items() if n not in self.inside}
+        self.names = list(dict.fromkeys([*run.rebound_names(node), *self.values]))
+        self.sharing = Sharing().widen(self.values, run.path, overlaps=False)
+        self.parts = {at: x for name, value in self.values.items() for at, x in split_parts(value, (name,))}
 
     def set_parts(self, new: dict[PartPath, Value]) -> None:
-        """Replace parts of variables."""
+        """Replace parts of the variables and slots."""
+        run = self.run
         for name in dict.fromkeys(str(at[0]) for at in new):
-            self.bind(name, loop_variables.with_parts(self.scope.variables.get(name), new, (name,)))
+            value = loop_variables.with_parts(run.resolve(run.scope.variables.get(name)), new, (name,))
+            if name in self.names:
+                run.renew(name, forget_origins(value), self.sharing)
+            else:  # a change of an object in it counts as a change of this slot
+                site = run.heap.sites.get(name)
+                places = [place for place, _ in find_objects(run.track(value, name=name), name)] if site else []
+                run.renew(name, value, Sharing(dict.fromkeys(places, site.ancestors) if site else {}))
+        for slot in self.inside:
+            error = Unsupported(f"the loop changes {slot}, and another name may refer to it", COPY_ADVICE)
+            run.renew(slot, error.at(run.location), self.sharing)
+
+    def find_other_slots(self) -> set[str]:
+        """Return the further slots that the executed iterations have changed."""
+        writes = self.run.heap.written_since(self.first_write, self.first_site)
+        return {one.slot for one in writes if one.how != RENEWED} - {*self.values, *self.inside}
+
+    def require_separate(self, names: Iterable[str], given: Term, results: Collection[str] = ()) -> None:
+        """Raise Unsupported if an iteration has stored an object twice, or an older one. In `results` it may repeat."""
+        values = {name: self.run.read(name) for name in names}
+        found = Sharing().widen(values, given)
+        shared = [x for x in found.shared - self.sharing.shared if not x.startswith(tuple(results))]
+        older = [x for x, sites in found.before(self.first_site).ancestors.items() if sites - {CONSTANT}]
+        if shared or older:
+            raise Unsupported(f"the loop stores an object in {min(shared + older)} that has another name", COPY_ADVICE)
+
+
+class ScanInterpreter(MethodInterpreter):
+    """The interpreter that supports scans of a queue."""
 
     def execute(self, node: ast.stmt) -> Flow:
         """Execute one statement. Try a `for` over a queue as a scan; if that fails, as an ordinary loop."""
         if isinstance(node, ast.For) and not node.orelse and isinstance(node.iter, ast.Name | ast.Attribute):
-            scope, queue, checkpoint = self.scope, self.evaluate(node.iter), len(self.obligations)
-            is_fixed = sym.is_a(queue, tuple) or set(scopes.mentioned_names(node.iter)).isdisjoint(mutated_names(node))
-            if isinstance(queue, SymCollection) and queue.ordered and is_fixed and scopes.mutable_depth(queue) < 2:
-                before, running = (dict(scope.variables), dict(scope.owned)), smt.TRUE
-                with suppress(Unsupported):
-                    for entry in sym.branches(queue):
-                        breaks = _Scan(self, node, entry._replace(test=smt.and_(entry.test, running))).run()
-                        running = smt.and_(running, smt.not_(breaks))
-                    return FALLS_THROUGH
-                (scope.variables, scope.owned), self.obligations[checkpoint:] = before, []
+            queue = self.evaluate(node.iter)
+            if isinstance(queue, SymCollection) and queue.ordered and self._try_scan(node, queue):
+                return FALLS_THROUGH
         return super().execute(node)
 
+    def _try_scan(self, node: ast.For, queue: SymCollection) -> bool:
+        """Execute the loop as a scan, again whenever it changes further slots. Return False if that fails."""
+        scope, heap, written = self.scope, self.heap, set[str]()
+        before, checkpoint, first_write, first_site = (
+            dict(scope.variables),
+            len(self.obligations),
+            len(heap.writes),
+            heap.count,
+        )
+        own = {slot for one in queue.origins for slot in one.site.initial}
+        while True:
+            running, others, scans = smt.TRUE, set[str](), list[_Scan]()
+            try:
+                for entry in sym.branches(queue):
+                    scans.append(_Scan(self, node, entry._replace(test=smt.and_(entry.test, running)), written))
+                    running = smt.and_(running, smt.not_(scans[-1].run()))
+                    _require(not scans[-1].carried.find_other_slots())
+                changed = dict.fromkeys(one.slot for one in heap.written_since(first_write, first_site))
+                _require(own.isdisjoint(changed))
+                heap.writes[first_write:] = [Write(slot, self.path, "") for slot in changed]
+                return True
+            except Unsupported:
+                others = scans[-1].carried.find_other_slots() - written if scans else others
+            scope.variables, self.obligations[checkpoint:], heap.writes[first_write:] = dict(before), [], []
+            if not others:
+                return False
+            written |= others
+
     def try_iteration(
-        self, node: ast.For, entry: Branch, start: dict[PartPath, Value]
+        self, node: ast.For, entry: Branch, carried: Carried, start: dict[PartPath, Value]
     ) -> tuple[dict[PartPath, Value], Term]:
         """Return the parts in `start` after one iteration, and its `break` condition. The variables are restored."""
-        scope, found = self.scope, dict[PartPath, Value]()
-        before, owned = dict(scope.variables), dict(scope.owned)
-        self.set_parts(start)
-        with self.assuming(entry.test, loops=1):
+        scope, found, names = self.scope, dict[PartPath, Value](), dict.fromkeys(str(at[0]) for at in start)
+        before = dict(scope.variables)
+        carried.set_parts(start)
+        with self.assuming(entry.test, entry.bound):
             flow = self._execute_iteration(node, entry.item)
             _require(not self._join_jumps(flow, ast.Break)[1])
-        for name in dict.fromkeys(str(at[0]) for at in start):
-            found |= loop_variables.split_like(self.look_up_name(name), before[name], (name,))
-        for name in (name for name in owned if not isinstance(before.get(name), Unsupported)):
-            depth = scopes.mutable_depth(scope.variables.get(name))
-            _require(scope.owned.get(name, 0) >= min(owned[name], depth))
-        scope.variables, scope.owned = before, {n: min(depth, scope.owned.get(n, 0)) for n, depth in owned.items()}
+            carried.require_separate(names, self.path)
+        for name in names:
+            found |= loop_variables.split_like(self.read(name), carried.values[name], (name,))
+        _require(
+            not any(find_sites(b.item) for x in found.values() if isinstance(x, SymCollection) for b in x.branches)
+        )
+        scope.variables = before
         return found, smt.or_(*(one.test for one in flow[1]))
 
 
@@ -86,23 +152,24 @@ def _require(holds: bool) -> None:
 class _Scan:
     """Summarises the loop for one branch of the queue, `entry`, by executing the body for an arbitrary item of it."""
 
-    def __init__(self, interpreter: ScanInterpreter, node: ast.For, entry: Branch) -> None:
+    def __init__(self, interpreter: ScanInterpreter, node: ast.For, entry: Branch, written: set[str]) -> None:
+        for name in interpreter.rebound_names(node):
+            if name in scopes.assigned_names([node.target]) or name not in interpreter.scope.variables:
+                interpreter.bind(name, interpreter.order_error(name))
+        self.carried = Carried(interpreter, node, written)
         self.interpreter, self.node, self.entry, self.prefix = interpreter, node, entry, f"loop pass {next(_serial)} "
         self.at_start: dict[Symbol, Term] = {}
         """The value of each flag and set at the start of an iteration."""
 
     def run(self) -> Term:
         """Give the variables their values after the loop; return the formula "some iteration ends with `break`"."""
-        run, node, targets = self.interpreter, self.node, scopes.assigned_names([self.node.target])
-        for name in modified_names(node):
-            if name in targets or name not in run.scope.variables:
-                run.bind(name, run.order_error(name))
-        first = {at: x for at, x in run.loop_carried(node).items() if not isinstance(x, Unsupported)}
+        run, node, carried = self.interpreter, self.node, self.carried
+        first = {at: x for at, x in carried.parts.items() if not isinstance(x, Unsupported)}
         checkpoint = len(run.obligations)
-        trial, _ = run.try_iteration(node, self.entry, first)  # only to learn which parts change, and their types
+        trial, _ = run.try_iteration(node, self.entry, carried, first)  # to learn which parts change, and their types
         del run.obligations[checkpoint:]
         start = {at: self._arbitrary_start(f"{self.prefix}{at}", x, trial[at]) for at, x in first.items()}
-        after, breaks = run.try_iteration(node, self.entry, start)
+        after, breaks = run.try_iteration(node, self.entry, carried, start)
         _require(all(after[at] == x for at, x in first.items() if start[at] is x))
         changing = [at for at, x in first.items() if start[at] is not x]
         flags = [at for at in changing if not sym.is_ordered(start[at])]
@@ -115,9 +182,9 @@ class _Scan:
             if at in switches:
                 symbol, when, target, old = switches[at]
                 final = {symbol: smt.ite(smt.exists(entry.bound, smt.and_(entry.test, when)), target, old)}
-                run.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
+                carried.set_parts({at: sym.map_terms(start[at], partial(smt.expand, definitions=final))})
             else:
-                run.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
+                carried.set_parts({at: self._summarise_list(first[at], start[at], after[at], f"{self.prefix}{at}")})
         return smt.exists(entry.bound, smt.and_(entry.test, breaks))
 
     def _arbitrary_start(self, name: str, first: Value, tried: Value) -> Value:

@@ -27,6 +27,7 @@ from ..smt.terms import BOOL, DEST, INT, Symbol, Term
 from . import scopes, shapes
 from . import values as sym
 from .algorithm import CONTROL, ME, PROCESS_CONSTANTS, STATE, locate_errors, source_location
+from .heap import find_sites
 from .item_order import HeadChoices
 from .loop_variables import symbols_in
 from .protocol import SIGNAL, Handler, MethodInterpreter, Move, SymbolicProtocol
@@ -249,6 +250,7 @@ class RecursionInterpreter(MethodInterpreter):
                 if current.sources:
                     return self._arbitrary_result(current, args)
             raise _RecursionDetected(function)
+        writes, sites = len(self.heap.writes), self.heap.count
         saved = len(self.obligations), dict(self.choices.made if self.choices else {})
         self._active.append(function)
         try:
@@ -258,6 +260,8 @@ class RecursionInterpreter(MethodInterpreter):
                 raise Unsupported("recursive calls are nested, or have keywords", FORM_ADVICE) from None
         finally:
             self._active.pop()
+        if self.heap.written_since(writes, sites) or find_sites(*args):
+            raise Unsupported("a recursive function gets or changes a mutable object", "pass tuples, or use a loop")
         del self.obligations[saved[0] :]
         if self.choices:
             self.choices.made = saved[1]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from types import FunctionType, ModuleType
 from typing import Any, NamedTuple
 
@@ -12,8 +12,8 @@ from precede.models import Model
 from ..smt import terms as smt
 from ..smt.terms import Term
 from . import values as sym
-from .classes import is_plain_enum, is_record
-from .shapes import field_names
+from .classes import field_names, is_plain_enum, is_record
+from .heap import as_constant, find_sites
 from .sources import Definition as Definition
 from .sources import find_definition as find_definition
 from .values import EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
@@ -26,35 +26,46 @@ YIELDED = "<yielded>"
 class Scope:
     """The variables of one call or comprehension. Reading a variable that holds an Unsupported error raises it.
 
-    Mutating a list, set or dict is modelled as assigning its variable. That is sound only while it has no alias:
-    `owned` gives for each variable the number of nesting levels that are certainly not aliased.
+    The variables of a call include the slots of all mutable objects (see `heap`).
     """
 
     function: FunctionType
     variables: dict[str, Value]
     local_names: frozenset[str]
     outer: Scope | None = None
-    owned: dict[str, int] = field(default_factory=dict)
     captured: frozenset[str] = frozenset()
-    """The names that local functions and lambdas mention. Their collections must not be mutated."""
+    """The names that local functions and lambdas mention."""
     iterators_before: int = 0
-    fresh_result_depth: int = 99
-    """The number of nesting levels at which every result so far is certainly a new collection."""
+    is_comprehension: bool = False
     test_path: Term | None = None
     """While the test of an `if` or a `while` is evaluated, the path condition of that statement."""
 
+    @property
+    def memory(self) -> dict[str, Value]:
+        """The variables that hold the slots: those of the enclosing call."""
+        return self.outer.memory if self.is_comprehension and self.outer else self.variables
+
+    def find(self, name: str) -> Value:
+        """Return the value of a variable of this scope or an enclosing one; None if there is none."""
+        return self.variables.get(name) if name in self.local_names or not self.outer else self.outer.find(name)
+
     def is_builtin(self, name: str) -> bool:
         """Return whether no variable hides the built-in of this name."""
+        return self.is_global(name) and name not in self.function.__globals__
+
+    def is_global(self, name: str) -> bool:
+        """Return whether the name is no variable of a function."""
         hidden = name in self.local_names or name in self.function.__code__.co_freevars
-        return not hidden and (self.outer.is_builtin(name) if self.outer else name not in self.function.__globals__)
+        return not hidden and (self.outer is None or self.outer.is_global(name))
 
 
 class Exit(NamedTuple):
-    """A `return` with its value, or a `continue` or `break` with the variables; `test` is its path condition."""
+    """A `return`, `continue` or `break`, with its path condition, the variables at that time, and the result."""
 
     kind: type[ast.stmt]
     test: Term
-    value: Value
+    variables: dict[str, Value]
+    value: Value = None
 
 
 @dataclass(eq=False)
@@ -64,6 +75,14 @@ class Closure(Transient):
     node: Definition
     scope: Scope
     defaults: dict[str, Value]
+
+    def reads_only_parameters(self) -> bool:
+        """Return whether the function reads no variable that may change: only globals, and parameters with numbers."""
+        scope, names = self.scope, set(mentioned_names(self.node))
+        assigned = assigned_names(ast.iter_child_nodes(find_definition(scope.function)))
+        local = [name for name in names if name in scope.local_names]
+        is_steady = all(isinstance(scope.variables.get(name), Term) and name not in assigned for name in local)
+        return is_steady and not self.defaults and (scope.outer is None or all(map(scope.outer.is_global, names)))
 
 
 @dataclass(eq=False)
@@ -76,10 +95,11 @@ class BoundMethod(Transient):
 
 @dataclass(eq=False)
 class OneShotIterator(Transient):
-    """An iterator. Its items are computed eagerly, so it is `spent` once it is used or a variable changes."""
+    """An iterator. Its items are computed eagerly, so it is `spent` once it is used or what it may read changes."""
 
     items: Value
     depth: int
+    sites_before: int
     spent: bool = False
     noun = "an iterator"
 
@@ -133,12 +153,24 @@ def mentioned_names(*nodes: ast.AST) -> list[str]:
     return [n.id for node in nodes for n in ast.walk(node) if isinstance(n, ast.Name)]
 
 
-def subscript_root(node: ast.expr) -> tuple[str | None, int]:
-    """Return ("M", 2) for M[i][j]. The name is None if the expression does not begin with one."""
-    if isinstance(node, ast.Subscript) and not isinstance(node.slice, ast.Slice):
-        name, depth = subscript_root(node.value)
-        return name, depth + 1
-    return node.id if isinstance(node, ast.Name) else None, 0
+def root_name(node: ast.expr) -> str | None:
+    """Return "state" for `state.M[i][j]` or `state.T.get(k)`; None if the expression does not begin with a name."""
+    while isinstance(node, ast.Subscript | ast.Attribute | ast.Call):
+        node = node.func if isinstance(node, ast.Call) else node.value
+    return node.id if isinstance(node, ast.Name) else None
+
+
+def require_unchanged(before: Value, after: Value) -> None:
+    """Raise Unsupported unless a list still has the same contents. Rewritten loops call this."""
+    if before != after:
+        raise Unsupported("the list changes before an item is deleted by its index", "write buffer.remove(item)")
+
+
+def require_one_name(value: Value, variables: Sequence[Value] = ()) -> None:
+    """Raise Unsupported if several of the variables refer to this object. Rewritten loops call this."""
+    own = {ancestor for one in sym.origins_of(value) for ancestor in one.site.ancestors}
+    if sum(any(not own.isdisjoint(site.ancestors) for site in find_sites(x)) for x in variables) > 1:
+        raise Unsupported("a set has two names, and loses its items after the loop", "remove each item in the loop")
 
 
 def mutable_depth(value: Value) -> int:
@@ -146,14 +178,18 @@ def mutable_depth(value: Value) -> int:
     if isinstance(value, sym.Maybe):
         return mutable_depth(value.value)
     if not isinstance(value, SymTuple | SymCollection):
-        return 99 if isinstance(value, Transient | sym.TruthOnly) else 0
+        return 99 if isinstance(value, Transient | sym.TruthOnly | sym.Unreadable) else 0
     items = value.items if isinstance(value, SymTuple) else [b.item for b in value.branches]
     inner = max((mutable_depth(item.items[1] if value.kind is dict else item) for item in items), default=0)
-    return inner + 1 if inner or value.kind in (list, set, dict, object, sym.Mixed, sym.Keys) else 0
+    return inner + 1 if inner or sym.is_mutable(value) or value.kind in (object, sym.Mixed, sym.Keys) else 0
 
 
 def to_symbolic(value: Any) -> Value:
     """Convert a constant of the model's module, or a field of the model, to a symbolic value."""
+    return as_constant(_convert_constant(value))
+
+
+def _convert_constant(value: Any) -> Value:
     kind = type(value)
     if kind in (int, bool):
         return smt.constant(value)
@@ -162,14 +198,16 @@ def to_symbolic(value: Any) -> Value:
     if is_plain_enum(kind):
         return EnumWord(value)
     if kind in (tuple, list):
-        return SymTuple(kind, tuple(map(to_symbolic, value)))
+        return SymTuple(kind, tuple(map(_convert_constant, value)))
     if is_record(kind):
         if extra := getattr(value, "__dict__", {}).keys() - field_names(kind):
             raise Unsupported(f"a constant {kind.__name__} has the attribute {min(extra)}", "declare it as a field")
-        return SymTuple(kind, tuple(to_symbolic(getattr(value, name)) for name in field_names(kind)))
+        if not all(hasattr(value, name) for name in field_names(kind)):
+            raise Unsupported(f"a constant {kind.__name__} lacks an attribute", "set all of them in __init__")
+        return SymTuple(kind, tuple(_convert_constant(getattr(value, name)) for name in field_names(kind)))
     if kind in (frozenset, set, dict):
         items = value.items() if kind is dict else value
-        return SymCollection(kind, tuple(sym.Branch((), smt.TRUE, to_symbolic(item)) for item in items))
+        return SymCollection(kind, tuple(sym.Branch((), smt.TRUE, _convert_constant(item)) for item in items))
     if callable(value):
         return value
     raise Unsupported(f"a constant of type {kind.__name__} is used", "use whole numbers, texts, tuples and frozensets")

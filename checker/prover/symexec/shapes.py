@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass, fields, is_dataclass
+from dataclasses import dataclass, replace
 from functools import reduce
 from itertools import combinations
 from typing import Any
@@ -23,6 +23,7 @@ from typing import Any
 from ..smt import terms as smt
 from ..smt.terms import BOOL, INT, PROCESS, Symbol, Term
 from . import values as sym
+from .classes import field_names as field_names
 from .item_order import begins_with_variables
 from .values import Branch, SymCollection, SymString, SymTuple, Unsupported, Value, Words, is_word, possible_words
 
@@ -71,15 +72,23 @@ class Vector:
     item: Shape
 
 
+class Padded:
+    """The `kind` of the Fields that encode a sequence of n + 1 items: its first item, and a vector."""
+
+    _fields = ("first", "rest")
+
+
 @dataclass(frozen=True)
 class Entries:
     """The shape of a set, a dict, a queue (`kind` is tuple), a sorted tuple (sorted) or another tuple (AnyOrder).
 
-    `item` is None while the collection has only been seen empty.
+    `item` is None while the collection has only been seen empty. `variant` is list or deque for such a sequence, and
+    the `Default` of a Counter or a defaultdict.
     """
 
     kind: Any
     item: Shape | None
+    variant: Any = None
 
     def __post_init__(self) -> None:
         if has_optional(self.item):
@@ -105,11 +114,6 @@ class AnyOrder(tuple[Any, ...]):
 Shape = Fixed | Scalar | Fields | Vector | Entries
 
 
-def field_names(kind: Any) -> tuple[str, ...]:
-    """Return the field names of a named tuple or a dataclass; none for a plain tuple."""
-    return tuple(f.name for f in fields(kind)) if is_dataclass(kind) else getattr(kind, "_fields", ())
-
-
 def has_optional(shape: Shape | None) -> bool:
     """Return whether a value of this shape, or a part of it, is optional or a varying string."""
     if isinstance(shape, Vector):
@@ -122,7 +126,7 @@ def has_optional(shape: Shape | None) -> bool:
 def _key_scalars(shape: Shape | None, indexes: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], Scalar]]:
     if isinstance(shape, Scalar) and shape.is_key:
         yield indexes, shape
-    elif isinstance(shape, Fields):
+    elif isinstance(shape, Fields) and shape.kind is not Padded:
         for i, part in enumerate(shape.parts):
             yield from _key_scalars(part, (*indexes, i))
 
@@ -164,12 +168,27 @@ def infer_shape(value: Value, fixed: tuple[Term, ...] = ()) -> Shape:
         return Fields(value.kind, tuple(infer_shape(item, fixed) for item in value.items))
     if sym.is_vector(value) and value.kind in (tuple, list):
         return Vector(value.kind, infer_shape(value.branches[0].item))
-    if sym.is_a(value, dict, *sym.SETS) or (sym.is_a(value, tuple) and (value.ordered or value.ascending)):
+    if sym.is_padded(value) and value.kind in (tuple, list):
+        return Fields(Padded, tuple(map(infer_shape, sym.unpad(value))))
+    if sym.is_a(value, dict, *sym.SETS) or (sym.is_a(value, *sym.SEQUENCES) and (value.ordered or value.ascending)):
         item = None
         for branch in value.branches:
             item = join(item, infer_shape(branch.item) if value.ordered else _entry_shape(branch.item))
-        return Entries(sorted if value.ascending else value.kind, item)
+        if value.kind in sym.SEQUENCES:
+            return Entries(sorted if value.ascending else tuple, item, _variant(value.kind))
+        return Entries(value.kind, item, value.default)
     raise Unsupported(f"{sym.describe(value)} is stored", STORABLE_ADVICE)
+
+
+def _variant(kind: type) -> type | None:
+    return None if kind is tuple else kind
+
+
+def sequence_class(shape: Shape | None) -> type | None:
+    """Return tuple, list or deque if the shape is such a sequence and no vector; else None."""
+    if isinstance(shape, Entries) and shape.kind in (tuple, sorted, AnyOrder):
+        return shape.variant or tuple
+    return shape.kind if isinstance(shape, Fields) and shape.kind in (tuple, list) else None
 
 
 def _entry_shape(item: Value) -> Shape:
@@ -189,20 +208,25 @@ def widen(known: Shape | None, value: Value, fixed: tuple[Term, ...] = ()) -> Sh
         before = known.parts if known else (None,) * len(value.items)
         if len(before) == len(value.items):
             return Fields(value.kind, tuple(widen(a, b, fixed) for a, b in zip(before, value.items, strict=True)))
-    may_be_vector = not known or (isinstance(known, Vector) and known.kind is tuple)
-    if sym.is_vector(value) and value.kind is tuple and may_be_vector:
-        return Vector(tuple, widen(getattr(known, "item", None), value.branches[0].item))
-    was_tuple = known is None or getattr(known, "kind", None) in (tuple, sorted, AnyOrder)
-    if not (was_tuple and sym.is_a(value, tuple)) or isinstance(known, Vector):
+    kind: Any = value.kind if sym.is_a(value, *sym.SEQUENCES) else None
+    if (
+        sym.is_vector(value)
+        and kind in (tuple, list)
+        and (not known or (isinstance(known, Vector) and known.kind is kind))
+    ):
+        return Vector(kind, widen(getattr(known, "item", None), value.branches[0].item))
+    if sym.is_padded(value) and kind and (not known or getattr(known, "kind", None) is Padded):
+        return widen(known, SymTuple(Padded, sym.unpad(value)))
+    if not kind or (known and sequence_class(known) is not kind):
         return join(known, infer_shape(value, fixed))
     with suppress(Unsupported):
         if not has_queue(joined := join(known, infer_shape(value))):
             return joined
     items = (*sym.branches(arbitrary_value(known, "") if known else sym.tuple_of()), *sym.branches(value))
-    return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None)
+    return Entries(AnyOrder, reduce(join, (_entry_shape(b.item) for b in items)) if items else None, _variant(kind))
 
 
-STORABLE_ADVICE = "store numbers, tuples with one item for each process, frozensets, and tuple(sorted(...))"
+STORABLE_ADVICE = "store numbers, lists with one item for each process, dicts, sets, and objects that hold these"
 
 
 def join(a: Shape | None, b: Shape) -> Shape:
@@ -223,14 +247,15 @@ def join(a: Shape | None, b: Shape) -> Shape:
         return Fields(a.kind, tuple(map(join, a.parts, b.parts)))
     if isinstance(a, Vector) and isinstance(b, Vector) and a.kind is b.kind:
         return Vector(a.kind, join(a.item, b.item))
-    if Fields(tuple, ()) in (a, b) and any(isinstance(s, Entries) and s.kind is sorted for s in (a, b)):
-        return a if isinstance(a, Entries) else b
-    if all(isinstance(s, Fields | Entries) and s.kind is tuple for s in (a, b)):
+    if (kind := sequence_class(a)) and kind is sequence_class(b):
+        if Fields(kind, ()) in (a, b) and any(isinstance(s, Entries) and s.kind is sorted for s in (a, b)):
+            return a if isinstance(a, Entries) else b
         a, b = (
-            Entries(tuple, reduce(join, s.parts) if s.parts else None) if isinstance(s, Fields) else s for s in (a, b)
+            Entries(tuple, reduce(join, s.parts) if s.parts else None, _variant(kind)) if isinstance(s, Fields) else s
+            for s in (a, b)
         )
-    if isinstance(a, Entries) and isinstance(b, Entries) and a.kind is b.kind:
-        return a if b.item is None else Entries(a.kind, join(a.item, b.item))
+    if isinstance(a, Entries) and isinstance(b, Entries) and (a.kind, a.variant) == (b.kind, b.variant):
+        return a if b.item is None else replace(a, item=join(a.item, b.item))
     first, second = (sym.describe(arbitrary_value(s, "")) for s in (a, b))
     raise Unsupported(f"a stored value is {first} at one time and {second} at another", STORABLE_ADVICE)
 
@@ -255,7 +280,8 @@ def get_part(value: Value, indexes: tuple[int, ...]) -> Value:
 
 def _with_parts(value: Value, parts: dict[tuple[int, ...], Term], indexes: tuple[int, ...] = ()) -> Value:
     if isinstance(value, SymTuple):
-        return SymTuple(value.kind, tuple(_with_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items)))
+        items = tuple(_with_parts(x, parts, (*indexes, i)) for i, x in enumerate(value.items))
+        return sym.with_origins(SymTuple(value.kind, items), value.origins)
     return parts.get(indexes, value)
 
 
@@ -273,25 +299,29 @@ def arbitrary_value(shape: Shape, path: str, at: tuple[Term, ...] = ()) -> Value
         parts = tuple(arbitrary_value(part, name, at) for name, part in shape.with_paths(path))
         if isinstance(shape.kind, Words):
             return SymString(shape.kind, parts)
+        if shape.kind is Padded:
+            return sym.pad(*parts)
         return sym.Maybe(*parts) if shape.kind is sym.Maybe else SymTuple(shape.kind, parts)
     if isinstance(shape, Vector):
         return sym.vector(shape.kind, lambda p: arbitrary_value(shape.item, path, (*at, p)))
+    kind = sequence_class(shape) or shape.kind
+    default = shape.variant if kind is dict else None
     if shape.kind is sorted:
         found = arbitrary_value(Entries(set, shape.item), path, at).branches
-        return SymCollection(tuple, found, ascending=True, by_variables=begins_with_variables(found))
+        return SymCollection(kind, found, ascending=True, by_variables=begins_with_variables(found))
     if shape.kind is AnyOrder:
-        return SymCollection(tuple, arbitrary_value(Entries(set, shape.item), path, at).branches)
+        return SymCollection(kind, arbitrary_value(Entries(set, shape.item), path, at).branches)
     if shape.item is None:
-        return SymCollection(shape.kind, (), ordered=shape.kind is tuple)
+        return sym.with_default(SymCollection(kind, (), ordered=shape.kind is tuple), default)
     bound = tuple(smt.fresh(key.sort) for key in shape.keys().values())
     item = _with_parts(arbitrary_value(shape.item, f"{path}.entry", (*at, *bound)), _key_values(shape, bound))
     branch = Branch(bound, _apply_symbol(path, (*at, *bound), BOOL), item)
     if shape.kind is not tuple:
-        return SymCollection(shape.kind, (branch,), distinct=True)
+        return sym.with_default(SymCollection(kind, (branch,), distinct=True), default)
     if at:
-        what = "a tuple of varying length is kept in a collection"
-        raise Unsupported(what, "make it a field of the state, or a frozenset")
-    return SymCollection(tuple, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
+        what = f"a {kind.__name__} of varying length is kept in a collection"
+        raise Unsupported(what, "make it a field of the state, or a set")
+    return SymCollection(kind, (branch._replace(ahead=order_symbol(shape, path)),), ordered=True)
 
 
 def _key_values(shape: Entries, key: tuple[Term, ...]) -> dict[tuple[int, ...], Term]:
@@ -328,7 +358,8 @@ def deduplicate(value: SymCollection, require: Require) -> SymCollection:
     assert isinstance(shape, Entries)
     key = tuple(smt.fresh(scalar.sort) for scalar in shape.keys().values())
     test, item = _find_entry(shape, value, key, require)
-    return SymCollection(value.kind, () if test is smt.FALSE else (Branch(key, test, item),), distinct=True)
+    found = SymCollection(value.kind, () if test is smt.FALSE else (Branch(key, test, item),), distinct=True)
+    return sym.with_default(found, value.default)
 
 
 @dataclass(frozen=True)
@@ -361,6 +392,8 @@ def to_cells(
     elif isinstance(shape, Fields):
         if isinstance(shape.kind, Words) and value is not None:
             value = sym.tuple_of(*(is_word(value, word) for word in shape.kind))
+        if shape.kind is Padded and value is not None:
+            value = sym.tuple_of(*sym.unpad(value))
         for i, (name, part) in enumerate(shape.with_paths(path)):
             yield from to_cells(part, value and value.items[i], name, require, at, present)
     elif isinstance(shape, Vector):

@@ -145,7 +145,7 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
 
 
 def desugar(tree: ast.Module) -> ast.AST:
-    """Rewrite `match`, `for ... else`, `while` loops that only count, and `setdefault(...).add(...)`."""
+    """Rewrite `match`, `for ... else`, and `while` loops that only count."""
     changed: ast.AST = _Rewriter().visit(tree)
     return ast.fix_missing_locations(changed)
 
@@ -173,18 +173,9 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             stop = ast.BinOp(stop, ast.Add(), ast.Constant(int(isinstance(op, ast.LtE))))
             yield ast.Assert(ast.UnaryOp(ast.Not(), _call(isinstance, start, bool)))  # `range` would make it an int
             yield _assignment(name, _call(range, start, stop))
-            yield ast.For(target, ast.Name(name, ast.Load()), body, [])
-        case ast.Expr(
-            ast.Call(
-                ast.Attribute(ast.Call(ast.Attribute(ast.Name() as mapping, "setdefault"), [key, first], []), how),
-                args,
-                [],
-            )
-        ) if ast.unparse(first) in ("set()", "[]", "{}"):
-            insertion = ast.Assign([ast.Subscript(mapping, key, ast.Store())], first)
-            yield ast.Assert(_call(isinstance, mapping, dict))
-            yield ast.If(ast.Compare(key, [ast.NotIn()], [mapping]), [insertion], [])
-            yield ast.Expr(ast.Call(ast.Attribute(ast.Subscript(mapping, key, ast.Load()), how, ast.Load()), args, []))
+            yield _assignment(limit := f"the limit of {name}", stop)
+            is_same = ast.Assert(ast.Compare(stop, [ast.Eq()], [ast.Name(limit, ast.Load())]))  # a call may change it
+            yield ast.For(target, ast.Name(name, ast.Load()), [*body, ast.copy_location(is_same, node)], [])
 
 
 def _flag_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:

@@ -1,15 +1,15 @@
 """Symbolic execution of statements and of calls of Python functions. Both branches of an `if` run and are merged.
 
-`V[k] = x` is modelled as assigning a new list to V, which is wrong if another name refers to the old list. So each
-expression has a *fresh depth*, the number of nesting levels that it certainly creates anew: 0 for `M`, 1 for `list(M)`,
-2 for `[list(row) for row in M]`. `scope.owned` has it for each variable, and `M[i][j] = x` needs at least 2.
+A call takes the slots of all mutable objects (see `heap`) along as variables, and hands them back when it returns.
 """
 
 from __future__ import annotations
 
 import ast
 import sys
+from collections import deque
 from collections.abc import Sequence
+from contextlib import nullcontext, suppress
 from inspect import Parameter, Signature
 from types import FunctionType
 from typing import Any
@@ -19,9 +19,11 @@ from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import scopes
 from . import values as sym
+from .classes import user_method
 from .expressions import Expressions
-from .library import EMPTY_TUPLE, MUTATING_METHODS
-from .preconditions import components, require_eager
+from .heap import Sharing, Variables, as_constant, find_sites
+from .library import EMPTY_TUPLE
+from .preconditions import components
 from .scopes import YIELDED, BoundMethod, Closure, Definition, Exit, Scope, StarArgument
 from .values import Unsupported, Value
 
@@ -35,26 +37,30 @@ FALLS_THROUGH: Flow = (smt.TRUE, [])
 class Statements(Expressions):
     """The layer of the interpreter that executes all statements except `for` loops."""
 
+    is_nested = False
+    """Whether this interpreter goes on in the scope of another one."""
+
     def __init__(self) -> None:
         super().__init__()
-        self._calls, self._last_fresh_depth = list[Definition](), 0
-        self._fresh_depth_by_call: dict[ast.expr, int] = {}
+        self._calls = list[Definition]()
+        self._inputs: Variables = {}
+        """The slots of the arguments of the outermost call."""
 
-    def call_at(self, node: ast.expr, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
-        """Evaluate the call at this node, and record whether a helper function returns a new collection."""
-        result = self.call(function, args, keywords)
-        inner = function.function if isinstance(function, BoundMethod) else function
-        is_helper = isinstance(inner, Closure) or (isinstance(inner, FunctionType) and not _is_stdlib(inner))
-        known_depth = self._fresh_depth_by_call.get(node, 99)
-        self._fresh_depth_by_call[node] = min(known_depth, self._last_fresh_depth * is_helper)
-        return result
+    def track_input(self, name: str, value: Value, sharing: Sharing) -> Value:
+        """Return a state or packet as an argument that the next call may change. Other arguments are read-only."""
+        return self.heap.track(value, self._inputs, name, (), sharing)
 
     def call(self, function: Value, args: list[Value], keywords: dict[str, Value]) -> Value:
         """Evaluate `function(*args, **keywords)`. Raises Unsupported."""
         if isinstance(function, BoundMethod):
             if isinstance(function.function, str):
-                return self.call_method(function.receiver, function.function, args, keywords)
+                return self.call_method(self.resolve(function.receiver), function.function, args, keywords)
             return self.call(function.function, [function.receiver, *args], keywords)
+        if function is scopes.require_unchanged:
+            return scopes.require_unchanged(*args)
+        if function is scopes.require_one_name:
+            holders = [x for n, x in self.scope.variables.items() if n not in self.heap.sites]
+            return scopes.require_one_name(args[0], list(map(self.resolve, holders)))
         if isinstance(function, Closure):
             parameters = _bind_parameters(function.node, function.defaults, args, keywords)
             return self._execute_function(function.node, function.scope.function, parameters, function.scope)
@@ -80,14 +86,26 @@ class Statements(Expressions):
             raise Unsupported(what, "write it without recursion")
         if len(self._calls) >= MAX_CALL_DEPTH:
             raise Unsupported(f"calls are nested more than {MAX_CALL_DEPTH} deep", "write it without recursion")
-        scope = Scope(function, parameters, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
+        caller = self.scope if self._calls or self.is_nested else None
+        if caller:
+            variables = {name: self.track(value) for name, value in parameters.items()} | self.heap.slots_in(
+                caller.memory
+            )
+        else:
+            variables = {name: x if find_sites(x) else as_constant(x) for name, x in parameters.items()} | self._inputs
+        scope = Scope(function, variables, frozenset([*parameters, *scopes.local_names(body), YIELDED]), outer)
         scope.captured = frozenset(scopes.mentioned_names(*(n for n in all_nodes if isinstance(n, Definition))))
         scope.iterators_before = len(self.iterators)
         if is_generator := any(isinstance(n, ast.Yield | ast.YieldFrom) for n in scopes.walk_scope(body)):
             scope.variables[YIELDED] = EMPTY_TUPLE
         self._calls.append(node)
+        yielded, writes, sites = set(self.heap.yielded), len(self.heap.writes), self.heap.count
         try:
-            with self.in_scope(scope), self.at_node(node):
+            with (
+                self.in_scope(scope),
+                self.at_node(node),
+                self.read_only("in a generator") if is_generator else nullcontext(),
+            ):
                 _, exits = self.execute_block([*body, ast.copy_location(ast.Return(None), node)])
                 if not exits:
                     raise Unsupported("the function always raises an error", "let it return a value")
@@ -95,18 +113,21 @@ class Statements(Expressions):
                 is_ambiguous = len(exits) > 1 and isinstance(result, sym.Transient)
                 if any(isinstance(x, Closure) for x in components(result)) or (is_ambiguous):
                     raise Unsupported(f"{sym.describe(result)} is returned", "return numbers, tuples and sets")
-                scope.variables = {}  # they are those of the last branch: a local function must not read them later
-                self._last_fresh_depth = 0 if is_generator else scope.fresh_result_depth
-                return self.make_iterator(result) if is_generator else result
+                self.merge_branches([(one.test, self.heap.slots_in(one.variables)) for one in exits if caller])
+                slots, scope.variables = scope.variables, {}  # a local function must not read them later
+            if caller:
+                self.adopt_slots(slots, {one.slot for one in self.heap.written_since(writes, sites)})
+            return self.make_iterator(result) if is_generator else result
         finally:
             self._calls.pop()
+            self.heap.yielded = yielded
 
     def execute_block(self, statements: Sequence[ast.stmt]) -> Flow:
         """Execute statements in sequence."""
         reached, exits = smt.TRUE, []
         for statement in statements:
             if reached is not smt.FALSE:
-                with self.assuming(reached), self.at_node(statement):
+                with self.assuming(reached), self.at_node(statement), self.in_statement():
                     falls_through, new_exits = self.execute(statement)
                 exits += guard_exits(reached, new_exits)
                 reached = smt.and_(reached, falls_through)
@@ -119,14 +140,10 @@ class Statements(Expressions):
                 pass
             case ast.Return(source):
                 result = source and self.evaluate(source)
-                name = source.id if isinstance(source, ast.Name) else ""
-                own = name not in self.scope.captured and self.scope.owned.get(name)
-                depth = own or (self._fresh_depth(source) if source else 0)
-                self.scope.fresh_result_depth = min(self.scope.fresh_result_depth, depth)
                 result = self.look_up_name(YIELDED) if YIELDED in self.scope.variables else result
-                return smt.FALSE, [Exit(ast.Return, smt.TRUE, result)]
+                return smt.FALSE, [Exit(ast.Return, smt.TRUE, dict(self.scope.variables), result)]
             case ast.Continue() | ast.Break():
-                return smt.FALSE, [Exit(type(node), smt.TRUE, (dict(self.scope.variables), dict(self.scope.owned)))]
+                return smt.FALSE, [Exit(type(node), smt.TRUE, dict(self.scope.variables))]
             case ast.If(test, yes, no):
                 return self._if(self._condition(test), yes, no)
             case ast.While(_, body, []) if self.choices and not scopes.has_jump(body):
@@ -140,37 +157,22 @@ class Statements(Expressions):
                 return smt.FALSE, []
             case ast.FunctionDef(name=name, decorator_list=[]):
                 self.bind(name, self.make_closure(node))
-            case ast.Assign([target], ast.Call(ast.Attribute(ast.Name() as owner, "pop"), [key], [])) if (
-                not scopes.assigned_names([key])
-            ):
-                container, index = self.evaluate(owner), self.evaluate(key)
-                self._store_mutation(owner, self.mutate(container, "pop", [index]), None)
-                self.assign(target, self.item(container, index))
-            case ast.Assign([_, _, *_] as targets, source):
-                shared = self.evaluate_for_storing(source)
-                for one in targets:
-                    self.assign(one, shared)
-            case ast.Assign([target], source) | ast.AnnAssign(target, _, ast.expr() as source):
-                self._assignment(target, source)
-            case ast.AugAssign(target, op, source):
-                old, new = self.unwrap(self.evaluate(target)), self.evaluate_for_storing(source)
-                if isinstance(old, sym.Transient):
-                    raise Unsupported(f"{old.noun} is changed in place", "write the whole value in one expression")
-                if sym.is_a(old, list, set, dict):
-                    extends = old.kind is list and isinstance(op, ast.Add)
-                    after = self.mutate(old, "extend", [new]) if extends else self.binary(type(op), old, new)
-                    self._store_mutation(target, after, 0 if scopes.mutable_depth(after) > 1 else None)
-                else:
-                    self.assign(target, self.binary(type(op), old, new))
+            case ast.Assign(targets, source):
+                value = self._evaluate_assigned(targets[0], source)
+                for target in targets:
+                    self.assign(target, value)
+            case ast.AnnAssign(target, _, ast.expr() as source):
+                self.assign(target, self._evaluate_assigned(target, source))
+            case ast.AugAssign(target, op, source) if not scopes.assigned_names([source]):
+                self._augment(target, type(op), source)
             case ast.Delete([ast.Subscript(owner, key)]):
-                self._store_mutation(owner, self.mutate(self.evaluate(owner), "pop", [self.evaluate(key)]), None)
+                container, index = self.unwrap(self.evaluate_target(owner)), self.evaluate(key)
+                self.delete_item(self.resolve(container), index)
             case ast.Expr(ast.Yield(ast.expr() as source) | ast.YieldFrom(source) as how):
-                stored = self.evaluate_for_storing(source)
-                more = sym.tuple_of(stored) if isinstance(how, ast.Yield) else self.iterate(stored)
+                value = self.evaluate(source)
+                more = sym.tuple_of(value) if isinstance(how, ast.Yield) else self.iterate(value)
+                self.heap.yielded.update(find_sites(more))
                 self.scope.variables[YIELDED] = self.concatenate(tuple, (self.look_up_name(YIELDED), more))
-            case ast.Expr(ast.Call(ast.Attribute(owner, name), args, [])) if name in MUTATING_METHODS:
-                after = self.mutate(self.evaluate(owner), name, [self.evaluate_for_storing(arg) for arg in args])
-                self._store_mutation(owner, after, self._fresh_depth(args[0]) if name == "append" else 0)
             case ast.Expr(source):
                 self.evaluate(source)
             case _:
@@ -201,136 +203,117 @@ class Statements(Expressions):
         if test.op == "const":
             return self.execute_block(yes if test.data else no)
         scope, ends, exits, reaches_end = self.scope, [], [], []
-        before = scope.variables, scope.owned
+        before = scope.variables
         for case, body in ((test, yes), (smt.not_(test), no)):
-            scope.variables, scope.owned = dict(before[0]), dict(before[1])
+            scope.variables = dict(before)
             with self.assuming(case):
                 falls_through, new_exits = self.execute_block(body)
             reaches_end.append(falls_through)
             exits += guard_exits(case, new_exits)
             if falls_through is not smt.FALSE:
-                ends.append((case, (scope.variables, scope.owned)))
+                ends.append((case, scope.variables))
         self.merge_branches(ends)
         return smt.ite(test, *reaches_end), exits
 
-    def merge_branches(self, ends: list[tuple[Term, Any]]) -> None:
-        """Merge the variables of several branches. Each is given as (condition, (variables, owned))."""
+    def merge_branches(self, ends: list[tuple[Term, Variables]]) -> None:
+        """Merge the variables of several branches, each given with its condition."""
         if not ends:
             return
-        variables: dict[str, Value] = {}
-        for name in ends[0][1][0]:
-            if all(name in values for _, (values, _) in ends):
-                cases = [(test, values[name]) for test, (values, _) in ends]
+        variables: Variables = {}
+        for name in dict.fromkeys(name for _, values in ends for name in values):
+            cases = [(test, values[name]) for test, values in ends if name in values]
+            if len(cases) == len(ends) or name in self.heap.sites:  # an object need not exist in all branches
                 try:
                     unreadable = next((x for _, x in cases if isinstance(x, Unsupported)), None)
                     variables[name] = unreadable or sym.merge_cases(cases)
                 except Unsupported as error:
                     variables[name] = error.at(self.location)
-        if any(values.keys() != variables.keys() for _, (values, _) in ends):
+        if any(not values.keys() <= variables.keys() for _, values in ends):
             for value in variables.values():  # `bind` would not notice a change of a variable that is dropped here
                 if isinstance(value, sym.Maybe) and isinstance(value.value, scopes.OneShotIterator):
                     value.value.spent = True
         self.scope.variables = variables
-        self.scope.owned = {name: min(owned.get(name, 0) for _, (_, owned) in ends) for name in variables}
 
-    def evaluate_for_storing(self, source: ast.expr) -> Value:
-        """Evaluate an expression whose value will be stored. Lists that it may alias can no longer be mutated."""
-        value = self.evaluate(source)
-        if scopes.mutable_depth(value) > self._fresh_depth(source):
-            self.mark_aliased(source)
+    def _evaluate_assigned(self, target: ast.expr, source: ast.expr) -> Value:
+        """Evaluate the right side of an assignment. In `row = M[k]`, a defaultdict gets the key: `row` may change."""
+        self.target_name = ast.unparse(target) if isinstance(target, ast.Name | ast.Attribute) else ""
+        if not isinstance(source, ast.Subscript) or self.heap.barrier:
+            return self.evaluate(source)
+        if isinstance(value := self.evaluate_target(source), sym.Unreadable):
+            raise value.error
         return value
 
-    def mark_aliased(self, source: ast.expr) -> None:
-        """Forbid the mutation of every variable that the expression mentions."""
-        for name in scopes.mentioned_names(source):
-            self.scope.owned.pop(name, None)
+    def _augment(self, target: ast.expr, op: type[ast.operator], source: ast.expr) -> None:
+        """Execute `target op= source`. A list, a set or a dict is changed in place."""
+        owner = key = None
+        if isinstance(target, ast.Subscript):
+            owner, key = self.unwrap(self.evaluate_target(target.value)), self.evaluate(target.slice)
+            self.insert_default(self.resolve(owner), key)
+            owner = self.resolve(owner)
+            is_counted = sym.is_a(owner, dict) and owner.default and isinstance(owner.default.value, Term)
+            old = (
+                self.call_method(owner, "get", [key, owner.default.value], {})
+                if is_counted
+                else self.subscript(owner, key)
+            )
+        elif isinstance(target, ast.Attribute):
+            old = self.attribute(owner := self.unwrap(self.evaluate_target(target.value)), target.attr)
+        else:
+            old = self.evaluate_target(target)
+        operand = self.evaluate(source)
+        old = self.resolve(self.unwrap(old))
+        if isinstance(old, sym.Transient) or sym.is_a(old, sym.Mixed):
+            raise Unsupported(f"{sym.describe(old)} is changed in place", "write the whole value in one expression")
+        if in_place := sym.is_a(old, list, set, dict, deque) or isinstance(old, sym.Unreadable):
+            self.change_by_operator(old, op, operand)
+        new = self.resolve(old) if in_place else self.track(self.binary(op, old, operand))
+        if isinstance(target, ast.Name):
+            if not in_place:
+                self.bind(target.id, new)
+            return
+        owner = self.resolve(owner)
+        if in_place and sym.is_mutable(owner) and not user_method(owner.kind, "__getitem__"):
+            with suppress(Unsupported):  # storing the same object again changes nothing
+                now = self.attribute(owner, target.attr) if isinstance(target, ast.Attribute) else self.item(owner, key)
+                if sym.origins_of(now) == sym.origins_of(old):
+                    return
+        if isinstance(target, ast.Attribute):
+            self.set_attribute(owner, target.attr, new)
+        else:
+            self._set_subscript(owner, key, new)
 
-    def _fresh_depth(self, node: ast.expr, within: bool = False) -> int:
-        """Return the number of nesting levels at which the expression certainly creates new collections. `within` says
-        whether it stands in a comprehension."""
-        match node:
-            case ast.ListComp(inner) | ast.DictComp(_, inner):
-                shadows = {"list", "set", "dict", "sorted", "map"} & set(scopes.assigned_names(node.generators))
-                return 1 if shadows else 1 + self._fresh_depth(inner, within=True)
-            case ast.List(parts):
-                return 1 + min((self._fresh_depth(part, within) for part in parts), default=9)
-            case ast.IfExp(_, yes, no):
-                return min(self._fresh_depth(yes, within), self._fresh_depth(no, within))
-            case ast.Dict([]):
-                return 10
-            case ast.Call(ast.Name("list"), [ast.Call(ast.Name("map"), [ast.Name("list"), _])]):
-                return 2 if self.look_up_name("list") is list and self.look_up_name("map") is map else 0
-            case ast.Call(ast.Name("list" | "set" | "dict" | "sorted" as name)):
-                return int(self.look_up_name(name) in (list, set, dict, sorted))
-            case ast.Call(ast.Attribute(ast.Name(name), "copy"), []):
-                return int(sym.is_a(self.scope.variables.get(name), list, set, dict) and not within)
-            case ast.Subscript(_, ast.Slice()):
-                return 1
-            case ast.Call(ast.Attribute(ast.Name("dict"), "fromkeys")):
-                return int(self.look_up_name("dict") is dict)
-            case ast.Call():
-                return self._fresh_depth_by_call.get(node, 0)
-        return int(isinstance(node, ast.Dict | ast.Set | ast.SetComp | ast.BinOp))
+    def _set_subscript(self, owner: Value, key: Value, value: Value) -> None:
+        if isinstance(owner, sym.SymTuple) and (method := user_method(owner.kind, "__setitem__")):
+            self.call(method, [owner, key, value], {})
+        else:
+            self.set_item(owner, key, value)
 
-    def _assignment(self, target: ast.expr, source: ast.expr) -> None:
-        """Execute `target = source`, and record how many levels of each assigned value are new collections."""
-        match target, source:
-            case ast.Tuple(parts), ast.Call(ast.Name("map"), [ast.Name(kind), _]) if self.look_up_name(
-                "map"
-            ) is map and self.look_up_name(kind) in (list, set, dict):
-                for part, item in zip(parts, self.unpack(self.evaluate_for_storing(source), len(parts)), strict=True):
-                    self.assign(part, item, 1)
-                return
-        pairs = [(target, source)]
-        if isinstance(target, ast.Tuple) and isinstance(source, ast.Tuple) and len(target.elts) == len(source.elts):
-            starred = any(isinstance(n, ast.Starred) for n in source.elts)
-            pairs = pairs if starred else list(zip(target.elts, source.elts, strict=True))
-        evaluated = [(one, self.evaluate_for_storing(part), self._fresh_depth(part)) for one, part in pairs]
-        for one, value, fresh in evaluated:
-            self.assign(one, value, fresh)
-
-    def assign(self, target: ast.expr, value: Value, fresh: int = 0) -> None:
-        """Execute `target = value`; the outer `fresh` levels of the value are new collections."""
+    def assign(self, target: ast.expr, value: Value) -> None:
+        """Execute `target = value`."""
         match target:
             case ast.Name(name):
-                self.bind(name, value)
-                self.scope.owned[name] = fresh
+                self.bind(name, self.track(value))
             case ast.Tuple([first, ast.Starred(rest)]):
-                items = self.iterate(value, list)
+                items = self.iterate(self.resolve(value), list)
                 self.assign(first, self.item(items, smt.ZERO))
-                self.assign(rest, self.get_slice(items, smt.ONE, None), 1)
+                self.assign(rest, self.get_slice(items, smt.ONE, None))
             case ast.Tuple(parts) | ast.List(parts):
                 star = next((i for i, part in enumerate(parts) if isinstance(part, ast.Starred)), None)
-                for part, item in zip(parts, self.unpack(value, len(parts), star), strict=True):
+                for part, item in zip(parts, self.unpack(self.resolve(value), len(parts), star), strict=True):
                     self.assign(part.value if isinstance(part, ast.Starred) else part, item)
+            case ast.Subscript(owner, ast.Slice(None, None, None)):
+                container = self.unwrap(self.evaluate_target(owner))
+                if not sym.is_a(container, list):
+                    raise Unsupported(f"a slice of {sym.describe(container)} is assigned", "use a list")
+                self.set_contents(container, self.iterate(self.resolve(value), list))
             case ast.Subscript(owner, index) if not scopes.assigned_names([owner, index]):
-                self._store_mutation(owner, self.with_item(self.evaluate(owner), self.evaluate(index), value), fresh)
+                container, key = self.unwrap(self.evaluate_target(owner)), self.evaluate(index)
+                self._set_subscript(self.resolve(container), key, self.resolve(self.track(value)))
+            case ast.Attribute(owner, name):
+                self.set_attribute(self.unwrap(self.evaluate_target(owner)), name, self.track(value))
             case _:
                 what = f"`{ast.unparse(target)}` is assigned"
-                raise Unsupported(what, "assign to names, or to items of lists and dicts")
-
-    def bind(self, name: str, value: Value) -> None:
-        """Give a variable a value. Iterators that may still read its old value can no longer be used."""
-        if name in self.scope.variables:
-            for iterator in self.iterators[self.scope.iterators_before :]:
-                iterator.spent = True
-        self.scope.variables[name] = value
-
-    def _store_mutation(self, target: ast.expr, value: Value, fresh: int | None) -> None:
-        """Replace the mutated collection `target` by `value`; `fresh` levels of the inserted data are new."""
-        require_eager(value)
-        name, depth = scopes.subscript_root(target)
-        if name is None or self.scope.owned.get(name, 0) <= depth or name in self.scope.captured:
-            raise Unsupported(
-                f"`{ast.unparse(target)}` is changed in place, and another name may refer to it",
-                "change a copy that this function makes, such as list(V) or [list(row) for row in M], by one name",
-            )
-        if fresh is not None:
-            self.scope.owned[name] = min(self.scope.owned[name], depth + 1 + fresh)
-        while isinstance(target, ast.Subscript):
-            value = self.with_item(self.evaluate(target.value), self.evaluate(target.slice), value)
-            target = target.value
-        self.bind(name, value)
+                raise Unsupported(what, "assign to names, to attributes, or to items of lists and dicts")
 
 
 def guard_exits(test: Term, exits: list[Exit]) -> list[Exit]:

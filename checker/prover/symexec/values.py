@@ -8,8 +8,11 @@ strings, functions, classes and the model stand for themselves. A string that va
 
 from __future__ import annotations
 
+import re
+from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from copy import copy
+from dataclasses import dataclass, field, replace
 from enum import Enum
 from itertools import combinations
 from typing import Any, NamedTuple
@@ -24,8 +27,8 @@ class Unsupported(SpecificationError):
     """The model uses an unsupported construct: `what` it is, what to write `instead`, and its source line, `place`."""
 
     def __init__(self, what: str, instead: str = "see docs/reference/provable-subset.md") -> None:
-        super().__init__(what)
-        self.what, self.instead = what, instead
+        self.what, self.instead = re.sub(r" \(object \d+\)", "", what), instead  # as in the name of a slot
+        super().__init__(self.what)
         self.place: tuple[str, int] | None = None
 
     def at(self, place: tuple[str, int]) -> Unsupported:
@@ -107,14 +110,47 @@ def merge_strings(test: Term, a: str | SymString, b: str | SymString) -> SymStri
 
 Value = Any
 SETS = (set, frozenset)
+SEQUENCES = (tuple, list, deque)
+
+
+class Origin(NamedTuple):
+    """If `test` holds, a mutable value is the object of `site` at these `indexes` (see `heap`).
+
+    The site is None for an object that is still new, and the indexes are None if they are not known.
+    """
+
+    test: Term
+    site: Any
+    indexes: tuple[Term, ...] | None
+
+
+class Default(NamedTuple):
+    """The class of a Counter or a defaultdict, and the value of its missing keys: 0 or False, the class of an empty
+    collection, the Default of a nested dict, or a `PerProcess`."""
+
+    kind: type
+    value: Any
+
+
+class PerProcess(NamedTuple):
+    """The default `[0] * processes`, or with `is_padded`, `[0] * (processes + 1)`."""
+
+    kind: type
+    is_padded: bool
+
+
+class KeyedRecord:
+    """The base class of the `kind` of a dict whose keys are fixed strings, which is treated as a record."""
 
 
 @dataclass(frozen=True)
 class SymTuple:
-    """A tuple, list, named tuple or frozen dataclass of known length; `kind` is its class."""
+    """A tuple, list or record of known length; `kind` is its class."""
 
     kind: Any
     items: tuple[Value, ...]
+    origins: tuple[Origin, ...] = field(default=(), init=False, compare=False, repr=False)
+    """Which object a mutable value is. `replace` leaves this out, and so makes a new object."""
 
 
 class Branch(NamedTuple):
@@ -153,10 +189,15 @@ class SymCollection:
     """Whether its items are sorted by value, as by `sorted`, so that they alone determine their order."""
     by_variables: bool = False
     """Whether it has one branch, whose items are sorted by its bound variables, whatever their own values."""
+    padded: bool = False
+    """Whether it has n + 1 items, so that a process is an index: one branch for item 0, and one as for a vector."""
+    origins: tuple[Origin, ...] = field(default=(), init=False, compare=False, repr=False)
+    default: Default | None = field(default=None, init=False, repr=False)
+    """Set for a Counter or a defaultdict, whose `kind` is dict. `replace` leaves this out, as `dict(...)` does."""
 
     def at(self, process: Term) -> Value:
-        """Return the item of a vector that belongs to a process."""
-        (bound,), _, item, _ = self.branches[0]
+        """Return the item of a vector, or of a padded one, that belongs to a process."""
+        (bound,), _, item, _ = self.branches[-1]
         return substitute(item, {bound: process})
 
 
@@ -188,6 +229,13 @@ class Opaque:
         self.__name__ = description
 
 
+class Unreadable(Opaque):
+    """A part of a value that is not known. Using it raises the `error`."""
+
+    def __init__(self, error: Unsupported, origins: tuple[Origin, ...] = ()) -> None:
+        self.error, self.origins = error, origins
+
+
 class FormattedString(Transient):
     """A string with interpolated values. It can only become the name of a step."""
 
@@ -198,6 +246,51 @@ def vector(kind: Any, item: Callable[[Term], Value]) -> SymCollection:
     """Build a sequence with `item(p)` for each process p."""
     p = smt.fresh(PROCESS)
     return SymCollection(kind, (Branch((p,), TRUE, item(p)),), vector=True)
+
+
+def pad(first: Value, rest: SymCollection) -> SymCollection:
+    """Build the sequence of the item `first`, followed by the vector `rest`."""
+    return SymCollection(rest.kind, (Branch((), TRUE, first), *rest.branches), padded=True)
+
+
+def unpad(value: SymCollection) -> tuple[Value, SymCollection]:
+    """Split a padded sequence into its first item and a vector."""
+    return value.branches[0].item, SymCollection(value.kind, value.branches[1:], vector=True)
+
+
+def is_padded(value: Value) -> bool:
+    """Return whether the value has a first item, and then one for each process."""
+    return isinstance(value, SymCollection) and value.padded
+
+
+def is_mutable(value: Value) -> bool:
+    """Return whether the value itself is an object that code can change in place."""
+    if not isinstance(value, SymTuple | SymCollection):
+        return False
+    if value.kind in (list, set, dict, deque) or isinstance(value, SymCollection):
+        return value.kind in (list, set, dict, deque)
+    is_frozen = getattr(getattr(value.kind, "__dataclass_params__", None), "frozen", False)
+    is_internal = value.kind is object or getattr(value.kind, "__module__", "").startswith("precede.checker.")
+    return issubclass(value.kind, KeyedRecord) or not (is_frozen or is_internal or issubclass(value.kind, tuple))
+
+
+def origins_of(value: Value) -> tuple[Origin, ...]:
+    """Return the objects that a value may be; none for an immutable or a new one."""
+    return value.origins if isinstance(value, SymTuple | SymCollection | Unreadable) else ()
+
+
+def with_origins(value: Value, origins: tuple[Origin, ...], default: Default | None = None) -> Value:
+    """Return the same contents as another object. A `default` makes a dict a Counter or a defaultdict."""
+    if origins_of(value) == origins and default is None:
+        return value
+    vars(found := copy(value)).update({"origins": origins, "default": default} if default else {"origins": origins})
+    return found
+
+
+def with_default(value: SymCollection, default: Default | None) -> SymCollection:
+    """Return a new dict with these entries: a plain one, a Counter or a defaultdict."""
+    found: SymCollection = with_origins(replace(value), (), default)
+    return found
 
 
 def tuple_of(*items: Value) -> SymTuple:
@@ -237,13 +330,15 @@ def is_a(value: Value, *kinds: Any) -> bool:
 
 
 def describe(value: Value) -> str:
-    """Describe the value's type for an error message, as in "a tuple of length 2"."""
+    """Describe the value's type for an error message, as in "a tuple of length 2". An Unreadable raises its own."""
+    if isinstance(value, Unreadable):
+        raise value.error
     if isinstance(value, Term):
         return "a truth value" if value.sort == BOOL else "a number"
     if isinstance(value, SymTuple | SymCollection):
         name = "collection" if value.kind is object else value.kind.__name__
         if value.kind not in (tuple, list):
-            return f"a {name}"
+            return f"a {value.default.kind.__name__ if getattr(value, 'default', None) else name}"
         size = f"length {len(value.items)}" if isinstance(value, SymTuple) else "varying length"
         return f"a {name} with one item for each process" if is_vector(value) else f"a {name} of {size}"
     if isinstance(value, Maybe | TruthOnly):
@@ -253,17 +348,21 @@ def describe(value: Value) -> str:
     return repr(value) if value is None or isinstance(value, str) else getattr(value, "__name__", type(value).__name__)
 
 
-def map_terms(value: Value, change: Callable[[Term], Term]) -> Value:
-    """Return the value with `change` applied to each of its terms."""
+def map_terms(value: Value, change: Callable[[Term], Term], of_origins: Callable[[Term], Term] | None = None) -> Value:
+    """Return the value with `change` applied to each of its terms; to those of its origins `of_origins`, if given."""
     if isinstance(value, Term):
         return change(value)
+    rename = of_origins or change
+    origins = tuple(Origin(rename(t), site, at and tuple(map(rename, at))) for t, site, at in origins_of(value))
     if isinstance(value, SymTuple):
-        return SymTuple(value.kind, tuple(map_terms(item, change) for item in value.items))
+        return with_origins(SymTuple(value.kind, tuple(map_terms(x, change, rename) for x in value.items)), origins)
     if isinstance(value, SymCollection):
-        changed = (b._replace(test=change(b.test), item=map_terms(b.item, change)) for b in value.branches)
-        return replace(value, branches=tuple(changed))
+        changed = (b._replace(test=change(b.test), item=map_terms(b.item, change, rename)) for b in value.branches)
+        return with_origins(replace(value, branches=tuple(changed)), origins, value.default)
+    if isinstance(value, Unreadable):
+        return with_origins(value, origins)
     if isinstance(value, Maybe):
-        return Maybe(change(value.test), map_terms(value.value, change))
+        return Maybe(change(value.test), map_terms(value.value, change, rename))
     if isinstance(value, SymString):
         return SymString(value.words, tuple(map(change, value.tests)))
     if isinstance(value, Transient):
@@ -272,14 +371,14 @@ def map_terms(value: Value, change: Callable[[Term], Term]) -> Value:
 
 
 def terms_of(value: Value) -> list[Term]:
-    """Return all terms of a value."""
+    """Return all terms of a value's contents."""
     found: list[Term] = []
 
     def note(term: Term) -> Term:
         found.append(term)
         return term
 
-    map_terms(value, note)
+    map_terms(value, note, lambda term: term)
     return found
 
 
@@ -343,6 +442,8 @@ def to_bool(value: Value) -> Term:
         return value.test
     if isinstance(value, Maybe):
         return smt.and_(value.test, to_bool(value.value))
+    if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
+        raise Unsupported("a defaultdict is tested for being empty", "test any(d.values()), or use a plain dict")
     if value is None or isinstance(value, str | SymString):
         return smt.not_(strings_equal(value or "", ""))
     return TRUE if isinstance(value, SymTuple) and not is_sequence(value) else any_item(value, lambda item: TRUE)
@@ -373,6 +474,14 @@ def equal(a: Value, b: Value) -> Term:
         return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
+    if any(isinstance(x, SymTuple) and not _compares_fields(x.kind) for x in (a, b)):
+        raise Unsupported(
+            f"{describe(a)} is compared with {describe(b)} by identity or by __eq__", "compare their fields"
+        )
+    if any(isinstance(x, SymCollection) and x.default for x in (a, b)):
+        raise Unsupported(f"{describe(a)} is compared with {describe(b)} as a whole", "compare them key by key")
+    if is_padded(a) and is_padded(b):
+        return equal(tuple_of(*unpad(a)), tuple_of(*unpad(b)))
     if is_a(a, tuple, list) and is_a(b, a.kind) and SymTuple(a.kind, ()) in (a, b):
         return smt.not_(smt.or_(to_bool(a), to_bool(b)))
     both_ways = ((a, b), (b, a))
@@ -391,10 +500,44 @@ def equal(a: Value, b: Value) -> Term:
     raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
 
 
+def _compares_fields(kind: Any) -> bool:
+    """Return whether two records of this class are equal exactly if their fields are."""
+    if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):
+        return True
+    is_generated = getattr(getattr(kind.__eq__, "__code__", None), "co_qualname", "").startswith("__create_fn__")
+    owner = next(base for base in kind.__mro__ if "__eq__" in vars(base))
+    return is_generated and vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())
+
+
 def merge(test: Term, a: Value, b: Value) -> Value:
     """Return the value `a if test else b`."""
     if test.op == "const" or a is b or (isinstance(a, str) and a == b):
         return b if test is FALSE else a
+    if unreadable := next((x for x in (a, b) if isinstance(x, Unreadable)), None):
+        is_known = all(map(origins_of, (a, b)))
+        return Unreadable(unreadable.error, _merge_origins(test, a, b) if is_known else ())
+    found = _merge_contents(test, a, b)
+    if isinstance(found, Maybe) or not (isinstance(found, SymCollection) or origins_of(a) or origins_of(b)):
+        return found
+    defaults = {getattr(x, "default", None) for x in (a, b)}
+    if len(defaults) > 1:
+        raise Unsupported(f"a value is {describe(a)} in one case and {describe(b)} in another", "give it one type")
+    return with_origins(found, _merge_origins(test, a, b) if origins_of(a) or origins_of(b) else (), *defaults)
+
+
+def _merge_origins(test: Term, a: Value, b: Value) -> tuple[Origin, ...]:
+    """Return the origins of `a if test else b`, with one case for each site."""
+    yes, no = ({x.site: x for x in origins_of(value) or [Origin(TRUE, None, None)]} for value in (a, b))
+    found = []
+    for site in yes | no:
+        x, y = (cases[site] if site in cases else (yes | no)[site]._replace(test=FALSE) for cases in (yes, no))
+        is_known = x.indexes is not None and y.indexes is not None
+        at = tuple(smt.ite(test, i, j) for i, j in zip(x.indexes or (), y.indexes or (), strict=False))
+        found.append(Origin(smt.ite(test, x.test, y.test), site, at if is_known else None))
+    return tuple(found)
+
+
+def _merge_contents(test: Term, a: Value, b: Value) -> Value:
     if a is None or b is None or isinstance(a, Maybe) or isinstance(b, Maybe):
         (has_a, a), (has_b, b) = split_optional(a), split_optional(b)
         return Maybe(smt.ite(test, has_a, has_b), b if a is None else a if b is None else merge(test, a, b))
@@ -407,10 +550,12 @@ def merge(test: Term, a: Value, b: Value) -> Value:
         return SymTuple(a.kind, tuple(merge(test, x, y) for x, y in zip(a.items, b.items, strict=True)))
     if is_vector(a) and is_vector(b) and a.kind is b.kind:
         return vector(a.kind, lambda p: merge(test, a.at(p), b.at(p)))
+    if is_padded(a) and is_padded(b) and a.kind is b.kind:
+        return pad(*(merge(test, x, y) for x, y in zip(unpad(a), unpad(b), strict=True)))
     if (groups := _as_groups(a, b)) and a.kind is b.kind:
         return group_members(smt.ite(test, *groups), a.kind)
     plain = (tuple, list, *SETS)
-    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict) and is_a(b, dict)):
+    if (is_a(a, *plain) and is_a(b, *plain)) or (is_a(a, dict, deque) and is_a(b, a.kind)):
         union = (*filter_branches(a, lambda _: test), *filter_branches(b, lambda _: smt.not_(test)))
         if a.kind is not b.kind:
             return SymCollection(Mixed, union)
@@ -436,8 +581,25 @@ def find_by_key(collection: Value, test: Callable[[Value], Term]) -> list[tuple[
         item, unsolved = substitute(item, solution), [v for v in bound if v not in solution]
         if any(v in term.free for term in terms_of(item) for v in unsolved):
             raise Unsupported("an entry is not determined by its key", "use a process, or (sender, number), as the key")
-        found.append((smt.exists(unsolved, rest), item))
+        found.append((smt.exists(unsolved, rest), forget_indexes(item, unsolved)))
     return found
+
+
+def forget_indexes(value: Value, variables: Sequence[Term]) -> Value:
+    """Return the value without these variables in its origins. Its contents must not mention them."""
+    if isinstance(value, Maybe):
+        return Maybe(value.test, forget_indexes(value.value, variables))
+    if not variables or not isinstance(value, SymTuple | SymCollection | Unreadable):
+        return value
+    origins = value.origins
+    if any(x in term.free for one in origins for term in (one.test, *(one.indexes or ())) for x in variables):
+        origins = tuple(Origin(TRUE, one.site, None) for one in origins)
+    if isinstance(value, SymTuple):
+        value = SymTuple(value.kind, tuple(forget_indexes(item, variables) for item in value.items))
+    elif isinstance(value, SymCollection):
+        found = tuple(b._replace(item=forget_indexes(b.item, variables)) for b in value.branches)
+        value = with_default(replace(value, branches=found), value.default)
+    return with_origins(value, origins)
 
 
 def merge_cases(cases: list[tuple[Term, Value]]) -> Value:

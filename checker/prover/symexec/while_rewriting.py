@@ -83,6 +83,13 @@ def _parse_statement(text: str, near: ast.stmt) -> Any:
     return found
 
 
+def _call_check(function: Any, near: ast.stmt, *arguments: str) -> ast.stmt:
+    """Build the statement that calls one of the checks in `scopes`."""
+    statement = _parse_statement(f"check({', '.join(arguments)})", near)
+    statement.value.func = ast.copy_location(ast.Constant(function), near)
+    return statement  # type: ignore[no-any-return]
+
+
 def _count_uses(name: str, scope: Scope) -> int:
     return scopes.mentioned_names(scopes.find_definition(scope.function)).count(name)
 
@@ -92,16 +99,18 @@ def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
     match loop:
         case ast.For(
             ast.Tuple([ast.Name(i), ast.Name(p) as target]),
-            ast.Call(ast.Name("enumerate"), [ast.Name(buffer) as items], []),
+            ast.Call(ast.Name("enumerate"), [ast.Name() | ast.Attribute() | ast.Subscript() as items], []),
             [ast.If(_, [*_, ast.Break()] as taken)],
-        ) if _count_uses(i, scope) == 2 and scopes.mentioned_names(*loop.body).count(buffer) == 1:  # fmt: skip
-            is_safe = p not in scopes.assigned_names(loop.body) and not scopes.has_jump(taken[:-1])
+        ) if _count_uses(i, scope) == 2:  # fmt: skip
+            buffer, fixed = ast.unparse(items), {p, *scopes.mentioned_names(items)}
+            is_safe = fixed.isdisjoint(scopes.assigned_names(loop.body)) and not scopes.has_jump(taken[:-1])
             is_safe = is_safe and scope.is_builtin("enumerate")
             for place, node in enumerate(taken if is_safe else ()):
                 if ast.unparse(node) in (f"del {buffer}[{i}]", f"{buffer}.pop({i})"):
                     loop.target, loop.iter = target, items
                     taken[place] = _parse_statement(f"{buffer}.remove({p})", node)
-                    taken.insert(place, _parse_statement(f"{buffer}[:]", node))  # refuses a set, which has no positions
+                    taken.insert(place, _call_check(scopes.require_unchanged, node, i, f"{buffer}[:]"))
+                    taken.insert(0, _parse_statement(f"{i} = {buffer}[:]", node))  # refuses a set: it has no positions
                     return loop
     return None
 
@@ -115,7 +124,9 @@ def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> 
             is_safe = is_safe and p not in scopes.assigned_names([test])
             for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
                 if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
-                    taken.insert(0, _parse_statement(f"{buffer}.remove({p})", loop))
+                    taken[:0] = (
+                        _parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})")
+                    )
                     kept[0], loop.iter = _parse_statement("pass", loop), _parse_statement(f"{buffer}[:]", loop).value
                     return loop
     return None
@@ -129,7 +140,8 @@ def _rewrite_set_difference(loop: ast.For, after: str, scope: Scope) -> list[ast
             is_plain = removal and scope.is_builtin(removal[1].split()[-1]) and len({removal[2], ready, p}) == 3
             if removal and is_plain and _is_independent_of(loop, [removal[2], ready], scope):
                 loop.body.insert(0, _parse_statement(f"{removal[1]}([{p}])", loop))
-                return [_parse_statement(f"[*{ready}]", loop), loop]  # an iterator would be used twice, and refused
+                checks = [_call_check(scopes.require_one_name, loop, removal[2])] * ("-=" in after)
+                return [*checks, _parse_statement(f"[*{ready}]", loop), loop]  # that refuses an iterator
     return []
 
 

@@ -24,10 +24,35 @@ from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
 from ..symexec import shapes
 from ..symexec.algorithm import NUMBER, STATE
 from ..symexec.item_order import HeadChoice
-from ..symexec.shapes import Cell, Entries, Fields, Fixed, Scalar, Shape, Vector, arbitrary_value, field_names, to_cells
-from ..symexec.values import Branch, Maybe, SymCollection, SymString, SymTuple, Unsupported, Value, Words
+from ..symexec.operators import is_defaultdict
+from ..symexec.shapes import (
+    Cell,
+    Entries,
+    Fields,
+    Fixed,
+    Padded,
+    Scalar,
+    Shape,
+    Vector,
+    arbitrary_value,
+    field_names,
+    to_cells,
+)
+from ..symexec.values import (
+    SEQUENCES,
+    Branch,
+    Maybe,
+    SymCollection,
+    SymString,
+    SymTuple,
+    Unsupported,
+    Value,
+    Words,
+    unpad,
+)
 
 WIDTH = 72
+DEFAULTDICT_ADVICE = "use a Counter, or a dict with .get(key, default)"
 
 
 def quote(text: str | None) -> str:
@@ -55,6 +80,8 @@ def join_with(operator: str, parts: Sequence[str]) -> str:
 def format_record(kind: Any, parts: Sequence[str]) -> str:
     """Format a record, or a tuple if the type has no named fields."""
     if names := field_names(kind):
+        if other := next((name for name in names if not re.fullmatch(r"\w*[^\W\d_]\w*", name, re.ASCII)), None):
+            raise Unsupported(f"{other!r} is no name of a field in TLA+", "use letters, digits and underscores")
         return enclose("[", join_with(",", [lay_out(f"{n} |->", x) for n, x in zip(names, parts, strict=True)]), "]")
     return enclose("<<", join_with(",", parts), ">>")
 
@@ -83,6 +110,10 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
         return f"(IF {is_present} THEN {inside} ELSE {'FALSE' if read.sort == BOOL else 1})"
     if isinstance(shape, Fields) and isinstance(shape.kind, Words):
         return f"{text} = {quote(shape.kind[int(read.data.name.rpartition('.')[2])])}"
+    if isinstance(shape, Fields) and shape.kind is Padded:
+        if read.data.name.startswith(f"{path}.first"):
+            return format_access(read, args, f"{path}.first", f"{text}[1]", shape.parts[0])
+        return format_access(read, args, f"{path}.rest", f"Tail({text})", shape.parts[1])
     if isinstance(shape, Fields):
         for (inner, part), selector in zip(shape.with_paths(path), selectors(shape), strict=True):
             if f"{read.data.name}.".startswith(f"{inner}."):
@@ -93,7 +124,8 @@ def format_access(read: Term, args: Iterator[str], path: str, text: str, shape: 
         return f"\\E m_, n_ \\in DOMAIN {text} : m_ < n_{''.join(keys)}"
     text = f"Range({text})" if shape.kind in (tuple, sorted) else text
     entry, tests = "entry" + "_" * path.count(".entry"), list[tuple[str, str]]()
-    if full_key := _format_key(shape.item, entry, args, tests.append):
+    keyed = Fields(tuple, (shape.item.parts[0], Fixed(None))) if shape.kind is dict else shape.item  # type: ignore[union-attr]
+    if full_key := _format_key(keyed, entry, args, tests.append):
         return f"{full_key} \\in {text}"
     matches = " /\\ ".join(f"{left} = {right}" for left, right in tests) or "TRUE"
     if read.data.name == path:
@@ -108,8 +140,9 @@ def key_expressions(shape: Shape | None, text: str) -> Iterator[str]:
     """Yield the expressions for the key of the entry `text`."""
     if isinstance(shape, Scalar):
         yield format_offset(text, -shape.offset)
-    for part, selector in zip(shape.parts, selectors(shape), strict=True) if isinstance(shape, Fields) else ():
-        yield from key_expressions(part, text + selector)
+    elif isinstance(shape, Fields) and shape.kind is not Padded:
+        for part, selector in zip(shape.parts, selectors(shape), strict=True):
+            yield from key_expressions(part, text + selector)
 
 
 def _format_key(shape: Any, text: str, args: Iterator[str], require: Callable[[tuple[str, str]], None]) -> str | None:
@@ -117,7 +150,7 @@ def _format_key(shape: Any, text: str, args: Iterator[str], require: Callable[[t
     None, and pass to `require` each pair (access within `text`, required value)."""
     if isinstance(shape, Scalar):
         return format_offset(next(args), shape.offset)
-    if not isinstance(shape, Fields):
+    if not isinstance(shape, Fields) or shape.kind is Padded:
         return None
     fields = zip(selectors(shape), shape.parts, strict=True)
     parts = {text + s: _format_key(part, text + s, args, require) for s, part in fields}
@@ -151,7 +184,7 @@ class RecordType:
 
 def state_variables(state: Shape) -> dict[str, tuple[tuple[int, ...], str, Shape]]:
     """Return the TLA+ variables for a state, each with its indexes in the state, its path and its shape."""
-    if isinstance(state, Fields) and state.kind is not Maybe and (names := field_names(state.kind)):
+    if isinstance(state, Fields) and state.kind not in (Maybe, Padded) and (names := field_names(state.kind)):
         parts = enumerate(state.with_paths(STATE))
         return {variable_name(names[i]): ((i,), *x) for i, x in parts if not isinstance(x[1], Fixed)}
     return {"state": ((), STATE, state)}
@@ -216,11 +249,16 @@ class DefinitionWriter:
             return lay_out(f"(IF {test}", f"THEN {inside}", 'ELSE "none")')
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
+        if is_defaultdict(value):
+            raise Unsupported("TLA+ cannot follow the keys that reading adds to a defaultdict", DEFAULTDICT_ADVICE)
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
             if not all(_sorts_as_in_python(branch.item) for branch in value.branches):
                 raise Unsupported("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
             return enclose("Listed(", self._format_value(SymCollection(set, value.branches), names), ")")
-        if not value.vector and value.kind is tuple:
+        if value.padded:
+            first, rest = (self._format_value(part, names) for part in unpad(value))
+            return join_with(" \\o", [enclose("<<", first, ">>"), rest])
+        if not value.vector and value.kind in SEQUENCES:
             sequences = [self._format_sequence(branch.freshen(), names) for branch in value.branches]
             return join_with(" \\o", sequences) or "<<>>"
         if not value.vector:

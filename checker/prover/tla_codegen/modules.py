@@ -15,17 +15,19 @@ from typing import NamedTuple
 
 from precede.checker.core.bounds import Bounds
 from precede.checker.core.loading import LoadedModel
-from precede.checker.tlc.custom_specs import GENERATED_MARKER
+from precede.checker.tlc.custom_specs import COARSER_MARKER, GENERATED_MARKER
 from precede.models import Model
 from ..smt import terms as smt
 from ..smt.solver import is_valid
 from ..symexec import algorithm as direct
 from ..symexec import values as sym
 from ..symexec.algorithm import CONTROL, DEPENDS_ON, ME, NUMBER, SENDER, STATE, TO, Action
+from ..symexec.classes import is_dict_record
+from ..symexec.heap import Sharing
 from ..symexec.interpreter import Interpreter
 from ..symexec.prompt_protocol import simplify_without_self_sends
 from ..symexec.protocol import FROM, SIGNAL, Handler, Move, translate_protocol
-from ..symexec.shapes import AnyOrder, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
+from ..symexec.shapes import AnyOrder, Entries, Fields, Fixed, Shape, arbitrary_value, get_part, walk_shapes
 from ..symexec.values import Branch, SymCollection, Unsupported, Value
 from . import expressions
 from .expressions import SEPARATOR, DefinitionWriter, RecordType, Verbatim, is_unchanged, quote, state_variables
@@ -147,7 +149,7 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
     module = _DirectModule(loaded.model) if loaded.model.direct else TransportModule(loaded.model, bounds)
     body = "\n\n".join(module.definitions())
     standard = "Integers"
-    if loaded.model.direct and "Listed(" in body:  # CausalTransport has both
+    if loaded.model.direct and any(word in body for word in ("Listed(", "Tail(", "\\o")):  # CausalTransport has both
         standard, body = "Integers, Sequences", "Range(s_) == {s_[n_] : n_ \\in DOMAIN s_}\n\n" + body
     helpers = HELPERS
     if loaded.model.semantic:
@@ -161,11 +163,18 @@ def generate_module(loaded: LoadedModel, name: str, bounds: Bounds) -> str:
         f"\\* {module.base} has the network, the causal pasts and the properties.\nEXTENDS {module.base}, {standard}",
         'ASSUME /\\ Procs = 1..Cardinality(Procs)\n       /\\ Self \\in {"forbidden", "network"}'
         + '\n       /\\ Load = "unicast"' * (bounds.dests == "unicast" and not loaded.model.direct),
+        *[f"\\* {COARSER_MARKER}"] * module.is_coarser,
         *([declaration] * bool(module.variables)),
         *[EVENTS_VARIABLE] * loaded.model.semantic,
         f"vars == <<{', '.join([module.base_variables, *['events'] * loaded.model.semantic, *module.variables])}>>",
     ]
     return "\n\n".join([*head, *(text for word, text in helpers.items() if word in body), body]) + f"\n{'=' * 79}\n"
+
+
+def _is_coarser(sharing: Sharing, *shapes: Shape) -> bool:
+    """Return whether Python may tell apart states that are equal in TLA+: by the order of a dict, or by an alias."""
+    kinds = [shape.kind for shape in walk_shapes(*shapes) if isinstance(shape, Fields | Entries)]
+    return bool(sharing.shared) or any(kind is dict or is_dict_record(kind) for kind in kinds)
 
 
 class _DirectModule:
@@ -176,9 +185,10 @@ class _DirectModule:
     def __init__(self, model: Model) -> None:
         self.model, self.algorithm = model, direct.translate_direct(model)
         self.variables = state_variables(self.algorithm.state)
+        self.is_coarser = _is_coarser(self.algorithm.sharing, self.algorithm.state, self.algorithm.control)
         if any(getattr(x, "kind", None) is AnyOrder for x in walk_shapes(self.algorithm.state, self.algorithm.control)):
-            what = "a tuple of varying length is stored, and its order is not known"
-            raise Unsupported(what, "store a frozenset, or tuple(sorted(...))").at(self.algorithm.send.location)
+            what = "a list or tuple of varying length is stored, and its order is not known"
+            raise Unsupported(what, "store a set, or sorted(...)").at(self.algorithm.send.location)
 
     def _define(self, name: str, parameters: str, value: Value) -> str:
         """Format `name(parameters) == value`, for the receiver if the parameter is a packet, else for process i."""
@@ -295,7 +305,8 @@ class TransportModule:
         self.protocol, self.is_fifo = translate_protocol(model, bounds.dests), bounds.channel.startswith("fifo")
         if bounds.self_addressed == "forbidden":
             self.protocol = simplify_without_self_sends(model, bounds.dests, self.protocol)
-        self.variables = state_variables(self.protocol.state)
+        self.variables, protocol = state_variables(self.protocol.state), self.protocol
+        self.is_coarser = _is_coarser(protocol.sharing, protocol.state, protocol.control, *protocol.signals)
 
     def definitions(self) -> Iterator[str]:
         """Yield the definitions. Raises Unsupported."""

@@ -28,6 +28,7 @@ from precede.checker.prover.symexec.algorithm import CONTROL, DEST, ME, NUMBER, 
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.concrete import field_values, tabulate
 from precede.checker.prover.symexec.operators import Slice
+from precede.checker.prover.symexec.preconditions import components
 from precede.checker.prover.symexec.queue_scans import ScanInterpreter
 from precede.checker.prover.symexec.scopes import OneShotIterator
 from precede.checker.prover.symexec.shapes import Entries, Fields, Fixed, Scalar, Vector
@@ -161,7 +162,8 @@ def matches(value, actual, interpretation, assignment, typed=True):
         return matches(value.items(), actual, interpretation, assignment, typed)
     if not isinstance(value, sym.SymTuple | sym.SymCollection):
         return value == actual
-    if typed and value.kind not in (type(actual), object, sym.Keys, sym.Mixed):
+    kind = value.default.kind if getattr(value, "default", None) else vars(value.kind).get("real", value.kind)
+    if typed and kind not in (type(actual), object, sym.Keys, sym.Mixed):
         return False
     if isinstance(value, sym.SymTuple):
         parts = actual if isinstance(actual, list) else field_values(actual)
@@ -186,7 +188,13 @@ def collection_matches(value, actual, interpretation, assignment, typed):
         return complete and all(any(same(one, item, False) for item in real_items) for one in symbolic_items)
     if len(symbolic_items) != len(real_items) or (value.ascending and real_items != sorted(real_items)):
         return False
-    if value.vector or value.ordered or value.by_variables or [bool(b.ahead) for b in value.branches] == [True]:
+    if (
+        value.vector
+        or value.padded
+        or value.ordered
+        or value.by_variables
+        or [bool(b.ahead) for b in value.branches] == [True]
+    ):
         return all(map(same, symbolic_items, real_items))
     for one in symbolic_items:
         if (index := next((i for i, item in enumerate(real_items) if same(one, item)), None)) is None:
@@ -201,6 +209,9 @@ def compare_function(source, random, inputs=12):
     value = run.call(code, list(shapes.arbitrary_value(ARGUMENTS, "in").items), {})
     if is_lazy := isinstance(value.value if isinstance(value, sym.Maybe) else value, OneShotIterator):
         value = run.iterate(value)
+    for part in components(value):
+        if isinstance(part, sym.Unreadable):
+            raise part.error
     handler = SimpleNamespace(obligations=run.obligations, choices=run.choices.made.values())
     recorder, outcomes = IntegerRecorder(source), Counter()
     for _ in range(inputs):

@@ -23,7 +23,7 @@ from ...smt.evaluation import Interpretation, Tables
 from ...smt.terms import INT, Term
 from ...smt.vectorised import InterpretationBatch
 from ...symexec.algorithm import CONTROL, DEPENDS_ON, DEST, ME, NUMBER, SENDER, STATE, TO, Action, SymbolicAlgorithm
-from ...symexec.concrete import ValueReader, tabulate
+from ...symexec.concrete import ValueReader, tabulate, to_immutable
 from ...symexec.protocol import SymbolicProtocol
 from ...symexec.shapes import has_groups
 from ...symexec.values import Unsupported
@@ -238,7 +238,7 @@ class RandomWalk:
                 tabulate(algorithm.state, step.state, STATE, results)
                 for packet in step.packets:
                     tabulate(algorithm.control, packet.control, f"{CONTROL} {packet.to}", results)
-        except (TypeError, ValueError, IndexError):
+        except (TypeError, ValueError, IndexError, AttributeError):
             raise mismatch from None
         view = self._state_and_past(p)
         interpretation = build_interpretation(algorithm, self.process_count, view, results=results, **inputs)
@@ -246,10 +246,10 @@ class RandomWalk:
         reader = ValueReader({cell.symbol: cell.value for cell in action.cells}, interpretation)
         agrees = interpretation.evaluate(action.guard) == len(steps)
         for step in steps:
-            agrees = agrees and reader.read(algorithm.state, STATE) == step.state
+            agrees = agrees and reader.read(algorithm.state, STATE) == to_immutable(step.state)
             for packet in step.packets:
                 interpretation.variables[TO] = packet.to
-                agrees = agrees and reader.read(algorithm.control, CONTROL) == packet.control
+                agrees = agrees and reader.read(algorithm.control, CONTROL) == to_immutable(packet.control)
         if not agrees:
             for formula, text, location in action.obligations:
                 if not interpretation.holds_universally(formula):

@@ -18,7 +18,7 @@ from typing import NamedTuple
 from ...smt import terms as smt
 from ...smt.terms import BOOL, INT, MEMBER, PROCESS, Symbol, Term, and_, eq, exists, le, not_, or_
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
-from ...symexec.shapes import Entries, Fields, Fixed, Scalar, Shape, Vector, field_names, non_key_shape
+from ...symexec.shapes import Entries, Fields, Fixed, Padded, Scalar, Shape, Vector, field_names, non_key_shape
 from ...symexec.values import Maybe, Words
 from .axioms import CLOCK, COPY_PAST, COUNT_IN, COUNT_TO, LATEST_IN, STATE_PAST, maximum, within
 
@@ -41,6 +41,7 @@ class Slot:
     present: Term  # true of the indices at which it exists, such as the keys of a dictionary
     text: str  # as printed: "LAST[k][d]" for a number, "LOG has (k, t)" for membership in a set
     letters: tuple[str, ...]  # the printed names of the indices
+    is_dict: bool = False  # whether it says which keys a dict has
 
     @property
     def value(self) -> Term:
@@ -80,6 +81,7 @@ def find_slots(
     elif isinstance(shape, Fields):
         names = [f"{text}.{name}".removeprefix("state.") for name in field_names(shape.kind)]
         names = [f"`{text} is not None`", text] if shape.kind is Maybe else names
+        names = [f"{text}[0]", text] if shape.kind is Padded else names
         if isinstance(shape.kind, Words):  # braces would be taken for the places of variables
             names = [f"`{text} == {word!r}`".replace("{", "<").replace("}", ">") for word in shape.kind]
         is_sole_field = path.endswith(".entry") and sum(not _is_constant(part) for part in shape.parts) == 1
@@ -93,7 +95,11 @@ def find_slots(
         sorts = (*takes, *(key.sort for key in shape.keys().values()))
         key = ", ".join(choose_letters(sorts)[len(takes) :])
         membership = f"{text} has ({key})" if "," in key else f"{text} has {key or 'an entry'}"
-        yield (slot := Slot(holder, Symbol(path, sorts, BOOL), present, membership, choose_letters(sorts)))
+        yield (
+            slot := Slot(
+                holder, Symbol(path, sorts, BOOL), present, membership, choose_letters(sorts), shape.kind is dict
+            )
+        )
         yield from find_slots(non_key_shape(shape), f"{path}.entry", f"{text}[{key}]", sorts, and_(present, slot.value))
 
 
@@ -212,7 +218,7 @@ def boolean_templates(slot: Slot, load: str) -> Iterator[Template]:
     for (k, t, M), (q, u, N) in permutations(messages, 2):
         if t is not u and k is not q:
             yield Template(within(t, CLOCK(q, u, k)), f"{M} is in the past of {N}")
-    for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") else ():
+    for term, text, when in integer_templates(slot, load) if slot.symbol.name.endswith(".test") or slot.is_dict else ():
         if not when and term is not smt.ZERO:
             yield Template(le(smt.ONE, term), f"{text} is not 0")
     word, past = next(iter(PASTS[slot.holder].items()))

@@ -19,7 +19,7 @@ from precede.models import Packet, Step
 from ...smt.evaluation import Interpretation, Tables
 from ...smt.terms import Symbol
 from ...symexec.algorithm import CONTROL, DEST, ME, SENDER, STATE, TO
-from ...symexec.concrete import tabulate
+from ...symexec.concrete import tabulate, to_immutable
 from ...symexec.protocol import SIGNAL, Handler
 from ...symexec.recursion import RECURSION_AFTER, RECURSION_BEFORE
 from ..base.axioms import CLOCK, COUNT_TO, LATEST
@@ -163,7 +163,7 @@ class GhostObserver(network.IteratingObserver):
                 results += {x for one in iterations if one.name == name for x in successors(one, result)} - set(results)
             return results
 
-        before = closure(RECURSION_BEFORE, [(self.run.states[p], frozenset(), ())])
+        before = closure(RECURSION_BEFORE, [(to_immutable(self.run.states[p]), frozenset(), ())])
         return target <= set(closure(RECURSION_AFTER, [x for result in before for x in successors(handler, result)]))
 
 

@@ -32,7 +32,7 @@ from ...smt.evaluation import Interpretation, Tables, compile_enumerator, compil
 from ...smt.terms import DEST, INT, PROCESS, Term
 from ...smt.vectorised import InterpretationBatch
 from ...symexec.algorithm import CONTROL, ME, STATE
-from ...symexec.concrete import ValueReader, entry_key, has_shape, integers_in, tabulate
+from ...symexec.concrete import ValueReader, entry_key, has_shape, integers_in, tabulate, to_immutable
 from ...symexec.protocol import FROM, ONE_DELIVERY, OWN_COPIES, SIGNAL, Handler, SymbolicProtocol
 from ...symexec.shapes import Cell, Entries
 from ...symexec.statements import ONE_ITERATION
@@ -381,11 +381,15 @@ def diagnose_mismatch(observer: Observer, handler: Handler, p: int, arg: Any, ta
     return mismatch_error(handler.name, observer.run.states[p]).at(handler.location)
 
 
+def _to_effect(state: Any, packets: Sequence[Packet | Signal], delivered: Sequence[Message]) -> StepEffect:
+    return to_immutable(state), frozenset(Counter(map(to_immutable, packets)).items()), tuple(delivered)
+
+
 def compare_steps(
     observer: Observer, handler: Handler, p: int, arg: Any, steps: Sequence[Step], samples: Samples
 ) -> None:
     """Check that the formulas give the same steps as Python, ignoring the order of signals."""
-    target = {(step.state, frozenset(Counter(step.packets).items()), step.delivered) for step in steps}
+    target = {_to_effect(step.state, step.packets, step.delivered) for step in steps}
     interpret = partial(observer.interpret_call, p, arg, tuple(target))
     in_order = all(allows_packet_order(handler, interpret, step.packets) for step in steps)
     if not in_order or not observer.agrees(handler, p, arg, target, samples):
@@ -441,8 +445,8 @@ class IteratingObserver(Observer):
         handler = self.find_handler(event, (taken := atomic.run.take(event)).taken)
         if not any(move.next_loop for move in handler.moves):
             return super().take(event)
-        packets, arg = [one.packet for one in taken.transmitted], taken.taken or taken.message
-        target = atomic.run.states[p], frozenset(Counter(packets).items()), taken.delivered
+        packets, arg = [to_immutable(one.packet) for one in taken.transmitted], taken.taken or taken.message
+        target = _to_effect(atomic.run.states[p], packets, taken.delivered)
         parts = next(self._split_into_iterations(handler, p, arg, target, Samples(), set()), [])
         steps = [Step(x, tuple(sorted(Counter(dict(some)).elements(), key=packets.index)), m) for x, some, m in parts]
         reproduced = [one for step in steps for one in step.packets]

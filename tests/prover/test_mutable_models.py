@@ -1,0 +1,142 @@
+"""Models in ordinary, mutable Python: aliases and changes in place are translated exactly or refused, the textbook
+algorithms are proved, and their wrong variants get counterexamples."""
+
+import inspect
+from collections import Counter
+from pathlib import Path
+from random import Random
+
+import pytest
+
+import provable_mutable
+from cpython_comparison import compare_function, load
+from mutating_programs import mutating_source, random_body
+from precede import prove
+from precede.checker.prover.symexec.algorithm import translate_direct
+from precede.checker.prover.symexec.buffer_loops import translate_with_loops
+from precede.checker.prover.symexec.values import Unsupported
+
+NATURAL = {
+    path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
+    for path in sorted(Path(__file__).parents[1].glob("cases/natural/*.py"))
+}
+EXACT = [
+    "K = L = list(V)\nK[i - 1] = 9\nreturn L",
+    "L = list(V)\nsame(L)[i - 1] = 9\nreturn L, bump(L, j), L",
+    "def g(X): return [X]\nL = list(V)\nK = g(L)\nL[i - 1] = 9\nreturn K",
+    "def g(L): L[i - 1] = 9\nL = list(V)\ng(L)\nreturn L",
+    "L = [[0] * n] * n\nL[i - 1][j - 1] = 1\nreturn L",
+    "r = [0] * n\nL = [r for _ in V]\nL[i - 1][j - 1] = 1\nreturn L",
+    "L = [list(r) for r in M]\nK = list(L)\nL[i - 1][j - 1] = 9\nreturn K",
+    "L = [list(r) for r in M]\nL[i - 1] = L[j - 1]\nL[i - 1][j - 1] = 9\nreturn L",
+    "L = [list(r) for r in M]\nfor row in L: row[i - 1] += 1\nreturn L",
+    "A = set(D)\nB = A\nB |= {i}\nreturn frozenset(A)",
+    "o = Node(list(V), {})\nout = [o.row, o.tick(i)[:], o.tick(j)]\no.merge(W)\nreturn out, o",
+    "L = list(V)\nreturn t > 1 and bump(L, i), L",
+    "P = [0] * (n + 1)\nP[i] = t\nfor k, x in enumerate(P): P[k] = x + 1\nreturn P, P[1:], len(P)",
+    "C = Counter()\nfor k in D: C[k] += 1\nC |= Counter({i: t})\nreturn C, C[j]",
+    "q = deque(Q)\nq.append((i, t))\nreturn q.popleft(), q",
+    "r = dict(me=i, row=list(V))\ns = {**r, 'me': j}\nr['row'][0] = t\nreturn r, s, copy.deepcopy(s)",
+    "T = {}\nfor d in D: T[d] = list(V)\nfor d in T: T[d][i - 1] = t\nreturn T",
+]
+REFUSED = {
+    "T, L = {}, list(V)\nfor d in D: T[d] = L\nT.get(i, [0] * n)[0] = 1\nreturn T": "another name may refer",
+    "T, L = {}, list(V)\nfor d in D: T[d] = L\nL[0] = 1\nreturn T": "another name may refer",
+    "L = copy.deepcopy([[0] * n] * n)\nL[0][0] = 1\nreturn L": "another name may refer",
+    "L = list(V)\nreturn [bump(L, k) for k in D]": "in a comprehension",
+    "L = list(V)\ng = (x for x in L)\nL[0] = 1\nreturn list(g)": "after a variable changed",
+    "def g():\n L = list(V)\n yield L\n L[0] = 1\nreturn [x[0] for x in g()]": "in a generator",
+    "def g(L=Box.__match_args__, T={}): return T\nreturn Node(V, 0) == Node(V, 0)": "by identity",
+    "U = set(D)\nfor k in U: U.discard(k)\nreturn U": "changes what it iterates over",
+    "out = []\nother = out\nfor k in D:\n if not other: out.append(k)\nreturn out": "depends on the order",
+    "return defaultdict(lambda: 1)[i]": "not 0 or empty",
+}
+MODEL = """\
+from precede.models import Model, Packet, Step
+ROW = [0]
+class M(Model):
+    def start(self, me, n):
+        return {{"me": me, "a": [0] * n, "b": [0] * n, "M": {matrix}, "row": ROW}}
+    def send(self, s, m):
+        {send}
+        return Step(s, [Packet(s["me"], d, m, {control}) for d in m.dests])
+    def receive(self, s, p):
+        {receive}
+        return Step(s, [], [p.message])
+"""
+HARMLESS = {"matrix": "[[0] * n for _ in range(n)]", "send": "pass", "control": "None", "receive": "pass"}
+
+
+def translate(model):
+    return translate_direct(model) if model.direct else translate_with_loops(model, model.load)
+
+
+@pytest.mark.parametrize("body", EXACT)
+def test_a_change_is_seen_under_every_name(body):
+    assert compare_function(mutating_source(body), Random(0), inputs=6) == {"equal": 6}
+
+
+@pytest.mark.parametrize("body", REFUSED)
+def test_a_change_that_cannot_be_followed_is_refused(body):
+    with pytest.raises(Unsupported, match=REFUSED[body]):
+        compare_function(mutating_source(body), Random(0))
+
+
+@pytest.mark.parametrize(("shares", "changes"), [
+    ({"matrix": "[[0] * n] * n"}, {"receive": "s['M'][0][0] += 1"}),
+    ({"receive": "s['a'] = s['b']"}, {"send": "s['b'][0] += 1"}),
+    ({"receive": "s['a'] = s['M'][0]"}, {"send": "s['a'][0] += 1"}),
+    ({"control": "(s['a'], s['a'])"}, {"receive": "p.control[0][0] += 1"}),
+    ({"control": "(s['a'], s['a'])", "receive": "s['a'], s['b'] = p.control"}, {"send": "s['a'][0] += 1"}),
+])  # fmt: skip
+def test_an_object_that_an_earlier_step_has_stored_twice_must_not_change(shares, changes):
+    translate(load(MODEL.format_map(HARMLESS | shares)).M())
+    translate(load(MODEL.format_map(HARMLESS | {"control": "(s['a'], s['b'])"} | changes)).M())
+    with pytest.raises(Unsupported, match=r"line \d+: .* another name may refer to it; give each place a copy"):
+        translate(load(MODEL.format_map(HARMLESS | shares | changes)).M())
+
+
+def test_a_global_must_not_change_through_the_state():
+    with pytest.raises(Unsupported, match=r"line 7: state\.row is changed in place"):
+        translate(load(MODEL.format_map(HARMLESS | {"send": "s['row'][0] += 1"})).M())
+
+
+@pytest.mark.parametrize("count", [6, pytest.param(300, marks=pytest.mark.sweep)])
+def test_generated_programs_with_aliases_agree_with_cpython(count):
+    outcomes = Counter()
+    for seed in range(count):
+        body = random_body(Random(seed))
+        try:
+            outcomes["compared"] += compare_function(mutating_source(body), Random(seed), inputs=4)["equal"] > 0
+        except Unsupported:
+            outcomes["refused"] += 1
+        except AssertionError:
+            pytest.fail(body)
+    assert outcomes["compared"] >= count // 3, outcomes
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", provable_mutable.MISTAKES)
+def test_a_textbook_algorithm_is_proved(name):
+    found = prove(getattr(provable_mutable, name), sends=2)
+    assert found.proved, found
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", provable_mutable.MISTAKES)
+def test_a_wrong_variant_gets_a_counterexample(name, tmp_path):
+    source, (right, wrong) = (
+        inspect.getsource(provable_mutable).partition("\nMISTAKES")[0],
+        provable_mutable.MISTAKES[name],
+    )
+    assert source.count(right) == 1
+    (file := tmp_path / "wrong.py").write_text(source.replace(right, wrong))
+    found = prove(f"{file}:{name}", sends=2)
+    assert found.verdict == "violated" and found.trace, found
+
+
+@pytest.mark.sweep
+@pytest.mark.parametrize("name", NATURAL)
+def test_a_natural_model_is_proved(name):
+    found = prove(NATURAL[name][0], dests=NATURAL[name][1])
+    assert found.proved, found
