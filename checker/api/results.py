@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from pathlib import Path
 from types import SimpleNamespace
@@ -137,6 +138,10 @@ class Checked(str):
         if name not in fields:
             raise AttributeError(f"the result has no field {name!r}; it has {', '.join(fields)}")
         return fields[name]
+
+    def __contains__(self, text: object) -> bool:
+        """Return whether the text occurs, also across a line break, since long lines are wrapped to the terminal."""
+        return super().__contains__(text) or str(text) in re.sub(r"\n *", " ", self)  # type: ignore[operator]
 
     def __bool__(self) -> bool:
         return self.holds

@@ -230,7 +230,7 @@ def check_bounded(
 def format_result(result: BoundedResult) -> list[str | Text]:
     """Format the model's name, the verdict with its bound, and a table of the properties."""
     loaded = result.calls.loaded
-    rows = [["property", "verdict", "counterexample", "no violation up to", "seconds"]]
+    rows = [["property", "verdict", "shortest counterexample", "none up to", "seconds"]]
     for found in result.findings:
         length = f"{found.steps} steps" if found.is_violated else ""
         safe_depth = f"{found.steps - found.is_violated} steps"

@@ -12,10 +12,13 @@ OMITTED = "⋮"
 """The number of a row that stands for omitted rows."""
 
 
-def limit_columns(chart: Chart, limit: int) -> Chart:
-    """Return a chart of at most `limit` columns: idle ones are dropped, and the least involved share the last one."""
+def limit_columns(chart: Chart, limit: int) -> tuple[Chart, int]:
+    """Return a chart of at most `limit` columns, and the number of idle ones that it omits.
+
+    If that is not enough, the least involved columns share the last one.
+    """
     if len(chart.columns) <= limit:
-        return chart
+        return chart, 0
     uses = Counter(column for row in chart.rows for column in row.columns)
     uses.update(column for arrow in chart.arrows for column in (arrow.source, arrow.target))
     uses.update(wait.column for wait in chart.waits)
@@ -37,7 +40,8 @@ def limit_columns(chart: Chart, limit: int) -> Chart:
 
     arrows = [replace(arrow, source=index[arrow.source], target=index[arrow.target]) for arrow in chart.arrows]
     waits = [replace(wait, column=index[wait.column]) for wait in chart.waits]
-    return Chart(names, [move(row) for row in chart.rows], arrows, waits, chart.loop)
+    idle = len(chart.columns) - max(len(ranked), 1)
+    return Chart(names, [move(row) for row in chart.rows], arrows, waits, chart.loop), idle
 
 
 def limit_rows(chart: Chart, limit: int) -> Chart:

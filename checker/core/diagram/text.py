@@ -50,12 +50,15 @@ def draw_text(
     chart = limit_rows(replace(chart, rows=rows), max_rows or len(rows))
     gutter = min(max([3, *(cell_len(row.number or "") for row in chart.rows)]), width // 6)
     room = width - gutter - 4
-    chart = _sanitize(limit_columns(chart, max((room - MIN_MARGIN) // MIN_COLUMN, 2)))
+    chart, idle = limit_columns(chart, max((room - MIN_MARGIN) // MIN_COLUMN, 2))
+    chart = _sanitize(chart)
     longest = max((cell_len(text) for row in chart.rows for text in (row.text, row.note)), default=0)
     geometry = fit_geometry(chart, room - min(max(longest, MIN_MARGIN), MAX_MARGIN))
     if len(geometry.arrows) < len(chart.arrows) or len(chart.columns) > 4:
         geometry = fit_geometry(chart, room - MIN_MARGIN)
     lines = _Painter(chart, geometry, gutter, room - geometry.width).paint()
+    if idle:
+        lines.append(Text(f"     idle processes not shown: {idle:,}", style=FAINT))
     if prefers_ascii() if ascii_only is None else ascii_only:
         for line in lines:
             line.plain = line.plain.translate(TO_ASCII)

@@ -201,7 +201,7 @@ def _final_lines(trace: Trace) -> list[str]:
     lines = [_format_violation(violation)] if trace.violated_after == len(trace.steps) else []
     if trace.loop is not None:
         lines.append(f"{describe_loop(trace)}, for ever")
-    pending = [f"{trace.names.message(p.message)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]
+    pending = [f"{name_packet(trace, p)} at {trace.names.place(p.to)}" for p in in_transit_at_end(trace)]
     return [*lines, f"Still in transit: {', '.join(sorted(pending))}"] if pending else lines
 
 
