@@ -86,6 +86,7 @@ class HostedNode:
 
     def __init__(self, words):
         self.words, self.process, self.timer, self.remarks = words, None, False, []
+        self.patience = None  # in seconds
 
     def restart(self, seed):
         """Start a new instance. Returns False if there is no host in it."""
@@ -115,7 +116,7 @@ class HostedNode:
         return self.receive()
 
     def receive(self):
-        answer = json.loads(self.process.read() or '{"ended": ""}')
+        answer = json.loads(self.process.read(self.patience) or '{"ended": ""}')
         if "ended" in answer:
             process, self.process = self.process, None
             raise process.explain_end(answer["ended"], answer.get("cause"))
@@ -286,9 +287,11 @@ def main(words):
 def start_run(node, event, topology, is_first):
     """Return the node and a new run of it. The first run decides whether the node works with a host."""
     try:
+        node.patience = START_SECONDS if is_first else None  # it may wait in a way that the host does not see
         if node.restart(event.get("seed", event["me"])):
             run = Run(node, event["me"], event["processes"])
             run.start(topology)
+            node.patience = None
             return node, run
     except Failure:
         if not is_first or isinstance(node, RealTimeNode):

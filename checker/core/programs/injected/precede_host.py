@@ -143,6 +143,9 @@ def _patch_threads() -> None:
         _waiters.append(waiter)
         virtual.remarks.add(THREADS)
 
+    def start_function(function, arguments, keywords=None) -> None:
+        threading.Thread(target=function, args=arguments, kwargs=keywords, daemon=True).start()
+
     def join(thread: threading.Thread, timeout: float | None = None) -> None:
         _block(lambda: thread not in running, timeout)
 
@@ -153,6 +156,8 @@ def _patch_threads() -> None:
         os._exit(1)
 
     real_start = virtual.patch(threading.Thread, "start", start)
+    for name in ("start_new_thread", "start_new"):
+        virtual.patch(_thread, name, start_function)
     threading.Thread.join, threading.Thread.is_alive = join, lambda thread: thread in running
     threading.Lock = threading._allocate_lock = _Lock
     threading._CRLock, threading._time, threading._shutdown = None, time.monotonic, shut_down
@@ -265,6 +270,7 @@ def install() -> None:
     commands, answers = open(os.dup(0), "rb"), os.dup(1)  # noqa: SIM115 (open for the life of the process)
     _write(answers, b'{"host": "python"}\n')
     _imports = os.pipe()
+    virtual.severity = "incomplete"
     virtual.install()
     virtual.replace_input(_read_in_turn)
     _patch_threads()

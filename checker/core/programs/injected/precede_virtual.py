@@ -20,6 +20,7 @@ UPTIME_NS = 1000 * 10**9
 """The value of the monotonic clocks at `EPOCH_NS`."""
 SCHEDULERS = {"asyncio", "concurrent", "multiprocessing", "queue", "subprocess", "threading"}
 """The packages that read the clock only to know how long to wait."""
+LOOP_CLOCK = "incomplete the program reads the clock of its event loop, which was not controlled; use time.monotonic"
 BUSY_READS = 1000
 """A program that reads the clock this often in one step is waiting for it, so each further read takes a millisecond."""
 
@@ -28,6 +29,8 @@ reads = 0
 """The number of times that the program has read the clock in this step."""
 remarks: set[str] = set()
 """What precede is told with the next answer."""
+severity = "warning"
+"""What other processes mean for the verdict: a "warning", or "incomplete"."""
 real_time_callers = {"logging"}
 """The packages that get the real time."""
 
@@ -120,6 +123,8 @@ def reseed(seed: int) -> None:
     global _seed
     _seed = seed
     _generator.seed(seed)
+    if hasattr(sys.modules.get("uuid"), "_last_timestamp"):
+        sys.modules["uuid"]._last_timestamp = None
     for instance in _unseeded:
         _random.Random.seed(instance, seed * 1000 + instance._precede_number)
         instance.gauss_next = None
@@ -138,6 +143,8 @@ def _patch_clock(name: str, origin: int) -> None:
     def make(real, unit):
         def clock(*arguments):
             package = caller()
+            if package == "asyncio" and caller(3) != "asyncio" and sys._getframe(1).f_code.co_name == "time":
+                remarks.add(LOOP_CLOCK if package in real_time_callers else "clock")
             if package in real_time_callers:
                 return real(*arguments)
             start = EPOCH_NS - UPTIME_NS if any(arguments) else origin  # clock_gettime(0) is the time of day
@@ -194,7 +201,7 @@ def _patch_random(module) -> None:
 
 def _note_subprocess(event: str, arguments: tuple) -> None:
     if _originals and event in ("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"):
-        remarks.add("warning the program starts other processes, whose clocks and random numbers were not controlled")
+        remarks.add(f"{severity} the program starts other processes, whose clocks and random numbers were not controlled")
 
 
 def replace_input(read) -> None:
