@@ -31,7 +31,7 @@ SLOW_TIMERS_WARNING = (
 
 def search_program(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:
     """Run `search`, and confirm its result. Raises ProgramError, with the shortest run to a failure as its `report`."""
-    return program.answers.retry_with_batches(lambda: _search_and_confirm(problem, program, search, on_progress))
+    return program.answers.retry(lambda: _search_and_confirm(problem, program, search, on_progress))
 
 
 def _search_and_confirm(problem: Problem, program: Program, search: Search, on_progress: OnProgress) -> Result:

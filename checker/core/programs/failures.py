@@ -34,8 +34,8 @@ class ProgramError(PrecedeError):
 
     exit_code = ModelError.exit_code
     inputs: Path | None = None
-    has_ended = is_step_failure = False
-    """Whether the program ended; whether it ended or reported an error after `init`, so that a run may lead to it."""
+    is_rejection = is_step_failure = False
+    """Whether it may have misread its input; whether it ended or reported an error after `init`, in a step of a run."""
     is_unknown_message = False
     """Whether the program used a message that no packet has brought it, unless packets are batches."""
     report: Any = None
@@ -87,7 +87,7 @@ def build_program_error(
     error = ProgramError(f"{text}. To see it: {command} < {shlex.quote(file.name)}")
     error.inputs = Path(file.name)
     error.is_unknown_message = isinstance(violation, UnknownMessage)
-    error.has_ended = isinstance(violation, ProgramExited)
+    error.is_rejection = isinstance(violation, ProgramExited | MalformedReply | ReportedFailure)
     error.is_step_failure = isinstance(violation, ProgramExited | ReportedFailure) and request.before is not None
     return error
 

@@ -42,6 +42,7 @@ from .protocol import (
     is_same_json,
     parse_reply,
     receive_line,
+    remove_stamp,
     send_line,
 )
 
@@ -89,21 +90,44 @@ class ReplyCache:
         """From now on, make a failure of the program a state with an "error", in place of raising ProgramError."""
         self.pool.survives_exits = True
 
-    def retry_with_batches(self, search: Callable[[], Found]) -> Found:
-        """Run `search`, and again under the next of `BATCH_RULES` whenever the program uses an unknown message."""
+    def retry(self, search: Callable[[], Found]) -> Found:
+        """Run `search`, and again whenever it fails only because the program was misunderstood.
+
+        It may send batches (see `BATCH_RULES`), or refuse seeds and times.
+        """
         while True:
             try:
                 return search()
             except (ProgramError, ModelError) as error:
-                if self.batches == BATCH_RULES[-1] or (
-                    isinstance(error, ProgramError) and not error.is_unknown_message
-                ):
+                is_unknown_message = not isinstance(error, ProgramError) or error.is_unknown_message
+                if is_unknown_message and self.batches != BATCH_RULES[-1]:
+                    self.batches = BATCH_RULES[BATCH_RULES.index(self.batches) + 1]
+                elif not (isinstance(error, ProgramError) and self._drop_refused_stamps(error)):
                     raise
                 if isinstance(error, ProgramError) and error.inputs:
                     error.inputs.unlink()
-                self.batches = BATCH_RULES[BATCH_RULES.index(self.batches) + 1]
                 self.pool.survives_exits = False  # the new search must notice failures itself
                 self.clear()
+
+    def _drop_refused_stamps(self, error: ProgramError) -> bool:
+        """Send no more seeds and times, and return True, if the inputs of `error` are answered without them.
+
+        Those fields are newer than the protocol, so a strict or a simple parser may stumble over them.
+        """
+        if not self.has_stamps or self.remarks or not error.is_rejection or error.inputs is None:
+            return False
+        child = self._start()
+        try:
+            for line in error.inputs.read_bytes().splitlines():
+                if parse_reply(child.request(remove_stamp(line)[0])).error is not None:
+                    return False
+        except ProtocolViolation:
+            return False
+        finally:
+            child.close()
+        self.close()
+        self.has_stamps = False
+        return True
 
     def close(self) -> None:
         """Terminate the running instances of the program; keep the cached replies."""
@@ -136,10 +160,8 @@ class ReplyCache:
             try:
                 ask()
             except ProgramError as error:
-                if self._roots or not self.has_stamps or self.remarks or not error.has_ended:
+                if self._roots or not self._drop_refused_stamps(error):
                     raise
-                self.close()
-                self.has_stamps = False  # a strict parser may have refused the fields that older inputs lack
                 ask()
         return self._roots[me, processes]
 

@@ -126,7 +126,7 @@ def find_violations(
     def search() -> SearchStatistics:
         return GuidedSearch(loaded, bounds, properties, seed).run(runs, seconds, on_text)
 
-    statistics = loaded.model.answers.retry_with_batches(search) if isinstance(loaded.model, Program) else search()
+    statistics = loaded.model.answers.retry(search) if isinstance(loaded.model, Program) else search()
     names = {property_name(p): p for p in properties}
     violations = {}
     with LimitMonitor(Limits(), None) as watch:

@@ -167,8 +167,12 @@ def test_an_uncontrolled_program_is_warned_about_and_may_use_the_time_in_its_inp
     assert violations(result) == {"Delivery": 2}
 
 
-def test_a_program_that_refuses_new_fields_still_works():
-    strict = ("for line in sys.stdin:\n", "for line in sys.stdin:\n    assert 'time' not in line\n")
+@pytest.mark.parametrize("field", ["seed", "from"])
+def test_a_program_that_refuses_new_fields_still_works(field):
+    strict = (
+        "for line in sys.stdin:\n",
+        f"for line in sys.stdin:\n    assert not ('time' in line and '{field}' in line)\n",
+    )
     for command in (node(strict), node(strict).replace(" -S", "")):
         assert check(program=command, processes=2, sends=1).holds
 

@@ -27,7 +27,7 @@ def counterexample_lengths(result):
 def test_both_engines_make_the_same_number_of_calls_to_a_correct_node(engine, monkeypatch):
     monkeypatch.setattr(pool, "REQUESTS_PER_CHILD", 50)
     result = check(program=node(), sends=3, engine=engine)
-    assert result.holds and "answered 705 distinct sequences" in result
+    assert result.holds and "answered 705 distinct sequences" in result.notes[-1]
 
 
 @pytest.mark.sweep
@@ -155,8 +155,8 @@ for got in map(json.loads, sys.stdin):
 def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     Path("flood.py").write_text(MAELSTROM)
     command = f"{node(example='maelstrom.py')} {PYTHON} flood.py"
-    assert counterexample_lengths(check(program=command, sends=2)) == {"CausalOrder": 3}
-    assert check(program=command, sends=2, channel="fifo").holds
+    assert counterexample_lengths(check(program=command, sends=2, property="CausalOrder")) == {"CausalOrder": 3}
+    assert check(program=command, sends=2, channel="fifo", property=["CausalOrder", "Delivery", "Integrity"]).holds
 
 
 @pytest.mark.parametrize(

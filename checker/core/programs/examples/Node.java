@@ -17,7 +17,7 @@ public class Node {
 
     public static void main(String[] arguments) {
         new java.io.BufferedReader(new java.io.InputStreamReader(System.in)).lines().forEach(line -> {
-            int[] n = Arrays.stream(line.split("\\D+")).skip(1).mapToInt(Integer::parseInt).toArray();
+            int[] n = Arrays.stream(line.split(",\"(seed|time)\"")[0].split("\\D+")).skip(1).mapToInt(Integer::parseInt).toArray();
             List<String> packets = new ArrayList<>(), delivered = new ArrayList<>();
             if (line.contains("\"init\"")) { // n: me, processes
                 me = n[0] - 1;

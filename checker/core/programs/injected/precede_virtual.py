@@ -201,7 +201,9 @@ def _patch_random(module) -> None:
 
 def _note_subprocess(event: str, arguments: tuple) -> None:
     if _originals and event in ("subprocess.Popen", "os.system", "os.posix_spawn", "os.fork"):
-        remarks.add(f"{severity} the program starts other processes, whose clocks and random numbers were not controlled")
+        remarks.add(
+            f"{severity} the program starts other processes, whose clocks and random numbers were not controlled"
+        )
 
 
 def replace_input(read) -> None:
