@@ -21,7 +21,7 @@ def files_before(place: int) -> dict[str, str]:
     for kind, content in BLOCKS[:place]:
         if kind == "python":
             name, continued, old = FILE_HEADER.match(content).groups()
-            before = files[name].partition(f"\n{old}(")[0] if old else files[name] if continued else ""
+            before = re.split(rf"\n{old}\b", files[name])[0] if old else files[name] if continued else ""
             assert not old or before != files[name], f"{name} has no {old}"
             files[name] = f"{before}\n{content}"
     return files

@@ -215,6 +215,15 @@ def test_a_global_in_a_state_stays_that_object_and_must_not_change() -> None:
         state_after(1, lambda: [table], lambda s: s[0][1].append(3))
 
 
+def test_deepcopy_changes_no_variable_of_the_model() -> None:
+    class Node:
+        pass
+
+    calls = calls_of(Node, lambda state: Step(copy.deepcopy(state)))
+    calls.internal(1, calls.start(1))
+    assert calls._hidden_state and not calls._hidden_state.initial.changed_paths()
+
+
 def test_a_class_attribute_is_hidden_state() -> None:
     class Node:
         log: list[int] = []  # noqa: RUF012

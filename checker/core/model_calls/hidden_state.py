@@ -9,6 +9,7 @@ after a change each call is repeated with the initial values, and earlier calls 
 
 from __future__ import annotations
 
+import copyreg
 import gc
 import sys
 import threading
@@ -285,6 +286,7 @@ class _VariableFinder:
         yield _container_variable(f"{name}.", vars(function))
 
     def _visit_class(self, cls: type) -> Iterator[Variable]:
+        getattr(copyreg, "_slotnames", id)(cls)  # caches a list in the class, as the first `deepcopy` would do later
         members = vars(cls)
         self._queue += [("", base) for base in cls.__bases__]
         for name, member in members.items():
