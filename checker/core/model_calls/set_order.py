@@ -63,6 +63,7 @@ class SetOrder:
         shape = None if value_type is tuple or value_type is frozenset else shape_of(value_type)
         parts = value if shape is None or value_type is set else shape.split(value)
         copies = [part if type(part) in ATOMIC_TYPES else self._apply(part) for part in parts]
+        copy: Any
         if value_type is frozenset and len(copies) > 1:
             copy = self._rebuild(copies)
         elif value_type is set:
