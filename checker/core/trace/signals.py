@@ -32,6 +32,8 @@ def stated_kind(control: Value) -> str | None:
         fields = {str(pair[0]).lower(): pair[1] for pair in pairs if isinstance(pair, list | tuple) and len(pair) == 2}
         control = next((fields[name] for name in (*KIND_FIELDS, CLASS) if isinstance(fields.get(name), str)), None)
     kind = control[0] if isinstance(control, list) and control else control
+    if kind in ("set", "list", "dict", "deque"):  # the class of a container says nothing
+        return None
     return printable(kind) if isinstance(kind, str) and 0 < len(kind) <= MAX_KIND_LENGTH else None
 
 

@@ -65,11 +65,11 @@ def calls_of(model: Model, settings: dict[str, Any]) -> ModelCalls:
 
 def normalise_reference_state(state: ReferenceState) -> Any:
     """Convert a state of the reference explorer to the common form."""
-    locals_ = tuple(("crashed" if o.state == DOWN else o.state, *o[1:]) for o in state.locals)
-    network = {
-        (key if isinstance(key[0], int) else tuple(key)): value  # type: ignore[index, arg-type]
+    locals_ = tuple(("crashed" if o.state == DOWN else o.state, o.past, o.held, o.before) for o in state.locals)
+    network = dict(
+        (key[:2], value) if isinstance(value, int) else (key, tuple(transit[:2] for transit in value))
         for key, value in state.network
-    }
+    )
     return locals_, frozenset(network.items()), state.faults
 
 
