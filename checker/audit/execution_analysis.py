@@ -154,7 +154,7 @@ def analyse_execution(
         _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
         table = _sort_by_time(table)
     table = split_replicas(table)
-    execution = _find_messages(analysis, table, words) if table.num_rows else None
+    execution, table = _find_messages(analysis, table, words) if table.num_rows else (None, table)
     if execution is None:
         return analysis
     analysis.execution = execution
@@ -170,8 +170,8 @@ def analyse_execution(
     return analysis
 
 
-def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> Execution | None:
-    """Build the execution from message ids if the log has them, otherwise from its vector clocks."""
+def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> tuple[Execution | None, pa.Table]:
+    """Build the execution from message ids if the log has them, otherwise from its clocks. Return its rows too."""
     if table["clock"].null_count < table.num_rows:
         has_ids = table["message"].null_count < table.num_rows
         clocked = table.filter(pc.is_valid(table["clock"]))
@@ -185,8 +185,8 @@ def _find_messages(analysis: Analysis, table: pa.Table, words: Vocabulary) -> Ex
         analysis.report(others if has_ids else problems)
         if not has_ids:
             analysis.by_clocks, analysis.ambiguities = True, ambiguities
-            return execution
-    return build_execution(analysis.name, table, analysis.notes)
+            return execution, table
+    return build_execution(analysis.name, table, analysis.notes), table
 
 
 def _report_rows(analysis: Analysis, table: pa.Table, code: str, text: str) -> None:

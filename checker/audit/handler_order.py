@@ -19,7 +19,8 @@ from .consumers import find_consumers
 from .execution import Array, Execution, dictionary_encode
 from .message_pairs import ARRIVAL, DELIVERED_TWICE, Pairing, order_events
 from .ordered_pairs import Lanes, build_flow, combine
-from .tables import DELIVER, RECEIVE, UNMATCHED
+from .readers.times import units_per_second
+from .tables import DELIVER, OTHER, RECEIVE, UNMATCHED
 
 
 class OrderRules(NamedTuple):
@@ -85,6 +86,7 @@ class Handlers:
         self.failed = failed | _to_mask(table["failed"])
         self.is_call = _to_mask(table["call"])
         attempts = find_attempts(execution, paired)
+        self._mark_failures(attempts)
         self.role = paired.role.copy()  # every attempt carries causality, also one that does not count
         self.role[attempts] = DELIVER
         self.order = order_events(execution, paired._replace(role=self.role))
@@ -111,8 +113,20 @@ class Handlers:
         succeeded = ~self.failed[self.attempts]
         self.consumer, self.consumers = find_consumers(execution, table, self.attempts, succeeded, self.topic)
         self.names_consumers = min(table[name].null_count for name in ("group", "service")) < table.num_rows
-        self.unit = _units_per_second(execution.time)
+        self.unit = units_per_second(np.fmax.reduce(execution.time, initial=0))
         self.contradiction = self._find_contradiction(attempts)
+
+    def _mark_failures(self, attempts: Array) -> None:
+        """Apply each line that only says that a message failed to the last attempt before it at its process."""
+        e = self.execution
+        lines = np.flatnonzero(self.failed & (e.kind == OTHER) & (e.message >= 0))
+        self.failed &= (e.kind == DELIVER) | (e.kind == RECEIVE)
+        if len(lines):
+            events = np.union1d(lines, attempts)
+            copy = combine(e.process[events], e.message[events])
+            order = np.argsort(copy, kind="stable")
+            is_followed = (np.diff(copy[order]) == 0) & (e.kind[events[order]][1:] == OTHER)
+            self.failed[events[order][:-1][is_followed]] = True
 
     def _tie_batches(self) -> Array:
         """Return the position of each event in its process; the sends or deliveries of a batch share the first."""
@@ -362,9 +376,3 @@ class Handlers:
 
 def _is_one_file(execution: Execution) -> bool:
     return bool((execution.file == execution.file[0]).all())
-
-
-def _units_per_second(times: Array) -> float:
-    """Return 1, or for times since 1970 in milliseconds, microseconds or nanoseconds, how many make a second."""
-    largest = np.fmax.reduce(times, initial=0)
-    return next((unit for unit in (1e9, 1e6, 1e3) if largest > 1e8 * unit), 1.0)

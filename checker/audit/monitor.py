@@ -192,6 +192,8 @@ class Monitor:
     def _deliver(self, process: _Process, event: Event) -> Iterator[Finding]:
         """Record a delivery and merge the clocks. Report it if it overtakes a message, or was itself overtaken."""
         found = [sent for sent in self._matching_sends(event) if event.process not in sent.delivered]
+        if not found and self._is_harmless(process, self._matching_sends(event)):
+            return
         if len(found) != 1:
             why = "was sent by several processes; name the sender's field" if found else f"is {self.verb} again"
             yield Finding(False, event.line, f"{event.name} {why}")
@@ -218,6 +220,12 @@ class Monitor:
             if q not in process.newest or count > process.newest[q][0].past[q]:
                 process.newest[q] = sent, 0 if late else event.line  # 0: this delivery has been reported
         process.past[sender] = max(process.past[sender], sent.number)
+
+    def _is_harmless(self, process: _Process, repeated: list[_SentMessage]) -> bool:
+        """Return whether a message is delivered again before any of its successors is."""
+        sender = self.processes[repeated[0].event.process].index
+        newest = process.newest.get(sender)
+        return len(repeated) == 1 and (newest is None or newest[0].past[sender] < repeated[0].number)
 
     def _describe_violation(self, early: _SentMessage, late: _SentMessage, at: str, line: int) -> Finding:
         first, second = late.event, early.event

@@ -239,7 +239,9 @@ class _Follower:
     def _needs_window(self) -> bool:
         """Return whether the rules or the log's fields need more than the monitors know."""
         layout = self.form.layout
-        has_handlers = any(layout.fields.get(meaning) for meaning in ("instance", "namespace", "status", "end"))
+        has_handlers = any(
+            layout.fields.get(meaning) for meaning in ("instance", "namespace", "status", "end", "duration")
+        )
         return bool(self.latest or self.rules != OrderRules() or (has_handlers and not self.deliveries))
 
     def _update_format(self, lines: list[Line]) -> bool:

@@ -76,8 +76,8 @@ def _parse_skew(context: click.Context, parameter: click.Parameter, value: str) 
 @click.option("--deliver", multiple=True, metavar="WORD,...", help="Its words for the delivery to the application.")
 @click.option("--other", multiple=True, metavar="WORD,...", help="Its words for events that are none of these.")
 @click.option("--field", "fields", multiple=True, metavar="MEANING=NAME", help="The log's field for process, kind, "
-              "message, destinations, sender, channel, partition, clock, time, end, status, instance, namespace, "
-              "service, group, trace, execution or text.")  # fmt: skip
+              "message, destinations, sender, channel, partition, clock, time, end, duration, status, instance, "
+              "namespace, service, group, trace, execution or text.")  # fmt: skip
 @click.option("--format", type=click.Choice(FORMATS, case_sensitive=False), metavar="NAME",
               help=f"{', '.join(FORMATS)}.  [default: the one that explains most lines]")  # fmt: skip
 @click.option("--order", type=click.Choice(get_args(EventOrder)),

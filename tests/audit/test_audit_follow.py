@@ -83,3 +83,9 @@ def test_receipts_count_as_deliveries_only_in_a_log_without_deliveries():
     assert follow_text(arrivals)[0] == 12
     assert follow_text(arrivals + "b delivers m1\nb delivers m2\n") == (0, ["holds: no violation in 2 deliveries"])
     assert follow_text("nothing\n")[0] == 3
+
+
+def test_a_redelivery_is_harmless_only_before_its_successors():
+    start = "a sends m1\na sends m2\nb delivers m1\n"
+    assert follow_text(start + "b delivers m1\nb delivers m2\n")[0] == 0
+    assert follow_text(start + "b delivers m2\nb delivers m1\n")[0] == 3

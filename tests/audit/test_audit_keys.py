@@ -111,6 +111,11 @@ SENDS = "s send a time=1; s send b time=2; "
         (SENDS + "c consume a status=failed; c consume b", {}, 3, "--attempt last"),
         (SENDS + "c consume a; c send a; c consume b; c consume a", {}, 12, "before a"),
         (SENDS + "s send a; c consume a; c consume b", {}, 0, "holds"),
+        (SENDS + "c consume a; c handler_failed a; c consume b; c consume a", {}, 12, "before a"),
+        (SENDS + "c consume a; c nack a; c consume a; c consume b", {}, 0, "holds"),
+        (SENDS + "c consume a time=3 t_ms=1500; c consume b time=4", {"field": "duration=t_ms"}, 12, "race"),
+        (SENDS + "c consume a time=3 t_ms=500; c consume b time=4", {"field": "duration=t_ms"}, 0, "holds"),
+        (SENDS + "c/1 consume b pid=1; c/1 consume a pid=2; c/2 consume a pid=1 status=503", {}, 3, "no times"),
         (SENDS + "c consume b", {}, 3, "an earlier one never is"),
         (SENDS + "c consume a time=3 end=9; c consume b time=4 end=5", {}, 12, "race"),
         ("s send a; s send x key=j; t consume x key=j; t send b; c consume b; c consume a", {}, 12, "before a"),
@@ -127,6 +132,7 @@ REVERSED = [("s", "send", "a", "k"), ("s", "send", "x", "j"), ("s", "send", "b",
 REVERSED += [("c", "deliver", "x", "j"), ("c", "deliver", "b", "k"), ("c", "deliver", "a", "k")]
 FRAME = pd.DataFrame(REVERSED, columns=["service", "event", "id", "cart"])
 PARSER = r"(?<host>.):(?<kind>\w+):(?<id>.):(?<cart>.)"
+CLOCKS = [{"s": n} for n in (1, 2, 3)] + [{"s": s, "c": c} for s, c in ((2, 1), (3, 2), (3, 3))]
 LINES = FRAME.to_json(orient="records", lines=True).splitlines()
 
 
@@ -140,9 +146,10 @@ LINES = FRAME.to_json(orient="records", lines=True).splitlines()
         (pd.DataFrame({"timestamp": range(6), "message": LINES}).to_csv(index=False), {}),
         (json.dumps({"data": {"result": [{"stream": {}, "values": [[9 - i, LINES[~i]] for i in range(6)]}]}}), {}),
         (json.dumps({"results": [[{"field": "@message", "value": f"INFO {line}"}] for line in LINES]}), {}),
+        ("".join(f"{p} {c} {verb} {m} cart={k}\n" for c, (p, verb, m, k) in zip(CLOCKS, REVERSED, strict=True)), {}),
         (None, {}),
     ],
-    ids=["CSV", "sentences", "parser", "logfmt in Docker", "JSON in CSV", "Loki", "Logs Insights", "DataFrame"],
+    ids=["CSV", "sentences", "parser", "logfmt in Docker", "JSON in CSV", "Loki", "Insights", "clocks", "frame"],
 )  # fmt: skip
 def test_the_key_is_found_in_every_format(tmp_path, text, options):
     result = precede.audit(FRAME if text is None else write_log(tmp_path, text), key="cart", **options)

@@ -111,6 +111,11 @@ SPANS = {
         span("c", "PRODUCER", "d", 6, parent="1", m="A", topic="t.retry"),
         span("c", "CONSUMER", "2", 10, links="b"), span("c", "CONSUMER", "3", 20, links="d"),
     ),
+    "a retry that succeeds in time": (
+        0, A, B, span("c", "CONSUMER", "1", 5, 9, "a", error=True),
+        span("c", "PRODUCER", "d", 6, parent="1", m="A", topic="t"), span("c", "CONSUMER", "2", 10, parent="d"),
+        span("c", "CONSUMER", "3", 20, parent="b"),
+    ),
     "forwarding an id is no retry": (
         0, A, B, span("c", "CONSUMER", "1", 5, 9, links="a"),
         span("c", "PRODUCER", "d", 6, parent="1", m="A", topic="u"),

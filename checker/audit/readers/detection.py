@@ -181,6 +181,8 @@ def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -
             continue
         if not form.clock_layout:
             form = replace(form, layout=_infer_entry_layout(entries, options))
+        elif key := options.fields.get("key"):
+            form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
         events = {number for number, record in entries if isinstance(record, dict) and _is_event(record, form)}
         explained = len(events) * (form.clock_layout.lines if form.clock_layout else 1)
         if events or form.format == NDJSON or 2 * len(entries) >= len(lines):

@@ -35,10 +35,11 @@ _SPELLINGS = {
     "service": "service servicename svc app application deployment",
     "instance": "instance instanceid serviceinstanceid pod podname replica replicaid host hostname container "
     "containerid containername logstreamname logstream node worker workerid consumername pid",
-    "namespace": "namespace servicenamespace",
+    "namespace": "namespace servicenamespace namespacename",
     "group": "consumergroup group groupid consumergroupname subscription",
     "status": "status outcome result success ok error",
     "end": "end endtime endedat finished finishedat",
+    "duration": "duration durationms durations durationus durationns elapsed elapsedms",
     "trace": "traceid trace",
     "key": "",
 }
@@ -52,6 +53,9 @@ FIELD_NAMES = {meaning: names.split() for meaning, names in _SPELLINGS.items()}
 """The usual field names for each meaning, likeliest first, in lower case and without punctuation."""
 ALWAYS_READ = ("process", "kind", "message", "destinations", "execution", "time", "text")
 """Fields that are read under these names even if the first records lack them."""
+PROGRAM_NAMES = ("process", "proc", "processname", "processid", "pid")
+"""Process fields whose values may recur on several machines, which `MACHINE_NAMES` then tell apart."""
+MACHINE_NAMES = ("instance", "instanceid", "pod", "podname", "host", "hostname")
 ENVELOPE = "(envelope)"
 """The pseudo-field that marks a record which was unwrapped from a string field."""
 MAX_FIELDS = 500
@@ -183,6 +187,8 @@ class _Sample:
         self._choose_replicas()
         for meaning in ("group", "status", "end", "trace") if not self.fields["clock"] else ():
             self._assign(meaning, self._candidates(meaning))
+        is_start = any("start" in name.lower() for name in self.fields["time"])  # else it may be the end
+        self._assign("duration", self._candidates("duration") * is_start)
         guessed = guess_key_field([*self._unassigned_fields(), *self.fields["partition"]])
         self.fields["key"] = guessed if self.key is None else self.key
         ignored, doubts = self._unassigned_fields(), self._doubts()
@@ -259,16 +265,25 @@ class _Sample:
         self._assign("process", sorted(self._candidates("process"), key=rank))
 
     def _choose_replicas(self) -> None:
-        """If the process field names a service, choose the field that tells its replicas apart; else the service's."""
-        process = self._column("process")
-        is_service = any(normalise_name(n.rpartition(".")[2]) in FIELD_NAMES["service"] for n in self.fields["process"])
-        is_service |= any(normalise_name(name) in FIELD_NAMES["service"] for name in self.fields["process"])
+        """Choose the fields that tell apart the replicas which the process field merges, and the service's field."""
+
+        def is_named(name: str, spellings: Sequence[str]) -> bool:
+            return normalise_name(name) in spellings or normalise_name(name.rpartition(".")[2]) in spellings
+
         if self.fields["clock"] and not (self.fields["kind"] and self.fields["message"]):
             return
-        if is_service and "process" not in self.overrides:
-            instances = self._candidates("instance")
-            instances.sort(key=lambda n: -len({(process.get(row), to_string(v)) for row, v in self.values[n].items()}))
-            self._assign("instance", instances)
+        is_service = any(is_named(name, FIELD_NAMES["service"]) for name in self.fields["process"])
+        is_program = any(is_named(name, PROGRAM_NAMES) for name in self.fields["process"])
+        if (is_service or is_program) and "process" not in self.overrides:
+            identities: dict[int, object] = dict(self._column("process"))
+            candidates = [name for name in self._candidates("instance") if is_service or is_named(name, MACHINE_NAMES)]
+            chosen = []
+            for name in candidates:
+                finer = {row: (one, to_string(self.values[name].get(row))) for row, one in identities.items()}
+                known = {row for row in finer if row in self.values[name]}
+                if len({finer[row] for row in known}) > len({identities[row] for row in known}):
+                    identities, chosen = dict(finer), [*chosen, name]
+            self.fields.setdefault("instance", chosen or candidates[:1])
             self._assign("namespace", self._candidates("namespace"))
         self._assign("service", self._candidates("service"))
 

@@ -63,5 +63,9 @@ def _arrow_type(name: str, layout: FieldLayout) -> pa.DataType:
     if isinstance(example, bool):
         return pa.bool_()
     if isinstance(example, int | float):
-        return pa.float64() if name in (*layout.fields["time"], *layout.fields.get("end", ())) else pa.int64()
+        return (
+            pa.float64()
+            if name in (*layout.fields["time"], *layout.fields.get("end", ()), *layout.fields.get("duration", ()))
+            else pa.int64()
+        )
     return pa.string()

@@ -5,6 +5,7 @@ A *record* is the dict of one line's fields. A *layout* maps each *meaning* (pro
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable
 from itertools import islice
 from typing import Any, NamedTuple
@@ -27,8 +28,8 @@ from .fields import (
     parse_process_list,
     to_string,
 )
-from .times import parse_times
-from .vocabulary import MAX_WORD_LENGTH, Vocabulary
+from .times import SECONDS_PER_UNIT, parse_times, units_per_second
+from .vocabulary import MAX_WORD_LENGTH, Vocabulary, says_failure
 
 BATCH_SIZE = 50_000
 MAX_DEPTH = 3
@@ -146,6 +147,12 @@ def normalise_table(
     bad_time = _valid_mask(column("time")) & ~_valid_mask(time) if time.null_count else False
     longest = pc.max_element_wise(*map(pc.utf8_length, (process, message, execution))).to_numpy()
     text = pc.utf8_slice_codeunits(column("text"), 0, MAX_TEXT_LENGTH)
+    is_failure = (kind == UNCLEAR) | (kind == OTHER)  # a line of its own that says that a handler failed
+    if is_failure.any():
+        failures = [one for one in pc.unique(word.filter(is_failure)).drop_null().to_pylist() if says_failure(one)]
+        failures = [one for one in failures if one.lower() not in layout.words.custom]
+        is_failure &= has_id & np.asarray(pc.is_in(word, pa.array(failures, pa.string())))
+        kind[is_failure] = OTHER
     kind[~has_id & (has_clock | (kind == UNCLEAR))] = OTHER
     kind[~_valid_mask(process) & ~has_clock & ((kind == OTHER) | ~_valid_mask(word))] = IGNORED
     for is_wrong, why in (
@@ -162,7 +169,7 @@ def normalise_table(
         "execution": execution,
         "process": process,
         "kind": pa.array(kind),
-        "message": pc.if_else(kind > OTHER, message, None),
+        "message": pc.if_else((kind > OTHER) | is_failure, message, None),
         "destinations": dests,
         "time": time,
         "clock": clock,
@@ -175,9 +182,21 @@ def normalise_table(
         "word": pc.utf8_slice_codeunits(other_word, 0, MAX_WORD_LENGTH),
         "unusable": pa.array(bad_time * UNUSABLE_BITS["time"] + bad_dests * UNUSABLE_BITS["destinations"], pa.int8()),
     }
-    for meaning in ("key", "group", "service", "instance", "namespace", "trace", "end"):
+    for meaning in ("key", "group", "service", "namespace", "trace", "end"):
         if layout.fields.get(meaning):
             columns[meaning] = column(meaning, _to_times if meaning == "end" else _to_trimmed_strings)
+    instances = [_to_trimmed_strings(table[n]) for n in layout.fields.get("instance", ()) if n in table.column_names]
+    for one in instances:
+        known = columns.get("instance", pa.nulls(rows, pa.string()))
+        columns["instance"] = pc.coalesce(pc.binary_join_element_wise(known, one, "/"), known, one)
+    if layout.fields.get("duration"):
+        duration = _to_time_unit(column("duration", _to_times), layout.fields["duration"][0], time)
+        columns["end"] = pc.coalesce(columns.get("end", pa.nulls(rows, pa.float64())), pc.add(time, duration))
+    if "key" in columns and not layout.sampled_fields("key") and text.null_count < rows:  # such as "send m1 cart=7"
+        pattern = rf"(?:^|[\s,;(])\Q{layout.fields['key'][0].replace(chr(92), '')}\E(?:=|: ?)(?P<key>[^\s,;)]+)"
+        columns["key"] = pc.coalesce(columns["key"], pc.struct_field(pc.extract_regex(text, pattern), "key"))
+    if is_failure.any():
+        columns["failed"] = pa.array(is_failure, mask=~is_failure)
     if "key" in columns and is_partition(layout.fields["key"][0]):
         columns["key"] = pc.coalesce(pc.binary_join_element_wise(channel, columns["key"], "/"), columns["key"])
     for name in layout.fields.get("status", ()):
@@ -188,6 +207,13 @@ def normalise_table(
     return tables.events_from_columns(filled, rows)
 
 
+def _to_time_unit(durations: pa.ChunkedArray, name: str, times: pa.ChunkedArray) -> pa.ChunkedArray:
+    """Convert durations to the unit of `times`, if the name of their field ends in a unit, as `duration_ms` does."""
+    suffix = re.search(r"[mun]?s$", name.lower().rstrip(")]"))
+    per_second = units_per_second(pc.max(times).as_py() or 0)
+    return pc.multiply(durations, SECONDS_PER_UNIT[suffix[0]] * per_second) if suffix else durations
+
+
 def _to_failures(name: str, values: pa.ChunkedArray) -> pa.ChunkedArray:
     """Return whether each status says that a handler failed: `status=error`, `ok=false`, or any `error`."""
     values, name = pc.utf8_lower(values), normalise_name(name)
@@ -195,6 +221,7 @@ def _to_failures(name: str, values: pa.ChunkedArray) -> pa.ChunkedArray:
         is_failed = pc.invert(pc.is_in(values, pa.array(["false", "0", "none", "null", "nil", "no", "-"])))
     else:
         is_failed = pc.is_in(values, pa.array([*FAILURE_WORDS, "false", *["0", "no"] * (name in ("ok", "success"))]))
+        is_failed = pc.or_(is_failed, pc.match_substring_regex(values, r"^5\d\d$"))  # as in HTTP
     return pc.if_else(pc.is_valid(values), is_failed, None)
 
 

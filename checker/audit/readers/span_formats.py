@@ -15,7 +15,7 @@ from .fields import Record
 
 SPANS_MARKER = re.compile(
     r'"(?:resource_?(?:Spans|spans|Metrics|Logs)|scopeSpans|instrumentationLibrarySpans|localEndpoint)"\s*+:'
-    r'|"kind":\s*+"SpanKind\.|"operationName"\s*+:(?=[^\0]{0,2000}?"(?:references|startTime)")'
+    r'|"kind":\s*+"SpanKind\.|"operationName"\s*+:(?=[^\0]{0,2000}?"(?:references|processID|process)")'
 )
 INTERNAL, SERVER, CLIENT, PRODUCER, CONSUMER = KINDS = ("INTERNAL", "SERVER", "CLIENT", "PRODUCER", "CONSUMER")
 """The span kinds. OTLP numbers them from 1."""

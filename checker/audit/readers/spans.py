@@ -202,7 +202,8 @@ class SpanEvents:
             identity = self._value("namespace", own), service
             values = tuple(_first_value([name], own) for name in self.names["instance"])
             replicas[identity][values], identities[span] = None, (identity, values)
-        named, used = {}, set()
+        named: dict[tuple[Any, ...], tuple[str | None, str, str | None]] = {}
+        used: set[int] = set()
         for identity, found in replicas.items():
             chosen: list[int] = []
             for i in range(len(self.names["instance"])):
@@ -226,9 +227,12 @@ class SpanEvents:
         return found[0] if found and span.parent else None
 
     def _local_ancestors(self, span: Span) -> Iterator[Span]:
+        """Yield the spans around a span in its process. The send of a message that it consumes is not around it."""
         for _ in range(MAX_ANCESTORS):
             parent = self.parent.get(span)
             if parent is None or self.process[parent] != self.process[span]:
+                return
+            if self.operation[span] in ("receive", "process") and self.operation[parent] in ("send", "create"):
                 return
             yield (span := parent)
 

@@ -11,6 +11,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 MAX_LENGTH = 64
+SECONDS_PER_UNIT = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 _TIME_OF_DAY = re.compile(
     r"T?(\d{1,2}):(\d\d)(?::(\d\d(?:[.,]\d+)?))?\s?(?:([AP])\.?M\.?)?\s?(?:Z|UTC|GMT)?(?:([+-])(\d\d):?(\d\d)?)?", re.I
 )
@@ -27,6 +28,11 @@ def parse_times(column: pa.ChunkedArray) -> pa.ChunkedArray:
         return pc.divide(micros.cast(pa.float64(), safe=False), 1e6)
     numbers = column.cast(pa.float64(), safe=False)
     return pc.if_else(pc.less(pc.abs(numbers), 1e200), numbers, None)
+
+
+def units_per_second(time: float) -> float:
+    """Return 1, or for a time since 1970 in milliseconds, microseconds or nanoseconds, how many make a second."""
+    return next((unit for unit in (1e9, 1e6, 1e3) if time > 1e8 * unit), 1.0)
 
 
 def _parse_strings(column: pa.ChunkedArray) -> pa.ChunkedArray:

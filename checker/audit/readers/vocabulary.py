@@ -32,6 +32,7 @@ VERBS = {form: kind for kind, verbs in _VERBS.items() for form in _inflect(verbs
 ACKNOWLEDGEMENTS = _inflect("ack nack acknowledge acknowledgement acknowledgment")
 LOCAL_WORDS = _inflect("other local internal buffer hold held wait")
 NEGATIONS = _inflect("not no cannot fail failure error drop retry timeout skip reject attempt duplicate delay defer")
+FAILURES = _inflect("fail failure error exception nack")
 
 
 @dataclass(frozen=True)
@@ -51,6 +52,12 @@ class Vocabulary:
         """Return the first word of `text` that means send, receive or deliver, in lower case; None if there is none."""
         found = (word.lower() for word in _WORD_PARTS.findall(text[:MAX_SCANNED_LENGTH]))
         return next((word for word in found if self.custom.get(word, VERBS.get(word))), None)
+
+
+def says_failure(word: str) -> bool:
+    """Return whether a word such as "handler_failed" or "nack" says that the handling of a message failed."""
+    parts = {part.lower() for part in _WORD_PARTS.findall(word[:MAX_WORD_LENGTH])}
+    return bool(parts & FAILURES) and SEND not in map(VERBS.get, parts)
 
 
 @lru_cache(4096)
