@@ -21,7 +21,7 @@ from .problem_options import AnyModel
 from .validation import Duration, Integer, Rule, build_options, flag_of, validate
 
 if TYPE_CHECKING:
-    from pandas import DataFrame as PandasFrame
+    from pandas import DataFrame as PandasFrame  # type: ignore[import-untyped]
     from pyspark.sql import DataFrame as SparkFrame
     from pyspark.sql import SparkSession
 
