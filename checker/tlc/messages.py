@@ -33,6 +33,7 @@ MAX_FIELDS = 30
 MAX_PROCESSES = 60
 MAX_COPIES = 20_000
 MAX_LABEL = 32
+MAX_PART = 24
 MAX_SEARCHED = 200
 """The most candidates that a search among the messages tries, so that none grows quadratically."""
 
@@ -429,10 +430,10 @@ def _name_messages(copies: Sequence[Copy]) -> None:
 
 
 def _format_content(content: Value) -> str:
-    """Format a message without its addresses: its kind, then the other values in brackets."""
+    """Format a message without its addresses: its kind, then the other short values in brackets."""
     if not isinstance(content, tuple | Function):
         return name_of(content)
-    fields = {str(name): name_of(part) for name, part in list_pairs(content)}
+    fields = {str(name): text for name, part in list_pairs(content) if len(text := name_of(part)) <= MAX_PART}
     kind = _find_field(tuple(fields), KIND_FIELDS) or (next(iter(fields)) if len(fields) == 1 else None)
     rest = ",".join(text for name, text in fields.items() if name != kind)
     return (fields[kind] if kind else "") + (f"({rest})" if rest else "")

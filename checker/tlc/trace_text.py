@@ -147,6 +147,6 @@ def _state_lines(state: State, indent: str, whole: bool) -> Iterator[Text]:
 
 
 def _shorten(text: str, whole: bool) -> str:
-    if whole or len(text) <= MAX_CHARACTERS:
+    if whole or len(text) <= MAX_CHARACTERS * 1.2:
         return printable(text)
     return f"{printable(text[:MAX_CHARACTERS])}... ({len(text) - MAX_CHARACTERS:,} more characters)"

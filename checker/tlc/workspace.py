@@ -171,19 +171,13 @@ class Workspace:
         for name in self.missing_proof_libraries:
             extends = f"EXTENDS {PROOF_LIBRARIES[name]}" if PROOF_LIBRARIES[name] else ""
             (self.folder / f"{name}.tla").write_text(f"---- MODULE {name} ----\n{extends}\n====\n", encoding="utf-8")
+        outside = (blank_spans(module.code, _find_theorems(module.code)) for module in self.modules.values())
+        used = {word for text in outside for word in re.findall(r"\w+", text)}
         for name, module in self.modules.items():
-            skipped = self._list_skipped_spans(module.code) if self.missing_proof_libraries else ()
+            skipped = _find_proofs(module.code, used) if self.missing_proof_libraries else ()
             (self.folder / f"{name}.tla").write_text(blank_spans(module.text, skipped), encoding="utf-8")
             for string in set(STRING.findall(module.code)):
                 self._copy_data_file(Path(string))
-
-    def _list_skipped_spans(self, code: str) -> Iterator[tuple[int, int]]:
-        """Yield the theorems with their proofs. Keep the statements that a definition uses, as in `Lemma!:`."""
-        outside = (blank_spans(module.code, _find_theorems(module.code)) for module in self.modules.values())
-        used = {name for text in outside for name in re.findall(r"\b(\w+)\s*!", text)}
-        for start, end in _find_theorems(code):
-            statement = STATEMENT.match(code, start, end)
-            yield statement.end() if statement and statement[1] in used else start, end
 
     def _copy_data_file(self, name: Path) -> None:
         source, target = self.folders[0] / name, self.folder / name
@@ -223,6 +217,13 @@ def _has_module(jar: Path, name: str) -> bool:
     with suppress(OSError, zipfile.BadZipFile), zipfile.ZipFile(jar) as archive:
         return f"{name}.tla" in archive.namelist()
     return False
+
+
+def _find_proofs(code: str, used: set[str]) -> Iterator[tuple[int, int]]:
+    """Yield the span of each proof, and of its statement too unless the theorem's name is `used`."""
+    for start, end in _find_theorems(code):
+        statement = STATEMENT.match(code, start, end)
+        yield statement.end() if statement and statement[1] in used else start, end
 
 
 def _find_theorems(code: str) -> Iterator[tuple[int, int]]:

@@ -143,6 +143,7 @@ SHAPES = {
     "a field changes in transit": (
         ["net = {}", *(f"net = {{[from |-> a, to |-> b, age |-> {age}]}}" for age in (0, 1)), "net = {}"],
         {}, ["a sends 0 to b", "", "b receives 0"]),
+    "long contents": (["net = {}", "net = {[from |-> a, to |-> b, log |-> 1..50]}"], {}, ["a sends m1 to b"]),
     "in the initial state": ([f"net = {{{M}}}", "net = {}"], {}, HI[1:]),
     "named fields": (["w = {}", "w = {[x |-> a, y |-> b, z |-> hi]}", "w = {}"], {"sender": "x", "receiver": "y"}, HI),
     "tuples": (["w = {}", "w = {<<b, a, hi>>}", "w = {}"], {"variable": "w", "sender": "2", "receiver": "1"}, HI),

@@ -123,6 +123,8 @@ def _not_a_model_message(name: str) -> str:
 
 
 def _unknown_model_message(spec: str) -> str:
+    if spec.endswith(".tla"):
+        return f"{spec} is a TLA+ specification, not a model: `precede tlc {spec}` checks it"
     matches = get_close_matches(spec.lower(), CATALOG, 1, 0.5)
     hint = f"did you mean {matches[0]}?" if matches else f"choose one of {', '.join(CATALOG)}."
     return f"no model is called {spec!r}: {hint} A model of your own is given as path/to/file.py:Class"
