@@ -22,7 +22,17 @@ CACHED_FUNCTION = type(cache(len))
 FORMATTERS = ("__repr__", "__str__")
 """The special methods that any record or Enum may define. They are executed when a value is formatted."""
 COMPARISONS = {ast.Lt: "__lt__", ast.LtE: "__le__", ast.Gt: "__gt__", ast.GtE: "__ge__", ast.Eq: "__eq__"}
-_OF_OBJECTS = {"__lt__", "__le__", "__gt__", "__ge__", "__getitem__", "__post_init__"}
+_OF_OBJECTS = {
+    "__lt__",
+    "__le__",
+    "__gt__",
+    "__ge__",
+    "__getitem__",
+    "__iter__",
+    "__len__",
+    "__contains__",
+    "__post_init__",
+}
 """The special methods that a record may also define unless it is a tuple."""
 _OF_MUTABLE_OBJECTS = {"__init__", "__setitem__", "__eq__", "__hash__"}
 _METADATA = {

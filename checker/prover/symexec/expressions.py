@@ -21,11 +21,21 @@ from ..smt.terms import Term
 from . import values as sym
 from .classes import CACHED_FUNCTION, COMPARISONS, is_descriptor, is_dict_record, is_plain_enum, user_method
 from .item_order import flatten
-from .library import APPENDING_METHODS, EMPTY_TUPLE, MUTATING_METHODS, make_keyed_record
+from .library import APPENDING_METHODS, EMPTY_TUPLE, MISSING, MUTATING_METHODS, make_keyed_record
 from .mutation import Mutation
-from .operators import Slice
+from .operators import Slice, is_counter
 from .preconditions import require_eager
-from .scopes import BoundMethod, Closure, Definition, Scope, StarArgument, assigned_names, mentioned_names, to_symbolic
+from .scopes import (
+    BoundMethod,
+    Closure,
+    Definition,
+    OneShotIterator,
+    Scope,
+    StarArgument,
+    assigned_names,
+    mentioned_names,
+    to_symbolic,
+)
 from .shapes import field_names
 from .values import SymCollection, SymTuple, Unsupported, Value
 
@@ -95,6 +105,31 @@ class Expressions(Mutation):
             return self.call(method, [container, index], {})
         return self.item(container, index)
 
+    def _call_special(self, record: Value, name: str, *args: Value) -> Value:
+        """Return the result of a record's own special method, which must change nothing; MISSING if it has none."""
+        if not isinstance(record, SymTuple) or (method := user_method(record.kind, name)) is None:
+            return MISSING
+        with self.read_only(f"in {name}"):
+            return self.call(method, [record, *args], {})
+
+    def members(self, value: Value) -> Value:
+        """Return the result of iterating, also by a record's own method."""
+        if (iterator := self._call_special(value := self.unwrap(value), "__iter__")) is MISSING:
+            return super().members(value)
+        if not isinstance(iterator, OneShotIterator) or hasattr(value.kind, "keys"):
+            raise Unsupported(
+                f"{sym.describe(value)} has keys, or its __iter__ gives no iterator", "iterate over a field"
+            )
+        if user_method(value.kind, "__len__"):  # `list` and others call it too
+            self._len(value)
+        return super().members(iterator)
+
+    def _len(self, value: Value, /) -> Value:
+        if (size := self._call_special(value := self.unwrap(value), "__len__")) is MISSING:
+            return super()._len(value)
+        self.require(smt.le(smt.ZERO, size := sym.to_int(size)), "the length is not negative")
+        return size
+
     def _evaluate_all(self, *nodes: ast.expr) -> list[Value]:
         """Evaluate operands from left to right. A later one may change the object of an earlier one."""
         values = list(map(self.evaluate, nodes))
@@ -103,6 +138,10 @@ class Expressions(Mutation):
     def _compare_operands(self, op: type[ast.cmpop], a: Value, b: Value) -> Term:
         """Evaluate `a op b`, also by the comparison methods of a record."""
         reflected: dict[Any, Any] = {ast.Lt: ast.Gt, ast.LtE: ast.GtE, ast.Gt: ast.Lt, ast.GtE: ast.LtE}
+        if op in (ast.In, ast.NotIn) and (has := self._call_special(self.unwrap(b), "__contains__", a)) is not MISSING:
+            return sym.to_bool(has) if op is ast.In else smt.not_(sym.to_bool(has))
+        if op in (ast.LtE, ast.GtE) and is_counter(a) and is_counter(b):
+            return sym.to_bool(self.call(_counts_at_most, [a, b] if op is ast.LtE else [b, a], {}))
         if isinstance(a, SymTuple) and sym.is_a(b, a.kind):
             if op is ast.NotEq and user_method(a.kind, "__eq__"):
                 return smt.not_(self._compare_operands(ast.Eq, a, b))
@@ -393,6 +432,11 @@ class Expressions(Mutation):
                 if name in vars(base):
                     return self._bind_member(vars(base)[name], instance, kind)
         raise Unsupported(f"super().{name} is not found", "use super() directly in a method")
+
+
+def _counts_at_most(a: Any, b: Any) -> bool:
+    """Reimplement `a <= b` for Counters, as code that the interpreter can execute."""
+    return all(a[key] <= b[key] for key in a) and all(a[key] <= b[key] for key in b)
 
 
 def _has_member(kind: type, name: str) -> bool:

@@ -246,9 +246,8 @@ class Heap:
             return sym.with_origins(snapshot, ())
         if origin.indexes is None:
             raise Unsupported(f"{site.name} is changed in place, and another name may refer to it", COPY_ADVICE)
-        if not self.write_only.isdisjoint(site.initial):
-            raise Unsupported(f"{site.name} depends on the order of this loop", "only append to it, and read it after")
-        parts = [memory[slot] for slot in site.initial]
+        error = Unsupported(f"{site.name} depends on the order of this loop", "read it after the loop, or use a set")
+        parts = [error if slot in self.write_only else memory[slot] for slot in site.initial]
         at = {x: index for x, index in zip(site.indexes, origin.indexes, strict=True) if x is not index}
         parts = [Unreadable(x) if isinstance(x, Unsupported) else sym.substitute(x, at) if at else x for x in parts]
         return SymTuple(site.record, tuple(parts)) if site.record else parts[0]
@@ -262,7 +261,7 @@ class Heap:
             if site is CONSTANT:
                 what = "a global, a default or a cached result is changed in place"
                 raise Unsupported(what, "change a copy of it, which the state holds")
-            if slot not in memory or site.is_shared or indexes is None:
+            if slot not in memory or site.is_shared or indexes is None or (site.record and slot in self.write_only):
                 name = site.name if site else sym.describe(target)
                 raise Unsupported(f"{name} is changed in place, and another name may refer to it", COPY_ADVICE)
             applies = smt.and_(guard, test, smt.all_equal(site.indexes, indexes))

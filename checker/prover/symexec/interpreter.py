@@ -75,6 +75,9 @@ class Interpreter(Statements):
         items, source = self._evaluate_source(node)
         if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body)):
             return self._execute_padded(node, items, source)
+        is_queue = isinstance(items, SymCollection) and items.ordered and self.choices and not self.depth
+        if is_queue and not source.is_lazy and (search := _split_search(node)):
+            return self._execute_search(node, items, *search)
         if isinstance(items, SymCollection) and len(items.branches) > 1 and not _has_exit(node):
             for branch in items.branches:
                 self._summarise_loop(node, replace(items, branches=(branch,)), source, only_appends=True)
@@ -92,6 +95,21 @@ class Interpreter(Statements):
             raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
         return self._join_jumps((reached, exits), ast.Break)
 
+    def _execute_search(self, node: ast.For, queue: SymCollection, test: ast.expr, body: list[ast.stmt]) -> Flow:
+        """Execute a loop that runs `body`, which returns, for the first item of a queue that passes the test."""
+
+        def passing(item: Value) -> Value:
+            self.assign(node.target, item)
+            return sym.merge(self.evaluate_test(test), sym.tuple_of(item), sym.tuple_of())
+
+        found, flow = flatten(self.map_items(queue, passing)), FALLS_THROUGH
+        if (has := sym.to_bool(found)) is not smt.FALSE:
+            with self.assuming(has):
+                self.assign(node.target, self.head(found))
+            flow = self._if(has, body, [])
+        self.scope.variables |= {name: self.order_error(name) for name in scopes.assigned_names([node.target])}
+        return flow
+
     def _evaluate_source(self, node: ast.For) -> tuple[Value, _Source]:
         """Return the items of a loop, and what they depend on while it runs."""
         inherited, first_site = self.iterators[: self.scope.iterators_before], self.heap.count
@@ -100,7 +118,7 @@ class Interpreter(Statements):
         if any(x not in inherited for x in hidden) and any(n in self.scope.variables for n in self.rebound_names(node)):
             raise Unsupported("the loop may change what its iterator still reads", "make a tuple of the items before")
         iterable = self.unwrap(self.evaluate(node.iter))
-        if not (is_lazy := isinstance(iterable, scopes.OneShotIterator)):
+        if not (is_lazy := isinstance(iterable, scopes.OneShotIterator) or _is_object(iterable)):
             watched = [slot for one in sym.origins_of(iterable) for slot in one.site.initial]
         elif hidden:
             limit = max(getattr(x, "sites_before", self.heap.count) for x in hidden)
@@ -294,6 +312,23 @@ class Interpreter(Statements):
         does_return = summary.in_iteration(smt.or_(*(one.test for one in returns)))
         result = as_constant(result) if any(is_new) else sym.forget_indexes(result, bound)
         return Exit(ast.Return, smt.exists(bound, smt.and_(test, does_return)), dict(self.scope.variables), result)
+
+
+def _is_object(value: Value) -> bool:
+    return isinstance(value, sym.SymTuple) and not sym.is_sequence(value)
+
+
+def _split_search(node: ast.For) -> tuple[ast.expr, list[ast.stmt]] | None:
+    """If the loop handles the first item that passes a test and then returns a value, return the test and that code."""
+    match node.body:
+        case [ast.If(test, [*_, ast.Return(result)] as body, [])]:
+            pass
+        case [ast.If(skip, [ast.Continue()], []), *_, ast.Return(result)]:
+            test, body = ast.copy_location(ast.UnaryOp(ast.Not(), skip), skip), node.body[1:]
+        case _:
+            return None
+    is_plain = not scopes.has_jump(body) and not scopes.assigned_names([test])
+    return (test, body) if is_plain and result and not isinstance(result, ast.Constant) else None
 
 
 def _has_exit(node: ast.For) -> bool:

@@ -257,6 +257,7 @@ MUTATING_METHODS = (
     "intersection_update",
 )  # fmt: skip
 """The methods that change a collection in place."""
+METHOD_ADVICE = "use append, pop(0), popleft, remove, add, discard, get, items or update, or a comprehension"
 EMPTY_TUPLE = SymTuple(tuple, ())
 COUNTER = sym.Default(Counter, smt.ZERO)
 KEYWORDS: dict[Any, set[str]] = {
@@ -617,7 +618,7 @@ class Library(Aggregates):
             if name in ("items", "keys", "values") and not args:
                 view = value if name == "items" else self.map_items(value, lambda item: item.items[name == "values"])
                 return self.view_of(original, SymCollection(sym.Keys if name == "keys" else object, view.branches))
-        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
+        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
 
     def view_of(self, owner: Value, value: Value) -> Value:
         """Return the value as an object that becomes unreadable when `owner` changes."""
@@ -650,10 +651,6 @@ class Library(Aggregates):
                 replace(value, kind=list), *(("pop", [smt.ZERO]) if name == "popleft" else (name, args))
             )
             return self._deque(after)
-        if is_counter(value) and name == "update":
-            raise Unsupported(
-                "update adds the counts of a Counter", "write `for k, t in other.items(): counts[k] += t`"
-            )
         if name.endswith("_update") and sym.is_a(value, set):
             return self.call_method(value, name.removesuffix("_update"), args, {})
         if name == "setdefault" and len(args) == 2 and sym.is_a(value, dict):
@@ -681,7 +678,7 @@ class Library(Aggregates):
             if len(args) == 1:
                 self.require(sym.contains(value, args[0]), "the dict has the key")
             return SymCollection(dict, sym.drop_branches(value, lambda item: sym.equal(item.items[0], args[0])))
-        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", "use a comprehension")
+        raise Unsupported(f"the method {name} of {sym.describe(value)} is used in this way", METHOD_ADVICE)
 
 
 def _make_getter(kind: Any, first: Value, /, *more: Value) -> Value:

@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from typing import Any
 
 from ..smt import terms as smt
 from ..smt.terms import Term
@@ -129,6 +130,17 @@ class Mutation(Library):
             raise Unsupported(what, "keep it in the state, in a class that is not frozen, and set it in __init__")
         self._write(owner, field_names(owner.kind).index(name), value, "")
 
+    def hide_field(self, owner: Value, name: str, is_hidden: bool) -> None:
+        """Forbid or allow the use of a record's field. A rewritten loop gives it other values than Python does."""
+        if (
+            len(origins := sym.origins_of(owner)) != 1
+            or name not in field_names(owner.kind)
+            or not origins[0].site.record
+        ):
+            raise Unsupported("the loop makes its buffer anew", "remove each entry from the buffer where you handle it")
+        slot = [*origins[0].site.initial][field_names(owner.kind).index(name)]
+        self.heap.write_only = self.heap.write_only | {slot} if is_hidden else self.heap.write_only - {slot}
+
     def set_item(self, owner: Value, key: Value, value: Value) -> None:
         """Execute `owner[key] = value`."""
         if not (isinstance(owner, SymTuple) and is_dict_record(owner.kind)):
@@ -154,6 +166,8 @@ class Mutation(Library):
         elif op is ast.BitOr and is_counter(target) and is_counter(operand):
             self.set_contents(target, self.binary(op, target, operand))
         elif op is ast.BitOr and target.kind is dict:
+            if is_counter(target):
+                raise Unsupported("|= is applied to a Counter and a dict", "put Counter(...) around the dict")
             self.set_contents(target, self.mutate(target, "update", [operand]))
         elif target.kind is set and sym.is_a(operand, *sym.SETS):
             self.set_contents(target, self.binary(op, target, operand), "update" if op is ast.BitOr else "")
@@ -176,6 +190,17 @@ class Mutation(Library):
             value = self._write_only_contents(value)
         if isinstance(value, Unreadable):
             raise value.error
+        if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
+            self.set_contents(value, self.call(sorted, [value], keywords))
+            return None
+        if name == "update" and is_counter(value) and len(args) == 1 and not keywords:
+            is_mapping = sym.is_a(other := self.with_all_keys(self.unwrap(args[0])), dict)
+            pairs = (
+                self.iterate(self.call_method(other, "items", [], {}))
+                if is_mapping
+                else self.map_items(self.iterate(other), lambda key: sym.tuple_of(key, smt.ONE))
+            )
+            return self.call(_add_counts, [value, pairs], {})
         if name not in MUTATING_METHODS or keywords:
             return super().call_method(value, name, args, keywords)
         if (
@@ -226,3 +251,9 @@ class Mutation(Library):
             raise Unsupported("the keys, values or items of a dict are copied", "copy the dict")
         name = f"the copy from line {self.location[1]}"
         return self.track(forget_origins(value), Sharing().widen({name: value}, self.path, overlaps=False), name)
+
+
+def _add_counts(counter: Any, pairs: Any) -> None:
+    """Reimplement `Counter.update`, as code that the interpreter can execute."""
+    for key, count in pairs:
+        counter[key] += count

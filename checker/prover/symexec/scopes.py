@@ -166,6 +166,10 @@ def require_unchanged(before: Value, after: Value) -> None:
         raise Unsupported("the list changes before an item is deleted by its index", "write buffer.remove(item)")
 
 
+def hide_field(owner: object, name: str, is_hidden: bool) -> None:
+    """Stand for `Mutation.hide_field` in a rewritten loop."""
+
+
 def require_one_name(value: Value, variables: Sequence[Value] = ()) -> None:
     """Raise Unsupported if several of the variables refer to this object. Rewritten loops call this."""
     own = {ancestor for one in sym.origins_of(value) for ancestor in one.site.ancestors}

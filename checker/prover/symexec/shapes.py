@@ -335,7 +335,10 @@ def _find_entry(shape: Entries, value: SymCollection, key: tuple[Term, ...], req
     unique = SymCollection(object, tuple(_make_unique(branch, require) for branch in keyed))
     cases = sym.find_by_key(unique, lambda _: smt.TRUE)
     for (one, a), (other, b) in combinations(cases, 2):
-        require(smt.implies(smt.and_(one, other), sym.equal(a, b)), "two entries with the same key are equal")
+        are_equal = smt.FALSE
+        with suppress(Unsupported):  # objects that `==` does not compare by their contents must exclude each other
+            are_equal = sym.equal(a, b)
+        require(smt.implies(smt.and_(one, other), are_equal), "two entries with the same key are equal")
     return smt.or_(*(test for test, _ in cases)), sym.merge_cases(cases) if cases else None
 
 

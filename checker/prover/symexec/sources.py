@@ -145,7 +145,7 @@ def _pattern_test(pattern: ast.pattern, subject: ast.expr, bindings: list[ast.st
 
 
 def desugar(tree: ast.Module) -> ast.AST:
-    """Rewrite `match`, `for ... else`, and `while` loops that only count."""
+    """Rewrite `match`, `for ... else`, `while` loops that only count, and loops that append what a list lacks."""
     changed: ast.AST = _Rewriter().visit(tree)
     return ast.fix_missing_locations(changed)
 
@@ -166,6 +166,14 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             yield _assignment(name, ast.Constant(True))
             yield ast.For(target, items, _flag_breaks(body, name), [])
             yield ast.If(ast.Name(name, ast.Load()), otherwise, [])
+        case ast.For(
+            ast.Name(x) as target, items,
+            [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
+        ) if x == y and _is_place(owner, x) and ast.unparse(added) == f"{ast.unparse(owner)}.append({x})":  # fmt: skip
+            yield _assignment(name, _call(list, items))
+            yield ast.For(target, ast.Name(name, ast.Load()), [ast.Pass()], [])
+            extend = ast.Attribute(owner, "extend", ast.Load())
+            yield ast.Expr(ast.Call(extend, [_call(_find_missing, owner, ast.Name(name, ast.Load()))], []))
         case ast.While(
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
@@ -176,6 +184,21 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             yield _assignment(limit := f"the limit of {name}", stop)
             is_same = ast.Assert(ast.Compare(stop, [ast.Eq()], [ast.Name(limit, ast.Load())]))  # a call may change it
             yield ast.For(target, ast.Name(name, ast.Load()), [*body, ast.copy_location(is_same, node)], [])
+
+
+def _is_place(node: ast.expr, without: str) -> bool:
+    """Return whether the expression only selects a part of a variable, and does not mention the name `without`."""
+    parts = list(ast.walk(node))
+    is_plain = all(isinstance(n, ast.Name | ast.Attribute | ast.Subscript | ast.Constant | ast.Load) for n in parts)
+    return is_plain and without not in (n.id for n in parts if isinstance(n, ast.Name))
+
+
+def _find_missing(known: Any, items: Any) -> Any:
+    """Return what `for x in items: if x not in known: known.append(x)` appends. It is executed symbolically."""
+    assert isinstance(known, list)
+    missing = [x for x in items if x not in known]
+    assert all(missing.count(x) == 1 for x in missing)
+    return missing
 
 
 def _flag_breaks(body: list[ast.stmt], name: str) -> list[ast.stmt]:

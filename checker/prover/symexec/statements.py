@@ -58,6 +58,8 @@ class Statements(Expressions):
             return self.call(function.function, [function.receiver, *args], keywords)
         if function is scopes.require_unchanged:
             return scopes.require_unchanged(*args)
+        if function is scopes.hide_field:
+            return self.hide_field(args[0], args[1], args[2] is smt.TRUE)
         if function is scopes.require_one_name:
             holders = [x for n, x in self.scope.variables.items() if n not in self.heap.sites]
             return scopes.require_one_name(args[0], list(map(self.resolve, holders)))

@@ -442,6 +442,8 @@ def to_bool(value: Value) -> Term:
         return value.test
     if isinstance(value, Maybe):
         return smt.and_(value.test, to_bool(value.value))
+    if isinstance(value, SymTuple) and not is_sequence(value) and hasattr(value.kind, "__len__"):
+        raise Unsupported(f"{describe(value)}, which has __len__, is used as a truth value", "write len(...) > 0")
     if isinstance(value, SymCollection) and value.default and value.default.kind is not Counter:
         raise Unsupported("a defaultdict is tested for being empty", "test any(d.values()), or use a plain dict")
     if value is None or isinstance(value, str | SymString):

@@ -117,16 +117,23 @@ def _rewrite_delete_by_index(loop: ast.For, scope: Scope) -> ast.For | None:
 
 def _rewrite_rest_list(before: str, loop: ast.For, after: str, scope: Scope) -> ast.For | None:
     """Rewrite `rest = []; for p in buffer: if ...: ... else: rest.append(p)` followed by `buffer = rest`."""
-    rest = before.removesuffix(" = []")
+    rest, buffer = before.removesuffix(" = []"), ast.unparse(loop.iter)
+    match loop.iter:
+        case ast.Attribute(ast.Name(root), field) | ast.Subscript(ast.Name(root), ast.Constant(str(field))):
+            hide, show = ([_call_check(scopes.hide_field, loop, root, repr(field), x)] for x in ("True", "False"))
+            is_safe = root not in scopes.assigned_names([loop]) and not scopes.has_jump(loop.body)
+        case ast.Name():
+            hide, show, is_safe = [], [], _is_independent_of(loop, [buffer], scope)
+        case _:
+            return None
     match loop:
-        case ast.For(ast.Name(p), ast.Name(buffer), [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
-            is_safe = rest != before and _count_uses(rest, scope) == 3 and _is_independent_of(loop, [buffer], scope)
+        case ast.For(ast.Name(p), _, [ast.If(test, yes, no)], []) if after == f"{buffer} = {rest}":
+            is_safe = is_safe and rest != before and _count_uses(rest, scope) == 3
             is_safe = is_safe and p not in scopes.assigned_names([test])
             for taken, kept in ((yes, no), (no, yes)) if is_safe else ():
                 if list(map(ast.unparse, kept)) == [f"{rest}.append({p})"]:
-                    taken[:0] = (
-                        _parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})")
-                    )
+                    removal = (_parse_statement(x, loop) for x in (f"{buffer} = {buffer}[:]", f"{buffer}.remove({p})"))
+                    taken[:], loop.body = [*show, *removal, *hide, *taken], [*hide, *loop.body, *show]
                     kept[0], loop.iter = _parse_statement("pass", loop), _parse_statement(f"{buffer}[:]", loop).value
                     return loop
     return None
