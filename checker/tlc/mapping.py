@@ -17,8 +17,9 @@ the sender of a packet, which is that of its message.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import lru_cache
+from typing import Any
 
 from precede.checker.core.causal_past import LocalEvent, Past, Sent
 from precede.checker.core.tla_specs import get_model_class
@@ -72,7 +73,21 @@ def _map_event(event: LocalEvent) -> Function:
     return record(kind=event.kind, **what, dependsOn=event.depends_on)
 
 
-@lru_cache(maxsize=100_000)
+def _cache_if_hashable(function: Callable[..., Function]) -> Callable[..., Function]:
+    """Cache a function of packets, except for those whose control information is a list, a dict or a set."""
+    cached = lru_cache(maxsize=100_000)(function)
+
+    def call(*arguments: Any) -> Function:
+        try:
+            return cached(*arguments)
+        except TypeError:
+            return function(*arguments)
+
+    vars(call)["cache_clear"] = cached.cache_clear
+    return call
+
+
+@_cache_if_hashable
 def _map_direct_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
     packet, sent = transit
     assert isinstance(packet, Packet) and sent is not None
@@ -80,7 +95,7 @@ def _map_direct_packet(model: str, transit: PacketInTransit, processes: int) -> 
     return record(**parts, msg=map_message(sent.message), past=map_past(sent.past))
 
 
-@lru_cache(maxsize=100_000)
+@_cache_if_hashable
 def _map_packet(model: str, transit: PacketInTransit, processes: int) -> Function:
     packet, sent = transit
     ends = {"from": packet.sender, "to": packet.to}

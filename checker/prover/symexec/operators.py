@@ -28,7 +28,6 @@ from .shapes import Entries, arbitrary_value, deduplicate, infer_shape
 from .values import SETS, Branch, EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
 
 ARITHMETIC = {ast.Add: "+", ast.Sub: "-", ast.Mult: "*", ast.FloorDiv: "div", ast.Mod: "mod"}
-HAS_FIRST = "there is a first item"
 ONLY_ONE = "only one item can come first"
 UNKNOWN_KEYS = "keys that were read"
 """The prefix of the predicates that stand for the keys which reading has added to a defaultdict."""
@@ -227,7 +226,7 @@ class Operators:
         found = list(sym.branches(items))
         if not found:
             raise Unsupported(f"the first item of {sym.describe(items)} is taken", "use a loop or a comprehension")
-        self.require(sym.to_bool(items), HAS_FIRST)
+        self.require(sym.to_bool(items), "there is a first item")
         if alone or not sym.is_ordered(items):
             self.require(smt.not_(sym.has_several(found)), ONLY_ONE)
         if self.choices:

@@ -31,7 +31,7 @@ from ...smt.terms import Term, and_, exists, forall, implies, not_, or_
 from ...symexec import values as sym
 from ...symexec.algorithm import CONTROL, DEST, ME, NUMBER, SENDER, STATE, TO
 from ...symexec.buffer_loops import OTHER_ENTRIES_STAY, OUTER_VARIABLES
-from ...symexec.operators import HAS_FIRST
+from ...symexec.operators import ONLY_ONE
 from ...symexec.protocol import FROM, ITERATION, SIGNAL, Handler, Move, SymbolicProtocol
 from ..base import axioms as base
 from ..base.axioms import CLOCK, d, k, past_symbols, t
@@ -88,6 +88,8 @@ class NetworkConditions(Theory):
     ) -> Condition:
         """Build a condition about any call of a method. `has_copy`: THIS copy has left, and ME has not delivered it."""
         given = (*network.call_hypotheses(self.protocol, handler), *assumed)
+        if any(one.text == ONLY_ONE for one in handler.obligations):  # as for `(d,) = message.dests`
+            given += tuple(x for move in handler.moves for x in _has_destination(move))
         may_relay = self.protocol.relays and handler.name == "receive"
         return Condition(handler.name, handler.location, given, goal, text, has_copy, may_relay)
 
@@ -119,8 +121,7 @@ class NetworkConditions(Theory):
         """Yield the obligations of the translation, and conditions that no copy is transmitted or delivered twice."""
         for handler in self.protocol.handlers:
             for formula, text, location in dict.fromkeys(handler.obligations):
-                given = [x for move in handler.moves for x in _has_destination(move)] if text == HAS_FIRST else []
-                own = replace(self._call_condition(handler, given, formula, text), place=location)
+                own = replace(self._call_condition(handler, [], formula, text), place=location)
                 yield AllCopiesCondition(**vars(own)) if text == OTHER_ENTRIES_STAY else own
             for move in handler.moves:
                 are_new = _copies_are_new(self.protocol, handler, move)
