@@ -16,7 +16,6 @@ from dataclasses import replace
 from functools import partial
 from itertools import combinations, product
 from random import Random
-from types import SimpleNamespace
 from typing import Any, Self, TypeVar, cast
 
 from precede.checker.core.bounds import Bounds
@@ -454,7 +453,7 @@ class IteratingObserver(Observer):
             raise diagnose_mismatch(self, handler, p, arg, {target})
         for i, step in enumerate(steps):
             self.intermediate_states += (stepwise.tabulate_state(),) if 0 < i < len(steps) - 1 else ()
-            stepwise.run.calls = _stub_model((step,) * (event.alternative + 1))
+            stepwise.run.calls = cast(ModelCalls, _StubCalls(self.run.calls, (step,) * (event.alternative + 1)))
             Observer.take(stepwise, InternalEvent(p, 0) if i else event)
         self.history = stepwise.history
         return self.run.take(event)
@@ -464,8 +463,15 @@ def _copies_by_receiver(packets: list[Any]) -> list[Packet]:
     return sorted((one for one in packets if isinstance(one, Packet)), key=lambda one: one.to)
 
 
-def _stub_model(steps: tuple[Step, ...]) -> ModelCalls:
-    """Return a stand-in for a model that returns these steps from every call."""
-    methods: dict[str, Any] = dict.fromkeys(("send", "receive", "signal", "internal"), lambda *_: steps)
-    methods["build_message"] = lambda *fields: Message(*fields[:3])
-    return cast(ModelCalls, SimpleNamespace(channel_rule="unordered", **methods))
+class _StubCalls:
+    """A stand-in for the calls of a model that returns the same `steps` from every method, and imposes no order."""
+
+    channel_rule = "unordered"
+
+    def __init__(self, calls: ModelCalls, steps: tuple[Step, ...]) -> None:
+        self._calls = calls
+        self.build_message = lambda *fields: Message(*fields[:3])
+        self.send = self.receive = self.signal = self.internal = lambda *_: steps
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._calls, name)
