@@ -177,12 +177,13 @@ class Workspace:
             skipped = _find_proofs(module.code, used) if self.missing_proof_libraries else ()
             (self.folder / f"{name}.tla").write_text(blank_spans(module.text, skipped), encoding="utf-8")
             for string in set(STRING.findall(module.code)):
-                self._copy_data_file(Path(string))
+                for base in (Path(), self.folders[0]):
+                    self._copy_data_file(base, Path(string))
 
-    def _copy_data_file(self, name: Path) -> None:
-        source, target = self.folders[0] / name, self.folder / name
+    def _copy_data_file(self, base: Path, name: Path) -> None:
+        source, target = base / name, self.folder / name
         with suppress(OSError, ValueError):  # most strings name no file
-            is_inside = not name.is_absolute() and ".." not in name.parts
+            is_inside = not name.is_absolute() and name.suffix != ".tla" and ".." not in name.parts
             if is_inside and source.is_file() and not target.exists() and source.stat().st_size <= MAX_DATA_BYTES:
                 target.parent.mkdir(parents=True, exist_ok=True)
                 shutil.copyfile(source, target)
