@@ -131,7 +131,12 @@ def _confirm_property(outcome: PropertyResult, problem: Problem, program: Progra
     ends += [state for state in run.states.values() if isinstance(state, Node)]
     if violated:
         fresh = Run(problem.calls, problem.bounds, problem.scenario)
-        return replace(outcome, witness=replay_and_explain(fresh, item, counterexample.schedule))
+        witness = replay_and_explain(fresh, item, counterexample.schedule)
+        jumped = [str(p) for p, state in run.states.items() if isinstance(state, Node) and state.jumps]
+        if jumped:
+            text = f"{witness.explanation} (a year has passed on the clock of process {', '.join(jumped)})"
+            witness = replace(witness, explanation=text)
+        return replace(outcome, witness=witness)
     if monitor.is_stuck(run) or (counterexample.loop is not None and loop.is_fair_violation(run)):
         return outcome
     if outcome.name in LIVENESS and (stopped := run.stopped_timers()):

@@ -154,7 +154,7 @@ for got in map(json.loads, sys.stdin):
 @pytest.mark.sweep
 def test_a_flooding_maelstrom_node_is_causal_on_fifo_channels_only():
     Path("flood.py").write_text(MAELSTROM)
-    command = f"{node(example='maelstrom.py')} {PYTHON} flood.py"
+    command = f"{node(example='maelstrom.py')} {PYTHON} flood.py".replace(" -S", "")  # -S would shut out the control
     assert counterexample_lengths(check(program=command, sends=2, property="CausalOrder")) == {"CausalOrder": 3}
     assert check(program=command, sends=2, channel="fifo", property=["CausalOrder", "Delivery", "Integrity"]).holds
 
