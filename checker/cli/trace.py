@@ -82,7 +82,10 @@ def show(file: Path, verbose: bool, differences: bool, process: str | None, **hi
 
     trace, out = _read_any(file, hints), console_for(None)
     if isinstance(trace, Trace):
-        number = None if process is None else click.INT.convert(process, None, click.get_current_context())
+        try:
+            number = None if process is None else int(process)
+        except ValueError:
+            raise UsageError(f"--process {process}: give the number of a process") from None
         lines = trace_lines(trace, verbose, differences, number)
     else:
         lines = trace_text.trace_lines(trace, verbose, differences, process)

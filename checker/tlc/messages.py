@@ -206,8 +206,8 @@ def _find_containers(
         return _find_containers(pairs[path[0]], path[1:], indices)
     containers = {}
     for key, part in pairs.items():
-        is_pair = isinstance(key, tuple) and len(key) == 2
-        containers.update(_find_containers(part, path[1:], (*indices, *(key if is_pair else (key,)))))
+        keys = key if isinstance(key, tuple) and len(key) == 2 else (key,)
+        containers.update(_find_containers(part, path[1:], (*indices, *keys)))
     return containers
 
 
