@@ -11,7 +11,7 @@ import sys
 from enum import Enum, EnumType
 from functools import cache
 from types import FunctionType, MemberDescriptorType, SimpleNamespace
-from typing import Any
+from typing import Any, cast
 
 from precede.models import Model
 from .sources import find_definition
@@ -21,7 +21,13 @@ CACHED_FUNCTION = type(cache(len))
 """The type of a function under `functools.cache` or `lru_cache`."""
 FORMATTERS = ("__repr__", "__str__")
 """The special methods that any record or Enum may define. They are executed when a value is formatted."""
-COMPARISONS = {ast.Lt: "__lt__", ast.LtE: "__le__", ast.Gt: "__gt__", ast.GtE: "__ge__", ast.Eq: "__eq__"}
+COMPARISONS: dict[Any, str] = {
+    ast.Lt: "__lt__",
+    ast.LtE: "__le__",
+    ast.Gt: "__gt__",
+    ast.GtE: "__ge__",
+    ast.Eq: "__eq__",
+}
 _OF_OBJECTS = {
     "__lt__",
     "__le__",
@@ -72,7 +78,7 @@ def field_names(kind: Any) -> tuple[str, ...]:
     """Return the field names of a record; none for a plain tuple or list."""
     if not isinstance(kind, type) or issubclass(kind, tuple | list | KeyedRecord) or not _is_user_class(kind):
         return _declared_fields(kind)
-    return _assigned_fields(kind)
+    return _assigned_fields(cast(Any, kind))
 
 
 def _declared_fields(kind: Any) -> tuple[str, ...]:

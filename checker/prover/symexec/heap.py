@@ -275,7 +275,7 @@ class Heap:
             other = self.sites[name]
             if other.serial < self.barrier or other in self.yielded:
                 what = f"{other.name} is changed in place {self.barrier_reason}"
-                raise Unsupported(what, "change it in a statement of its own, or in a `for` loop")
+                raise Unsupported(what, "change it in a plain statement or `for` loop, or change a copy.deepcopy")
             if other is not site:
                 what = f"{site.name} is changed in place, and another name may refer to it"
                 memory[name] = Unsupported(what, COPY_ADVICE)

@@ -19,6 +19,7 @@ from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from itertools import count
+from typing import cast
 
 from ..smt import terms as smt
 from ..smt.solver import is_valid
@@ -230,7 +231,10 @@ class Interpreter(Statements):
             scope.variables, heap.write_only = dict(before), set(write_only)
             appended, carried = self._classify(node, effects)
             known = _LoopEffects({n: set(x) for n, x in effects.written.items()}, dict(effects.shapes), effects.sharing)
-            start = {n: shapes.arbitrary_value(known.shapes[n], prefix + n, self._own_indexes(n)) for n in carried}
+            start = {
+                n: shapes.arbitrary_value(cast(shapes.Shape, known.shapes[n]), prefix + n, self._own_indexes(n))
+                for n in carried
+            }
             unreadable = {n: self.order_error(n) for n in (*self.rebound_names(node), *effects.written)}
             scope.variables |= unreadable
             for name, value in start.items():

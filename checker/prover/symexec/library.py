@@ -558,18 +558,16 @@ class Library(Aggregates):
                 return smt.ite(value.test, self._isinstance(value.value, classes), self._isinstance(None, classes))
             if isinstance(value, Term):
                 return smt.constant(issubclass(bool if value.sort == smt.BOOL else int, kinds))
-            if getattr(value, "default", None) or (
-                isinstance(value, SymTuple) and hasattr(value.kind, "real") and issubclass(value.kind, sym.KeyedRecord)
-            ):
-                return smt.constant(
-                    issubclass(value.default.kind if isinstance(value, SymCollection) else value.kind.real, kinds)
-                )
+            if isinstance(value, SymCollection) and value.default:
+                return smt.constant(issubclass(value.default.kind, kinds))
+            if isinstance(value, SymTuple) and issubclass(value.kind, sym.KeyedRecord):
+                return smt.constant(issubclass(vars(value.kind)["real"], kinds))
             is_builtin = sym.is_a(value, range, dict, *sym.SEQUENCES, *SETS)
             if is_builtin or (isinstance(value, SymTuple) and is_record(value.kind)):
                 return smt.constant(issubclass(value.kind, kinds))
         raise Unsupported(f"the type of {sym.describe(value)} is tested")
 
-    def _replace_dataclass(self, record: Value, /, **changes: Value) -> SymTuple:
+    def _replace_dataclass(self, record: Value, /, **changes: Value) -> Value:
         if not isinstance(record, SymTuple) or not dataclasses.is_dataclass(record.kind):
             what = f"dataclasses.replace is applied to {sym.describe(record)}"
             raise Unsupported(what, "use ._replace(...) of a NamedTuple")

@@ -184,7 +184,7 @@ class Iteration(PathInterpreter):
                 paths.append(self.path)
         if isinstance(node, ast.For) and self.is_certain:
             with self.read_only("in the head of a loop"):
-                items = None if self._reads_iterator(node) else self.evaluate(node.iter)
+                items: Value = None if self._reads_iterator(node) else self.evaluate(node.iter)
             has_exit = any(isinstance(n, ast.Break | ast.Return) for n in scopes.walk_scope(node.body))
             if (
                 _are_entries(items)

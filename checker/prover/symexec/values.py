@@ -338,7 +338,8 @@ def describe(value: Value) -> str:
     if isinstance(value, SymTuple | SymCollection):
         name = "collection" if value.kind is object else value.kind.__name__
         if value.kind not in (tuple, list):
-            return f"a {value.default.kind.__name__ if getattr(value, 'default', None) else name}"
+            default = value.default if isinstance(value, SymCollection) else None
+            return f"a {default.kind.__name__ if default else name}"
         size = f"length {len(value.items)}" if isinstance(value, SymTuple) else "varying length"
         return f"a {name} with one item for each process" if is_vector(value) else f"a {name} of {size}"
     if isinstance(value, Maybe | TruthOnly):
