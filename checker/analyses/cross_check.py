@@ -294,7 +294,7 @@ def cross_check_with_tlc(run: TlcRun, compares_states: bool, reports_replay: boo
     is_coarser = any(COARSER_MARKER in text for text in (run.specification.modules or {}).values())
     tlc = replace(align_vacuity(ours, tlc), is_coarser=is_coarser)
     lines: list[Text | str] = [*format_comparison(ours, tlc, sets)]
-    if is_coarser and ours.complete and tlc.complete and ours.distinct_states > (tlc.distinct_states or 0):
+    if is_coarser and ours.complete and tlc.complete and (ours.distinct_states or 0) > (tlc.distinct_states or 0):
         lines.append("\nprecede counts more states: the order of a dict, and shared lists, do not exist in TLA+")
     lines += [f"\nthe sets of states were not compared: {left_out}"] if left_out else []
     return CrossCheck(run.specification, lines, tlc, ours, compare_results(ours, tlc), sets, left_out, reports_replay)

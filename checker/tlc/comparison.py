@@ -84,7 +84,7 @@ def compare_results(result: Result, tlc: TlcResult) -> tuple[ComparisonRow, ...]
         _build_row("transitions", result.transitions, tlc.transitions, whole and not tlc.symmetry),
         _build_row("depth", result.depth, tlc.depth, whole),
     ]
-    merges_states = tlc.is_coarser and result.distinct_states > (tlc.distinct_states or 0)
+    merges_states = tlc.is_coarser and (result.distinct_states or 0) > (tlc.distinct_states or 0)
     rows += [row._replace(equal=row.equal or None) if merges_states else row for row in counts]
     return tuple(rows)
 
