@@ -135,7 +135,7 @@ def test_a_wrong_variant_gets_a_counterexample(name, tmp_path):
     )
     assert source.count(right) == 1
     (file := tmp_path / "wrong.py").write_text(source.replace(right, wrong))
-    found = prove(f"{file}:{name}", sends=2)
+    found = prove(f"{file}:{name}")
     assert found.verdict == "violated" and found.trace, found
 
 
