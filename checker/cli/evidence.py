@@ -85,7 +85,7 @@ def _build_compare(evidence: Evidence) -> Task:
 def _build_prove(evidence: Evidence) -> Task:
     if evidence.arguments:
         values = parse_values(prove, evidence.arguments)
-        return ModelProofTask(ProveOptions(*values["ids"], readings=values["readings"], dests=values["dests"]))
+        return ModelProofTask(ProveOptions(values["ids"][0], readings=values["readings"], dests=values["dests"]))
     require_claims(tuple(evidence.expect))
     return ProveTask(tuple(evidence.expect))
 

@@ -24,7 +24,7 @@ QUESTION, ANSWER = (
     '[from |-> bob, to |-> carol, text |-> "answer"]',
 )
 CHAT = f"""TLC2 Version 2.15
-Parsing file /home/a b/Chat.tla
+Parsing file /my specs/a b/Chat.tla
 Error: Invariant InOrder is violated.
 Error: The behavior up to this point is:
 State 1: <Initial predicate>

@@ -277,7 +277,7 @@ class _Sample:
         if (is_service or is_program) and "process" not in self.overrides:
             identities: dict[int, object] = dict(self._column("process"))
             candidates = [name for name in self._candidates("instance") if is_service or is_named(name, MACHINE_NAMES)]
-            chosen = []
+            chosen: list[str] = []
             for name in candidates:
                 finer = {row: (one, to_string(self.values[name].get(row))) for row, one in identities.items()}
                 known = {row for row in finer if row in self.values[name]}

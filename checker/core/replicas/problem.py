@@ -59,7 +59,7 @@ def build_replica_problem(
             raise UsageError(f"--operations: the replica has no operation {excerpt(name, 60)!r}; it has {offered}")
     if bounds.get("reloads") and not interface.reload:
         raise UsageError("--reload: the replica cannot be reloaded; give it a method reload that saves and loads it")
-    defaults = {
+    defaults: dict[str, Any] = {
         "processes": len(replicas.roots),
         "sends": interface.sends or DEFAULT_OPERATIONS,
         "channel": interface.channel or "unordered",
