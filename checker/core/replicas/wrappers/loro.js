@@ -14,6 +14,7 @@ class LoroReplica {
   constructor(me) {
     this.peer = String(me);
     this.edits = 0;
+    this.received = [];
     this.open();
   }
   open(saved) {
@@ -50,11 +51,16 @@ class LoroReplica {
   snapshot() { return this.doc.export ? this.doc.export({ mode: "snapshot" }) : this.doc.exportSnapshot(); }
   batch() { return this.edits > 1 && "export" in this.doc && this.ownSince(0); }
 
-  receive(update) { this.doc.import(update); }
-  reload() {
+  receive(update) {
+    this.received.push(update);
+    this.doc.import(update);
+  }
+  reload() { // A snapshot omits the updates that wait for others. Older releases cannot export those.
     const saved = this.snapshot();
+    const waiting = this.doc.exportPendingUpdates ? [this.doc.exportPendingUpdates()] : this.received;
     this.close();
     this.open(saved);
+    for (const update of waiting) if (update) this.doc.import(update);
   }
   view() { return { map: this.map.toJSON?.() ?? this.map.getDeepValue(), text: this.text.toString() }; }
 }

@@ -22,7 +22,7 @@ class PycrdtReplica:
     batches = ("batch",)
 
     def __init__(self, me):
-        self.me, self.own = me, []
+        self.me, self.own, self.received = me, [], []
         self.open()
 
     def open(self):
@@ -66,12 +66,15 @@ class PycrdtReplica:
         return len(self.own) > 1 and hasattr(pycrdt, "merge_updates") and pycrdt.merge_updates(*self.own)
 
     def receive(self, update):
+        self.received.append(update)
         self.doc.apply_update(update)
 
     def reload(self):
+        # A snapshot omits the updates that wait for others, and pycrdt does not say which those are.
         saved = self.snapshot()
         self.open()
-        self.receive(saved)
+        for update in (saved, *self.received):
+            self.doc.apply_update(update)
 
     def view(self):
         return {"map": self.map.to_py() or {}, "text": str(self.text)}
