@@ -17,6 +17,8 @@ KEYWORDS = {
 TOKEN = re.compile(r'"(?:[^"\\\n]|\\.)*"|\w+|<-|\S')
 COMMENT_OR_STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"|\\\*.*|\(\*')
 COMMENT_BRACKET = re.compile(r"\(\*|\*\)")
+READABLE = re.compile(r'(?:[\w \t\r\n{}\[\](),=<>!@\\+*/^|&%#$~:.-]+|"(?:[^"\\\n]|\\[ntrf\\"])*")*', re.ASCII)
+"""The characters and strings that TLC's lexer takes in a configuration."""
 
 
 def blank(text: str) -> str:
@@ -79,6 +81,17 @@ class ConfigFile:
     def names(self, keyword: str) -> tuple[str, ...]:
         """Return the words that follow a keyword."""
         return tuple(token[0] for section in self.sections(keyword) for token in section.tokens)
+
+    def find_unreadable(self) -> tuple[int, str] | None:
+        """Return the line and the cause of the first lexical error, which TLC silently takes for the file's end."""
+        text = self.text + "\n "  # only a comment that is never closed covers the last character
+        code = blank_comments(text)
+        readable = READABLE.match(code)
+        if readable and (end := readable.end()) < len(code):
+            cause = "a string that is malformed" if code[end] == '"' else f"the character {code[end]!a}"
+            return self.line_of(end), cause
+        starts = [start for start, end in _find_comments(text) if end == len(text)]
+        return (self.line_of(starts[0]), "a comment that is never closed") if starts else None
 
     def line_of(self, offset: int) -> int:
         """Return the number of the line, from 1, that contains an offset."""

@@ -25,8 +25,13 @@ RECEIVER_FIELDS = ("to", "dst", "dest", "destination", "receiver", "rcv", "rcvr"
 KIND_FIELDS = ("type", "kind", "tag", "op", "cmd", "text", "name")
 DECORATED = "(?:m|msg)?(?:{})(?:s|id|node|proc|process|pid|addr)?"
 CHANNEL_NAME = re.compile(r"(?i:chan|msg|messag|inbox|mail|network|queue|link|wire|transit|packet)|(?<![a-z])(?i:net)")
-LOSS_NAME = re.compile(r"(?<![a-z])(?i:lose|loss|lost|drop)|Lose|Loss|Lost|Drop")
-DUPLICATION_NAME = re.compile(r"(?<![a-z])(?i:dup)|Dup")
+STORE_NAME = re.compile(r"(?i:log|stack|hist|ledger|journal)")
+WORD_START = r"(?:(?<![A-Za-z])|(?=[A-Z][a-z]))(?i:{})"
+"""Matches at the start of a word of a name in camel case or with underscores."""
+LOSS_NAME = re.compile(WORD_START.format("lose|loss|lost|drop|discard|crash|restart|reboot|disconnect|partition"))
+FAULT_NAME = re.compile(WORD_START.format("fail|fault|kill|reset|timeout|expire|clear|purge|omit"))
+RECEIPT_NAME = re.compile(WORD_START.format("recv|rcv|receive(?!r)|handle|deliver|on(?-i:[A-Z_])"))
+DUPLICATION_NAME = re.compile(WORD_START.format("dup"))
 NO_MESSAGES = "none"
 EACH = "*"
 MAX_FIELDS = 30
@@ -108,13 +113,15 @@ class _Envelope(NamedTuple):
 
 @dataclass
 class _Channel:
-    """The messages in one channel. `has_fields` says that they name both ends themselves."""
+    """The messages in one channel. `has_fields` says that they name both ends themselves, and `is_shared` that a
+    process takes from a queue that is not its own, as from that of a lock."""
 
     path: tuple[str, ...]
     copies: list[Copy] = field(default_factory=list)
     processes: set[str] = field(default_factory=set)
     has_fields: bool = True
     is_queue: bool = False
+    is_shared: bool = False
     skipped: int = 0
 
     @property
@@ -130,7 +137,10 @@ class _Channel:
     def is_plausible(self) -> bool:
         """Whether it is a channel rather than, say, a log of each process."""
         is_named, is_consumed, has_fields = self.evidence
-        return is_named or (is_consumed and (has_fields or self.is_queue)) or (has_fields and EACH not in self.path)
+        if has_fields:
+            return is_named or is_consumed or EACH not in self.path
+        is_inbox = is_consumed and self.is_queue and not STORE_NAME.search(self.name)
+        return (is_named or is_inbox) and not self.is_shared
 
 
 def find_messages(trace: TlaTrace) -> Messages | None:
@@ -295,7 +305,9 @@ def _take_step(
         ended.append(envelope)
         if in_transit[envelope]:
             copy = in_transit[envelope].popleft()
-            copy.ended, copy.lost = step, bool(LOSS_NAME.search(action))
+            copy.ended, copy.lost = step, _is_loss(trace, step, channel, copy.receiver)
+            if not copy.lost and not channel.has_fields and "pc" in changed:
+                channel.is_shared |= _find_actor(trace, step, set(), set(changed) - {"pc"}) not in ("", copy.receiver)
     actor = None
     if step and any(envelope.sender is None for envelope in added):
         receivers = {envelope.receiver for envelope in ended}
@@ -311,6 +323,17 @@ def _take_step(
             channel.copies.append(waiting[-1])
         else:
             channel.skipped += 1
+
+
+def _is_loss(trace: TlaTrace, step: int, channel: _Channel, receiver: str) -> bool:
+    """Return whether a step that removes a message drops it, judging by the action's name and by who acts."""
+    action = trace.actions[step - 1].name.partition("(")[0]
+    if RECEIPT_NAME.match(action):
+        return False
+    if LOSS_NAME.search(action):
+        return True
+    is_fault = bool(FAULT_NAME.search(action)) and not RECEIPT_NAME.search(action)
+    return is_fault and _find_actor(trace, step, {receiver}, {channel.path[0]}) != receiver
 
 
 def _envelope_order(envelope: _Envelope) -> str:

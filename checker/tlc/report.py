@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from rich.text import Text
 
-from precede.checker.core.report import STYLES, describe_bounds, format_readings, format_table
+from precede.checker.core.report import STYLES, describe_bounds, fit_lines, format_readings, format_table
 from precede.checker.core.result import Detail, Result
 from precede.checker.core.tla_specs import SPEC_MODULES
 from .comparison import StateSetComparison, compare_results
@@ -94,12 +94,12 @@ def format_comparison(ours: Result, tlc: TlcResult, sets: StateSetComparison | N
     for row in compare_results(ours, tlc):
         agreement = "not comparable" if row.equal is None else "equal" if row.equal else "different"
         rows.append([row.what, _format_cell(row.ours), _format_cell(row.tlc), agreement])
-    rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "of our search; of TLC's whole process"])
+    rows.append(["seconds", f"{ours.seconds:.2f}", f"{tlc.seconds:.2f}", "with Java's start"])
     workers = f"{tlc.workers} worker{'s' if tlc.workers > 1 else ''}"
     readings = f", readings {format_readings(ours)}" if ours.readings else ""
     lines = [
         Text(f"{ours.model}{readings}: precede and {tlc.version or 'TLC'} with {workers}"),
-        Text(describe_bounds(ours.bounds)),
+        *fit_lines([describe_bounds(ours.bounds)]),
         Text(),
         *format_table(rows, right=[1, 2]),
         *format_remarks(tlc),

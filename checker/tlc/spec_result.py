@@ -96,10 +96,10 @@ class SpecResult(JobResult):
             lines += [Text(), *format_action_counts(self.coverage, self.spec.name, self.holds)]
         if self.printed:
             shown = self.printed[:MAX_PRINTED_LINES]
-            lines += [Text(), Text("printed by the specification"), *(Text(f"  {printable(s)}") for s in shown)]
+            lines += [Text(), Text("printed by the specification"), *fit_lines(f"  {printable(s)}" for s in shown)]
             if self.printed_lines > len(shown):
                 lines.append(Text(f"  and {self.printed_lines - len(shown):,} more lines; --json has more of them"))
-        notes = [Text(f"note: {printable(warning)}") for warning in self.warnings]
+        notes = fit_lines(f"note: {printable(warning)}" for warning in self.warnings)
         return [*lines, Text(), *notes] if notes else lines
 
     def _summary(self) -> str:

@@ -32,13 +32,14 @@ from .runner import COVERAGE_OPTIONS, build_tlc_command, simulation_options
 from .spec_result import SpecResult
 from .tla_trace import SPAN, Failure, MessageHints, TlaTrace, locate_error, trace_from_output
 from .values import NAME
-from .workspace import MAX_MODULE_BYTES, Workspace
+from .workspace import ALGORITHM, MAX_MODULE_BYTES, TRANSLATION, Module, Workspace
 
 JAVA_OPTIONS = ("-Dfile.encoding=UTF-8", "-Dstdout.encoding=UTF-8", "-Dtlc2.TLC.progressInterval=2", "-Xss16m")
 COMMUNITY_JARS = ("CommunityModules-deps.jar", "CommunityModules.jar")
 NEWER_KEYWORDS = ("POSTCONDITION", "_PERIODIC", "_RL_REWARD", "_POSSIBLE")
 PROPERTY_ERROR_CODES = frozenset([2111, 2113, 2146])
 NO_INITIAL_STATE_CODES = frozenset([2118, 2256])
+LIVENESS_WITH_SYMMETRY = 2279
 IRRELEVANT_WARNINGS = (2401, 2776)
 CONFIG_VALUE = re.compile(r'(?:[\w\s{},]|"(?:[^"\\\n]|\\.)*")+', re.ASCII)
 """The values that a configuration can hold: numbers from 0, strings, model values, and sets of them."""
@@ -105,9 +106,11 @@ class _Session:
         self.run, self.workspace, self.on_progress = run, workspace, on_progress
         self.java = find_java()
         self.warnings: list[str] = []
+        self.outdated: list[str] = []
         self._translate_pluscal()
         self.config_file, text = self._read_config()
         self.original, self.config = ConfigFile(text), ConfigFile(text)
+        self._check_config()
         self._apply_overrides()
         self.checks_deadlock = self._take_deadlock_setting()
         self._adapt_to_jar()
@@ -121,27 +124,35 @@ class _Session:
             self.warnings.append(f"theorems and proofs were skipped, so TLC did without {names} of the proof system")
 
     def _translate_pluscal(self) -> None:
-        for name, module in self.workspace.modules.items():
-            if not module.lacks_translation:
-                continue
-            file = self.workspace.folder / f"{name}.tla"
-            file.write_text(module.text, encoding="utf-8")
-            command = [self.java, *JAVA_OPTIONS, "-cp", str(self.run.jar.path), "pcal.trans", "-nocfg", file.name]
-            try:
-                done = subprocess.run(
-                    command, cwd=file.parent, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8",
-                    errors="replace", timeout=TRANSLATOR_SECONDS, check=False,
-                )  # fmt: skip
-            except subprocess.TimeoutExpired:
-                raise EnvironmentProblem(f"{module.path}: the PlusCal translator did not finish") from None
-            if done.returncode:
-                cause = " ".join((done.stdout + done.stderr).rpartition("error:")[2].split()).removeprefix("-- ")
-                line = re.search(r"line (\d+)", cause)
-                raise SpecificationError(f"{module.path}{f':{line[1]}' if line else ''}: PlusCal: {cause[:300]}")
-            module.set_translation(read_text(file, "specification", MAX_MODULE_BYTES))
-            self.warnings.append(
-                f"{module.path.name} has no translation of its PlusCal algorithm; a copy was translated"
-            )
+        """Translate each algorithm that has no translation, and warn of a translation that is out of date."""
+        for module in self.workspace.modules.values():
+            name = module.path.name
+            if module.lacks_translation:
+                module.set_translation(self._run_translator(module))
+                self.warnings.append(f"{name} has no translation of its PlusCal algorithm; a copy was translated")
+            elif ALGORITHM.search(module.text) and TRANSLATION.search(module.text):
+                try:
+                    self.outdated += [] if module.has_translation_of(self._run_translator(module)) else [name]
+                except SpecificationError as error:  # the algorithm may need a newer translator
+                    self.warnings.append(f"the translation was checked as it is, and may be out of date: {error}")
+
+    def _run_translator(self, module: Module) -> str:
+        """Return the text of a module with a new translation of its algorithm."""
+        file = self.workspace.folder / module.path.name
+        file.write_text(module.text, encoding="utf-8")
+        command = [self.java, *JAVA_OPTIONS, "-cp", str(self.run.jar.path), "pcal.trans", "-nocfg", file.name]
+        try:
+            done = subprocess.run(
+                command, cwd=file.parent, stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8",
+                errors="replace", timeout=TRANSLATOR_SECONDS, check=False,
+            )  # fmt: skip
+        except subprocess.TimeoutExpired:
+            raise EnvironmentProblem(f"{module.path}: the PlusCal translator did not finish") from None
+        if done.returncode:
+            cause = " ".join((done.stdout + done.stderr).rpartition("error:")[2].split()).removeprefix("-- ")
+            line = re.search(r"line (\d+)", cause)
+            raise SpecificationError(f"{module.path}{f':{line[1]}' if line else ''}: PlusCal: {cause[:300]}")
+        return read_text(file, "specification", MAX_MODULE_BYTES)
 
     def _read_config(self) -> tuple[Path | None, str]:
         """Return the configuration file and its text. Without a file, assume the customary names."""
@@ -168,22 +179,48 @@ class _Session:
         self.warnings.append(f"there is no {file.name}, so {text} was assumed; --config names a configuration")
         return None, text
 
+    def _check_config(self) -> None:
+        """Refuse a configuration of which TLC would read only the beginning, and warn of settings without effect."""
+        if unreadable := self.config.find_unreadable():
+            line, cause = unreadable
+            raise ConfigurationError(f"{self.config_file}:{line}: TLC would ignore everything from {cause} on")
+        words = self.config.names("CONSTANT")
+        for name, operator, value in zip(words, words[1:], words[2:], strict=False):
+            is_setting = operator == "=" and NAME.fullmatch(name) and name != value
+            if is_setting and not self.workspace.mentions(rf"\b{name}\b"):
+                self.warnings.append(f"the configuration sets {name}, which the specification does not mention")
+
+    def _set_constant(self, setting: str, helper: str) -> None:
+        """Apply one --constant. `helper` is a free name for a definition."""
+        workspace, option = self.workspace, f"--constant {setting}"
+        parts = re.fullmatch(r"\s*(\w+)\s*(=|<-)\s*(\S.*?)\s*", setting, re.DOTALL)
+        if parts is None:
+            raise UsageError(f"{option}: write NAME=VALUE, such as N=3 or 'Nodes={{a, b}}'")
+        name, operator, value = parts.groups()
+        constants, extended = workspace.list_constants(), workspace.list_extended()
+        if name not in constants and not workspace.locate_definition(name, extended):
+            raise UsageError(
+                f"{option}: there is no constant {name}; {workspace.root} has {', '.join(constants) or 'none'}"
+            )
+        # In a configuration every word is a model value, even the name of a definition.
+        words = set(re.findall(r'"(?:[^"\\]|\\.)*"|(\w*[A-Za-z]\w*)', value)) - {"", "TRUE", "FALSE"}
+        known = {word for word in words - {name} if word in constants or workspace.locate_definition(word, extended)}
+        is_expression = value in known or (known and known == words <= set(constants)) or not _is_config_value(value)
+        if operator == "=" and is_expression:
+            workspace.define(f"{helper} == {value}", option)
+            operator, value = "<-", helper
+        elif operator == "=":
+            self.warnings += [f"{option}: {word} is taken as a model value" for word in sorted(known - set(constants))]
+            if name not in constants:  # TLC would silently skip a name that is defined only in a LET
+                workspace.define(f"{helper} == {name}", option)
+        self.config.assign(name, f"{operator} {value}")
+
     def _apply_overrides(self) -> None:
         config, workspace = self.config, self.workspace
         if workspace.mentions(r"\bCONSTANTS?\s+defaultInitValue\b") and not config.find_line("defaultInitValue"):
             config.assign("defaultInitValue", "= defaultInitValue")
         for number, setting in enumerate(self.run.constants):
-            parts = re.fullmatch(r"\s*(\w+)\s*(=|<-)\s*(\S.*)", setting, re.DOTALL)
-            if parts is None:
-                raise UsageError(f"--constant {setting}: write NAME=VALUE, such as N=3 or 'Nodes={{a, b}}'")
-            name, operator, value = parts.groups()
-            if name not in workspace.list_constants() and not workspace.locate_definition(name):
-                declared = ", ".join(workspace.list_constants()) or "none"
-                raise UsageError(f"--constant {setting}: there is no constant {name}; {workspace.root} has {declared}")
-            if operator == "=" and not _is_config_value(value):
-                workspace.define(f"PrecedeConstant{number} == {value}", f"--constant {setting}")
-                operator, value = "<-", f"PrecedeConstant{number}"
-            config.assign(name, f"{operator} {value}")
+            self._set_constant(setting, f"PrecedeConstant{number}")
         for keyword, formulas in (("INVARIANT", self.run.invariants), ("PROPERTY", self.run.properties)):
             if formulas:
                 config.replace(keyword, [self._name_formula(keyword, text, n) for n, text in enumerate(formulas, 1)])
@@ -259,6 +296,14 @@ class _Session:
         ignored = (*IRRELEVANT_WARNINGS, *NO_INITIAL_STATE_CODES)
         for code, text in output.warnings.items():
             self.warnings += [] if code in ignored else [spec_errors.clean_error(text, self.workspace)]
+        for name in self.outdated:
+            self.warnings.append(
+                f"the translation in {name} differs from its PlusCal algorithm: translate it again; or, if it was "
+                "edited by hand, remove the line BEGIN TRANSLATION"
+            )
+        for keyword in () if failure else ("VIEW", "SYMMETRY"):
+            for name in config.names(keyword):
+                self.warnings.append(f"{keyword} {name} merges states; TLC does not check that this hides nothing")
         if failure and failure.kind == "deadlock":
             self.warnings.append("if runs are meant to end, give --no-deadlock, or write CHECK_DEADLOCK FALSE")
         if run.jar.is_old:
@@ -329,8 +374,12 @@ class _Session:
         output, simulation = process.output, self.run.simulation
         if output.codes & NO_INITIAL_STATE_CODES or (process.finished and self.has_behaviours and output.distinct == 0):
             return "nothing was checked, since there is no initial state"
+        if process.finished and simulation:
+            return f"all {simulation.walks:,} random walks are taken: evidence, not proof"
+        if process.finished and LIVENESS_WITH_SYMMETRY in output.warnings:
+            return "with SYMMETRY, TLC can miss violations of liveness"
         if process.finished:
-            return f"all {simulation.walks:,} random walks are taken: evidence, not proof" if simulation else None
+            return "TLC checked a translation that differs from the PlusCal algorithm" if self.outdated else None
         if not process.stopped and process.exit_status.code == 0 and output.queue:
             return "the specification stopped TLC before all states were explored"
         return diagnose_incomplete(process)

@@ -10,6 +10,7 @@ import os
 import re
 import shutil
 import zipfile
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -82,6 +83,13 @@ class Module:
         is_translated = translation is not None and "==" in translation[1]
         return bool(ALGORITHM.search(self.text)) and not is_translated and not re.search(r"\bNext\s*==", self.code)
 
+    def has_translation_of(self, translated: str) -> bool:
+        """Return whether the module has the variables and actions of this output of the PlusCal translator.
+
+        The order of tokens, and all from Next on, are ignored: they depend on the translator's version and options.
+        """
+        return _count_translation_tokens(self.text) == _count_translation_tokens(translated)
+
     def set_translation(self, text: str) -> None:
         """Replace the text by the output of the PlusCal translator."""
         found = TRANSLATION.search(text)
@@ -133,15 +141,23 @@ class Workspace:
         """Return whether a regular expression matches in the code of any module."""
         return any(re.search(pattern, module.code) for module in self.modules.values())
 
+    def list_extended(self) -> list[str]:
+        """Return the root and the user's modules that it extends, directly or not; not those that it instantiates."""
+        names = [self.root]
+        for name in names:
+            clauses = " ".join(extended for extended, _ in IMPORT.findall(self.modules[name].code))
+            names += [other for other in re.findall(r"\w+", clauses) if other in self.modules and other not in names]
+        return names
+
     def list_constants(self) -> list[str]:
-        """Return the names of the constants that the modules declare."""
-        code = re.sub(r"\([\s_,]*\)", "", "\n".join(module.code for module in self.modules.values()))
+        """Return the names of the constants that a configuration can set."""
+        code = re.sub(r"\([\s_,]*\)", "", "\n".join(self.modules[name].code for name in self.list_extended()))
         return list(dict.fromkeys(re.findall(r"\w+", " ".join(CONSTANTS.findall(code)))))
 
-    def locate_definition(self, name: str) -> str | None:
-        """Return the place of the first definition of a name, or None."""
-        for own, module in self.modules.items():
-            code = module.code
+    def locate_definition(self, name: str, modules: Sequence[str] = ()) -> str | None:
+        """Return the place of the first definition of a name in these modules, by default in all; or None."""
+        for own in modules or self.modules:
+            code = self.modules[own].code
             if found := re.search(rf"\b{re.escape(name)}\s*(?:\([^()]*\)\s*|\[[^][]*\]\s*)?(?:==|≜)", code):
                 return self.locate(own, code.count("\n", 0, found.start()) + 1)
         return None
@@ -199,6 +215,13 @@ def _extract_code(text: str) -> str:
         if not depth:
             return code[: mark.start()]
     return code
+
+
+def _count_translation_tokens(text: str) -> Counter[str]:
+    found = TRANSLATION.search(text)
+    code = re.split(r"\b(?:Terminating|Next)\s*==", blank_comments(found[1] if found else ""))[0]
+    code = re.sub(r"\bUNCHANGED (\w+)", r"\1' = \1", code.replace("VARIABLES", "VARIABLE"))
+    return Counter(re.findall(r"\w+|[^\s()]", code))
 
 
 def _read_module(path: Path) -> Module:

@@ -44,7 +44,8 @@ def test_a_violation_with_overrides_leaves_only_the_requested_files(capsys):
     write_module(COUNTER, ENDS.replace("3", "1").replace("\n", "\r\n"), encoding="utf-16")
     options = ["--constant", "N=1+2", "--invariant", "Small", "--coverage", "--trace", "t.json", "--json", "r.json"]
     assert run(["tlc", "M.tla", *options]) == 12
-    assert capsys.readouterr().out.startswith("violated: invariant Small\n")
+    printed = capsys.readouterr().out
+    assert printed.startswith("violated: invariant Small\n") and max(map(len, printed.splitlines())) <= 80
     assert sorted(os.listdir()) == ["M.cfg", "M.tla", "r.json", "t.json"]
     assert [state["x"] for state in precede.read_tla_trace("t.json").states] == [0, 1, 2]
     for file, format in (("r.json", formats.TLC_SPEC), ("t.json", formats.TLA_TRACE)):
@@ -86,6 +87,15 @@ CASES = {
     "missing module": (COUNTER + "INSTANCE Other", ENDS, "", 150, "M.tla:8: the module Other is missing"),
     "bad expression": (COUNTER, ENDS, "--invariant y>0", 150, "--invariant y>0: Unknown operator"),
     "undefined": (COUNTER, ENDS + "INVARIANT Other", "", 151, "M.cfg:3: "),
+    "cut off": (COUNTER, ENDS + "INVARIANT\n\xa0Small", "", 151, "M.cfg:4: TLC would ignore everything"),
+    "definition as value": (COUNTER + "Three == 3", ENDS, "--constant N=Three --invariant Small", 12, "Small is false"),
+    "local definition": (COUNTER + "I == LET K == 9 IN x < K", ENDS, "--constant K=1 --invariant I", 150, "K=1: "),
+    "misspelt constant": (COUNTER, ENDS + "CONSTANT Smal = 1", "", 0, "sets Smal"),
+    "outdated PlusCal": (ALGORITHM + "\\* BEGIN TRANSLATION\n" + COUNTER + "\\* END TRANSLATION", ENDS, "",
+                         3, "differs"),
+    "symmetry": ("CONSTANT P\nVARIABLE x\nSpec == x \\in P /\\ [][x' \\in P]_x\n"
+                 "S == Permutations(P)\nL == []<>(x \\in P)",
+                 "CONSTANT P = {a, b} SPECIFICATION Spec SYMMETRY S PROPERTY L", "", 3, "with SYMMETRY"),
     "unset constant": (COUNTER, None, "", 151, "--constant N=VALUE"),
 }  # fmt: skip
 
@@ -160,6 +170,22 @@ def test_edits_of_a_configuration_skip_comments_and_keep_the_lines():
     config.replace("INVARIANT", ["D"])
     assert " ".join(config.names("CONSTANT")) == "K = N N = 2 M <- Other" and config.names("INVARIANT") == ("D",)
     assert config.find_line("I") == 4
+
+
+@pytest.mark.parametrize("error", ["A;", "\xa0", "`A`", "(* (* *)", '"open', '"\\d"', "\u201cA\u201d", "\f"])
+def test_a_lexical_error_is_found_since_tlc_would_stop_reading_there(error):
+    valid = 'CONSTANTS S = {"\xe9;\\"", -1} \\o <- [M] F (* \xe9; *)\n'
+    assert ConfigFile(valid + "\\* `(*").find_unreadable() is None
+    assert ConfigFile(f"{valid}INVARIANT {error}\nB").find_unreadable()[0] == 2
+
+
+@needs_java
+@pytest.mark.parametrize("name", ["N", "Small"])
+def test_an_override_cannot_reach_into_an_instance(name, capsys):
+    write_module(COUNTER, name="Counter")
+    write_module("VARIABLE x\nC == INSTANCE Counter WITH N <- 1", "")
+    assert run(["tlc", "M.tla", "--constant", f"{name}=5"]) == 2
+    assert f"there is no constant {name}" in capsys.readouterr().err
 
 
 def test_only_proofs_are_left_out_without_their_libraries(tmp_path):

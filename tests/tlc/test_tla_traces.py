@@ -238,3 +238,28 @@ def test_damaged_files_are_opened_or_refused(tmp_path, capsys):
         Path(damaged).write_text(text[:start] + generator.choice(pieces) + text[start + generator.randrange(9) :])
         commands = [["import", damaged, "-o", trace], ["show", trace]] if text is CHAT else [["show", damaged]]
         assert {run(["trace", *command]) for command in commands} <= {0, 153}, capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("action", "actor", "lost"),
+    [("Crash", "ann", True), ("DiscardOld", "carol", True), ("Timeout", "ann", True), ("Timeout", "carol", False),
+     ("HandleLoss", "carol", False), ("CLOSE", "carol", False), ("CountVote", "ann", False)],
+)  # fmt: skip
+def test_a_fault_that_removes_a_message_is_no_receipt(action, actor, lost):
+    counts = f"(ann :> {int(actor == 'ann')} @@ carol :> {int(actor == 'carol')})"
+    states = "net = {}; n = (ann :> 0 @@ carol :> 0)", f"net = {{{QUESTION}}}", f"net = {{}}; n = {counts}"
+    assert find_messages(make_trace(*states, actions=f"Ask {action}")).copies[0].lost == lost
+
+
+@pytest.mark.parametrize(
+    ("name", "taker", "is_drawn"),
+    [("queue", "b", True), ("queue", "a", False), ("todo", "b", True), ("log", "b", False)],
+)
+def test_the_queue_of_a_lock_and_a_log_get_no_arrows(name, taker, is_drawn):
+    trace = make_trace(
+        f"{name} = [a |-> <<>>, b |-> <<>>]; pc = [a |-> 0, b |-> 0]",
+        f"{name} = [a |-> <<>>, b |-> <<7>>]; pc = [a |-> 1, b |-> 0]",
+        f"{name} = [a |-> <<>>, b |-> <<>>]; pc = [a |-> {1 + (taker == 'a')}, b |-> {int(taker == 'b')}]",
+        actions="Put Take",
+    )
+    assert (find_messages(trace) is not None) == is_drawn
