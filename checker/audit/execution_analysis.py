@@ -149,6 +149,8 @@ def analyse_execution(
         table = table.sort_by("sequence")
     elif rules.order is None and table["end"].null_count < table.num_rows and not table["time"].null_count:
         table = _sort_by_time(table)  # a handler's line is written at its end
+    elif rules.order is None and not table["time"].null_count and _is_newest_first(table["time"].to_numpy()):
+        table = _sort_by_time(table)
     if rules.order == "time":
         untimed = table.filter(pc.and_(pc.is_null(table["time"]), pc.is_valid(table["message"])))
         _report_rows(analysis, untimed, "time-order", "an event without a time; it stays behind the line before it")
@@ -218,10 +220,14 @@ def _unclear_to_other(table: pa.Table) -> pa.Table:
     return replace_column(table, "kind", pc.if_else(is_unclear, pa.scalar(OTHER, pa.int8()), table["kind"]))
 
 
+def _is_newest_first(times: Array) -> bool:
+    return bool(len(times) and times[0] > times[-1] and (np.diff(times) <= 0).all())
+
+
 def _sort_by_time(table: pa.Table) -> pa.Table:
     """Sort the events by time. Ties keep their order, or reverse it if the log lists the newest event first."""
     times = pc.fill_null(pc.fill_null_forward(table["time"]), -1e300).to_numpy()
-    direction = -1 if len(times) and times[0] > times[-1] and (np.diff(times) <= 0).all() else 1
+    direction = -1 if _is_newest_first(times) else 1
     return table.take(np.lexsort((direction * np.arange(len(times)), times)))
 
 

@@ -18,7 +18,7 @@ import pyarrow.compute as pc
 from precede.checker.spark.storage import StoragePath
 from precede.checker.support.errors import UsageError
 from .readers.detection import SPANS, escape_name
-from .readers.fields import FieldLayout, to_string, unknown_field_error
+from .readers.fields import LINE, FieldLayout, to_string, unknown_field_error
 from .sources import Log, ReadOptions
 from .tables import BROKEN, IGNORED, OTHER, UNCLEAR, UNUSABLE_BITS, shorten
 
@@ -99,8 +99,10 @@ class ReadStats:
 
     @property
     def is_mostly_unread(self) -> bool:
-        """Whether at least half of the lines were skipped or have no event kind."""
+        """Whether at least half of the lines were skipped or have no event kind, and may be events."""
         form = self.log.form
+        if form.layout.has_other_output:
+            return False
         span = 1 + form.parser[0].count(r"\n") if form.parser else form.clock_layout.lines if form.clock_layout else 1
         understood = span * (self.events + self.broken - self.without_kind.count)
         return self.skipped.count + self.without_kind.count >= max(1, understood)
@@ -144,10 +146,13 @@ def _advise_on_missing_fields(layout: FieldLayout) -> str:
     data = {"process": "who logs it", "kind": "whether it sends or delivers", "message": "the id of its message"}
     needs = " and ".join(data[meaning] for meaning in layout.missing)
     unused = [name for name in layout.ignored if not isinstance(layout.examples[name], dict | list)]
-    prose = next((n for n, value in layout.examples.items() if layout.words.find_verb(to_string(value))), None)
-    if "kind" in layout.missing and prose and " " in (text := to_string(layout.examples[prose])):
-        groups = "(?<host>...), (?<kind>...) and (?<message>...)"
-        return f"events seem to be in the text of `{shorten(prose)}` (`{shorten(text)}`); give --parser with {groups}"
+    if "resourceSpans" in layout.examples:
+        return "spans are wrapped in the records of another log; extract them first, for Docker with `jq -j .log`"
+    texts = {name: value for name, value in layout.examples.items() if isinstance(value, str) and " " in value}
+    if "kind" in layout.missing and (prose := next((n for n in texts if layout.words.find_verb(texts[n])), None)):
+        where = "the lines" if prose == LINE else f"`{shorten(prose)}`"
+        groups = "(?<host>...), (?<kind>...) and (?<message>...); add groups for any channel, partition, time and key"
+        return f"events seem to be in the text of {where} (`{shorten(texts[prose])}`); give --parser with {groups}"
     if len(unused) < len(layout.missing):
         return f"data is missing: each event must say {needs}; the log has only {_list_names(layout.examples)}"
     options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)
@@ -199,7 +204,8 @@ def _path_patterns(path: StoragePath, process: str) -> set[str]:
     text = escape_name(path.as_posix() if isinstance(path, Path) else str(path))
     number = process[len(process.rstrip("0123456789")) :]
     found = (m for name in (process, number) if name for m in re.finditer(re.escape(name), text, re.IGNORECASE))
-    return {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}
+    patterns = {f"{text[: match.start()]}*{text[match.end() :]}" for match in found}
+    return patterns | ({re.sub("[0-9a-f]{64}", "*", text)} - {text})  # Docker names a log by its container's id
 
 
 def single_process_doubts(all_stats: Sequence[ReadStats], joined: dict[str, str]) -> Iterator[str]:

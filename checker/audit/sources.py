@@ -120,6 +120,7 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
     if len(files) > MAX_LOGS:
         raise EnvironmentProblem(f"{len(files):,} logs, of which at most {MAX_LOGS:,} are read")
     names = Counter(path.name for path in files)
+    endings = Counter(path.parts[-2:] for path in files)
     logs: list[Log] = []
     for path, is_inside in files.items():
         with _skip_if_unreadable(path, is_inside, reading):
@@ -131,6 +132,8 @@ def find_logs(paths: Sequence[Path], reading: ReadOptions) -> list[Log]:
             has_no_host = form.parser and "process" not in form.layout.fields
             if has_no_host or (len(files) > 1 and form.layout.missing == ["process"]):
                 name = path.name.split(".")[0] if names[path.name] == 1 else f"{path.parent.name}/{path.stem}"
+                if endings[path.parts[-2:]] > 1:  # such as Kubernetes' POD/CONTAINER/0.log
+                    name = "/".join([*path.parts[-3:-1], path.stem])
                 form = replace(form, layout=replace(form.layout, process=escape_name(name)))
             if is_inside and path.name[0] in "._" and form.format != SPANS and len(form.layout.missing) > 1:
                 raise EnvironmentProblem(f"{path}: a hidden file without the fields of events")

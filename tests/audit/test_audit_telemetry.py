@@ -121,6 +121,13 @@ SPANS = {
         span("c", "PRODUCER", "d", 6, parent="1", m="A", topic="u"),
         span("c", "CONSUMER", "2", 10, links="b"), span("e", "CONSUMER", "3", 20, links="d"),
     ),
+    "a producer span that is labelled receive": (
+        12, A, span("s", "PRODUCER", "b", 3, op="receive"), B_THEN_A,
+    ),
+    "ECS tasks are replicas": (
+        0, A, B, span("c", "CONSUMER", "1", 5, links="b", **{"aws.ecs.task.arn": "x"}),
+        span("c", "CONSUMER", "2", 7, links="a", **{"aws.ecs.task.arn": "y"}),
+    ),
     "a consumer without a send": (3, A, span("c", "CONSUMER", "1", 5, links="a"), span("c", "CONSUMER", "2", 7, m="Z")),
     "a message from outside": (0, span("s", "CONSUMER", "d", 0), A, span("c", "CONSUMER", "1", 5, links="a")),
     "or one without a link": (3, A, B, span("c", "CONSUMER", "1", 5, links="b"), span("c", "CONSUMER", "2", 7)),
@@ -141,6 +148,12 @@ def test_the_key_may_be_on_the_applications_own_span(tmp_path):
     sends = "".join(span("s", "PRODUCER", id, start, parent="d") for id, start in (("a", 2), ("b", 3)))
     log = write_log(tmp_path, span("s", "SERVER", "d", 1, 9, cart="7") + sends + B_THEN_A)
     assert precede.audit(log, key="cart").keys["early"] == ["7"]
+
+
+def test_nested_send_spans_are_one_message(tmp_path):
+    outer, inner = span("s", "PRODUCER", "d", 1, 4, k="7"), span("s", "PRODUCER", "a", 2, parent="d", k="7")
+    log = write_log(tmp_path, outer + inner + span("c", "CONSUMER", "1", 5, links="a"))
+    assert precede.audit(log, key="k").holds
 
 
 def test_a_message_that_fails_for_good_is_overtaken(tmp_path):

@@ -7,6 +7,7 @@ was skipped. A *layout* maps field names to their meanings. A *doubt* is a reaso
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
@@ -16,7 +17,7 @@ from precede.checker.support.errors import EnvironmentProblem
 from ..tables import shorten
 from . import clock_lines, encodings, json_documents, line_formats, parquet_logs, precede_traces, shiviz
 from .encodings import Line
-from .fields import STANDARD_LAYOUT, FieldLayout, infer_layout
+from .fields import LINE, STANDARD_LAYOUT, FieldLayout, infer_layout
 from .records import Entry
 from .shiviz import KNOWN_PARSERS, resolve_parser
 from .span_formats import SPANS_MARKER
@@ -106,18 +107,25 @@ def detect_format(path: Path, options: ReadOptions) -> LogFormat:
     if options.format is None and '\n/\\ Clock = "' in head:
         return parser_format(resolve_parser("ewd998", None), options)
     if has_spans(head, options):
+        if options.format is None and '"logRecords"' in head and 'Spans"' not in encodings.read_whole_text(path):
+            with suppress(EnvironmentProblem):
+                if not (logs := _document_format(path, options)).layout.missing:
+                    return logs
         return LogFormat(SPANS)
     if options.format == JSON or (options.format is None and json_documents.is_document(head)):
-        entries = json_documents.read_entries(path, options.words)
-        return LogFormat(
-            JSON, _infer_entry_layout([*entries[:SAMPLE_LINES], *entries[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]], options)
-        )
+        return _document_format(path, options)
     for marker in ("", "{") if "{" in head else ("",):  # the second attempt skips a long preamble
         blocks = islice(encodings.read_blocks(path), 1 if marker else 4)
         lines = (x for block in blocks for x in encodings.split_block(*block) if x[0] > skip and marker in x[1])
         if form := detect_line_format(sample := _sample_lines(lines), options, str(path)):
             return _add_last_records(replace(form, skip=skip), sample, path, options)
     raise EnvironmentProblem(_unknown_format_message(path, head, options))
+
+
+def _document_format(path: Path, options: ReadOptions) -> LogFormat:
+    entries = json_documents.read_entries(path, options.words)
+    sample = [*entries[:SAMPLE_LINES], *entries[SAMPLE_LINES:][-SAMPLE_LINES // 4 :]]
+    return LogFormat(JSON, _infer_entry_layout(sample, options))
 
 
 def has_spans(head: str, options: ReadOptions) -> bool:
@@ -169,18 +177,22 @@ def _unknown_format_message(path: Path, head: str, options: ReadOptions) -> str:
 
 
 def _infer_entry_layout(entries: Iterable[Entry], options: ReadOptions) -> FieldLayout:
-    return infer_layout([record for _, record in entries if isinstance(record, dict)], options.fields, options.words)
+    found = [record for _, record in entries]
+    records = [record for record in found if isinstance(record, dict)]
+    layout = infer_layout(records, options.fields, options.words)
+    return layout if 2 * len(records) > len(found) else replace(layout, has_other_output=False)
 
 
 def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -> LogFormat | None:
     """Return the format that parses most of these lines, or None if none fits. Raises EnvironmentProblem on a tie."""
     matches: list[tuple[tuple[bool, int], set[int], LogFormat]] = []
     for form in _candidate_formats(lines, options):
-        entries = [entry for entry in form.read_entries(lines) if isinstance(entry[1], dict)]
+        parsed = list(form.read_entries(lines))
+        entries = [entry for entry in parsed if isinstance(entry[1], dict)]
         if options.format not in (None, form.format) or not entries:
             continue
         if not form.clock_layout:
-            form = replace(form, layout=_infer_entry_layout(entries, options))
+            form = replace(form, layout=_infer_entry_layout(parsed, options))
         elif key := options.fields.get("key"):
             form = replace(form, layout=replace(form.layout, fields={**form.layout.fields, "key": [key]}))
         events = {number for number, record in entries if isinstance(record, dict) and _is_event(record, form)}
@@ -201,6 +213,9 @@ def detect_line_format(lines: Sequence[Line], options: ReadOptions, name: str) -
     if best.clock_layout and best.clock_layout.ambiguity:
         advice = "say which with --parser and (?<host>...) (?<clock>...)"
         raise EnvironmentProblem(f"{name}: {best.clock_layout.ambiguity}; {advice}")
+    prose = next((text for _, text in lines if options.words.find_verb(text)), None) if best.format == PAIRS else None
+    if "kind" in best.layout.missing and prose:  # the verb is in the text around the pairs
+        best = replace(best, layout=replace(best.layout, examples={**best.layout.examples, LINE: prose}))
     return best
 
 

@@ -7,23 +7,28 @@ from __future__ import annotations
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from difflib import get_close_matches
 from typing import Any
 
 from precede.checker.support.errors import UsageError
 from ..tables import DELIVER, RECEIVE, SEND, shorten
 from .clock_parser import parse_clock
-from .vocabulary import Vocabulary
+from .vocabulary import MAX_SCANNED_LENGTH, Vocabulary
 
 CONTAINER, TIMESTAMP = "(container)", "(time stamp)"
 """The pseudo-fields in which readers store the container name and the timestamp that prefix a line."""
+LINE = "(line)"
+"""The pseudo-field for a whole line, among the examples of a layout."""
 _SPELLINGS = {
     "kind": "kind type event op action eventtype eventkind eventname operation verb direction",
     "process": "process proc processid processname node nodeid nodename service servicename svc actor replica host "
-    "hostname pid rank app instance pod site who container logstreamname logstream containername podname",
-    "message": "messageid msgid mid message msg id seq seqno seqnum sequence sequencenumber offset number num eventid",
+    "hostname pid rank app instance pod site who container logstreamname logstream containername podname "
+    "systemdunit syslogidentifier",
+    "message": "messageid msgid mid message msg id seq seqno seqnum sequence sequencenumber offset number num eventid "
+    "taskid jobid uuid",
     "destinations": "destinations destination dests dest dst to recipients recipient receivers receiver targets target",
     "sender": "sender senderid from src origin source producer publisher",
     "channel": "channel chan topic queue subject stream",
@@ -80,6 +85,8 @@ class FieldLayout:
     process: str | None = None
     is_wrapped: bool = False
     """Whether the events are inside a string field, as in Docker's logs."""
+    has_other_output: bool = False
+    """Whether the sampled records without a kind are unrelated output, with neither a verb nor a message id."""
 
     @property
     def names(self) -> list[str]:
@@ -109,6 +116,11 @@ STANDARD_LAYOUT = FieldLayout({meaning: (meaning,) for meaning in (*FIELD_NAMES,
 def normalise_name(name: str) -> str:
     """Strip case, punctuation and unit from a field name: "Message-ID" gives "messageid", "Time (s)" gives "time"."""
     return re.sub(r"[\W_]", "", name[:200].lower().split(" (")[0])
+
+
+def _inner(name: str) -> str:
+    """Return the normalised last part of "outer.inner"."""
+    return normalise_name(name.rpartition(".")[2])
 
 
 def guess_key_field(names: Iterable[str]) -> list[str]:
@@ -165,7 +177,9 @@ class _Sample:
                 is_usable = name in self.values or (len(self.values) < MAX_FIELDS and not _SURROGATE.search(name))
                 if is_usable and value not in (None, ""):
                     self.values.setdefault(name, {})[row] = value
-        by_normal_name = {normalise_name(name): name for name in self.values}
+        inner_names = Counter(_inner(name) for name in self.values)
+        by_normal_name = {_inner(name): name for name in self.values if inner_names[_inner(name)] == 1}
+        by_normal_name |= {normalise_name(name): name for name in self.values}
         self.fields = {
             meaning: [name if name in self.values else by_normal_name.get(normalise_name(name), name)] if name else []
             for meaning, name in overrides.items()
@@ -201,7 +215,19 @@ class _Sample:
         used = self._assigned_fields()
         ignored = [name for name in ignored if name not in (CONTAINER, TIMESTAMP, ENVELOPE)]
         ignored = [name for name in ignored if not any(other.startswith(f"{name}.") for other in used)]
-        return FieldLayout(self.fields, self.words, examples, ignored, doubts, is_wrapped=ENVELOPE in self.values)
+        layout = FieldLayout(self.fields, self.words, examples, ignored, doubts, is_wrapped=ENVELOPE in self.values)
+        return replace(layout, has_other_output=self._has_other_output())
+
+    def _has_other_output(self) -> bool:
+        """Return whether there are records without a kind, and fewer of them than events may be about messages."""
+        ids = {id for row, id in self._column("message").items() if self.kinds.get(row)}
+        others: dict[int, bool] = {}
+        for values in self.values.values() if ids else ():
+            for row in (row for row in values if row not in self.kinds and not others.get(row)):
+                text = to_string(values[row])[:MAX_SCANNED_LENGTH]
+                parts = {text, *text.split(), *re.findall(r"[\w-]+", text)}
+                others[row] = not ids.isdisjoint(parts) or bool(self.words.find_verb(text))
+        return not all(others.values()) and sum(others.values()) < sum(map(bool, self.kinds.values()))
 
     def _assigned_fields(self) -> set[str]:
         return {name for names in self.fields.values() for name in names}
@@ -216,7 +242,7 @@ class _Sample:
         for name in self._unassigned_fields():
             if meaning not in ("clock", "text") and all(isinstance(v, dict) for v in self.values[name].values()):
                 continue
-            for depth, spelling in enumerate((normalise_name(name), normalise_name(name.rpartition(".")[2]))):
+            for depth, spelling in enumerate((normalise_name(name), _inner(name))):
                 if spelling in spellings and name not in ranks:
                     ranks[name] = (name != meaning, name in (CONTAINER, TIMESTAMP), depth, spellings.index(spelling))
         return sorted(ranks, key=ranks.__getitem__)
@@ -268,7 +294,7 @@ class _Sample:
         """Choose the fields that tell apart the replicas which the process field merges, and the service's field."""
 
         def is_named(name: str, spellings: Sequence[str]) -> bool:
-            return normalise_name(name) in spellings or normalise_name(name.rpartition(".")[2]) in spellings
+            return normalise_name(name) in spellings or _inner(name) in spellings
 
         if self.fields["clock"] and not (self.fields["kind"] and self.fields["message"]):
             return

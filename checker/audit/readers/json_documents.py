@@ -5,14 +5,17 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from itertools import pairwise
 from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
 from precede.checker.support.errors import EnvironmentProblem
 from .encodings import read_whole_text
+from .fields import Record
 from .line_formats import unwrap_record
 from .records import Entry, Skipped, flatten_record
+from .span_formats import PARSE_ERRORS, parse_log_records
 from .vocabulary import Vocabulary
 
 DOCUMENT_START = re.compile(r"\s*+(?:\[[\s\[]*+\{|\{[ \t]*+\n)")
@@ -63,7 +66,12 @@ def read_json_values(path: Path, skip_broken_lines: bool = False) -> Iterator[tu
 def read_entries(path: Path, words: Vocabulary) -> list[Entry]:
     """Return the records of a file. If several share a line, number them from 1 in place of line numbers."""
     found = list(read_json_values(path))
-    if len(found) == 1 and isinstance(found[0][1], dict):
+    if any(isinstance(value, dict) and "resourceLogs" in value for _, value in found):
+        try:
+            found = [(line, record) for line, value in found for record in parse_log_records(value)]
+        except PARSE_ERRORS:
+            raise EnvironmentProblem(f"{path}: not logs of OpenTelemetry: a field is malformed") from None
+    elif len(found) == 1 and isinstance(found[0][1], dict):
         lists = [v for v in flatten_record(found[0][1]).values() if isinstance(v, list) and v]
         records = [r for some in lists for r in _read_query_result(some) or some * isinstance(some[0], dict)]
         found = [(1, record) for record in records] or found
@@ -80,11 +88,14 @@ def _read_query_result(rows: list[Any]) -> list[Any]:
     try:
         if isinstance(rows[0], list):
             records = [{cell["field"]: cell["value"] for cell in row if cell["field"] != "@ptr"} for row in rows]
-            return sorted(records, key=lambda record: record.get("@timestamp", ""))
-        lines = [(int(value[0]), value[1], row["stream"]) for row in rows for value in row["values"]]
-        return [
-            {"labels": labels, "line": text, "timestamp": time}
-            for time, text, labels in sorted(lines, key=itemgetter(0))
-        ]
+            return _sort_oldest_first([records], "@timestamp") if "@timestamp" in records[0] else records
+        streams = [[{"labels": r["stream"], "line": v[1], "timestamp": int(v[0])} for v in r["values"]] for r in rows]
+        return _sort_oldest_first(streams, "timestamp")
     except (KeyError, TypeError, ValueError, IndexError, OverflowError):
         return []
+
+
+def _sort_oldest_first(streams: list[list[Record]], time: str) -> list[Record]:
+    """Merge streams by their field `time`. They list the newest first, also at equal times, unless a time rises."""
+    is_forward = any(a[time] < b[time] for stream in streams for a, b in pairwise(stream))
+    return sorted((r for stream in streams for r in (stream if is_forward else stream[::-1])), key=itemgetter(time))

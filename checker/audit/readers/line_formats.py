@@ -22,9 +22,12 @@ from .vocabulary import Vocabulary
 LOGGER_PREFIX = re.compile(
     r"\s*+(?:\[?(?P<time>(?:\d{1,4}[-/.]\d\d?[-/.]\d{1,4}[T\s])?\d\d?:\d\d:\d\d(?:[.,]\d{1,9})?(?:Z|[+-]\d\d:?\d\d)?"
     r"|\d{10,19}|\d{1,10}\.\d{1,9})\]?:?\s++|\[?(?:TRACE|DEBUG|INFO|WARN|WARNING|ERROR) ?\]?"
-    r"(?::(?:root|__main__):|:?\s++|:(?=[\w.-]{1,60}:))|[-\u2013\u2014]\s){0,4}"
+    r"(?::(?:root|__main__):|:?\s++|:(?=[\w.-]{1,60}:))|[-\u2013\u2014]\s|std(?:out|err) F ){0,5}"
 )
-"""Matches the timestamp and log level that logging libraries put at the start of a line."""
+"""Matches the timestamp and log level that logging libraries and Kubernetes put at the start of a line."""
+_LOKI_LABELS = re.compile(r'\{((?:\w++="(?:[^"\\]|\\.)*+"(?:, )?)*+)\} ++(?=\S)')
+_LOG_STREAM = re.compile(r'([\w.$\[\]-]++(?:/[\w.$\[\]-]++)++) (?=\{")')
+DOCKER_PART_LENGTH = 2**14
 _PAIR = re.compile(r'(?<!\S)([\w.@-]++)=(?:"((?:[^"\\]|\\.)*+)"|(\[[^\[\]]*+\]|\{[^{}]*+\}|\S*+))')
 _LABELLED = re.compile(r"(?:^|(?<=[,;|] ))([\w.-]++): ++(\[[^\[\]]*+\]|\S++)(?:(?<=[,;])|(?=[,;]| \||$))")
 _REWRITES = (
@@ -61,7 +64,7 @@ LineReader = Callable[[str, Vocabulary], Record | Skipped | None]
 
 def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> Iterator[Entry]:
     """Parse each line with `read`, after removing any container name, timestamp and log level."""
-    for number, line in lines:
+    for number, line in _join_docker_parts(lines):
         before, rest = ({}, line) if line[0] == "{" else split_logger_prefix(line)
         found = None if line == TOO_LONG else read(rest, words)
         if isinstance(found, dict):
@@ -70,18 +73,42 @@ def read_entries(read: LineReader, lines: Iterable[Line], words: Vocabulary) -> 
             yield number, skip_line(line, words) if found is None else found
 
 
+def _join_docker_parts(lines: Iterable[Line]) -> Iterator[Line]:
+    """Join the records into which Docker cuts a line of more than 16 KiB: only the last ends in a line feed."""
+    parts: dict[str, list[tuple[Line, str]]] = {}  # for stdout and stderr
+    for line in lines:
+        if (parts or len(line[1]) > DOCKER_PART_LENGTH) and line[1].startswith('{"log":'):
+            with suppress(ValueError, RecursionError, KeyError, TypeError, AttributeError):
+                record = json.loads(line[1])
+                stream, text = record["stream"], record["log"]
+                if not text.endswith("\n") and len(text.encode()) >= DOCKER_PART_LENGTH:
+                    parts.setdefault(stream, []).append((line, text))
+                    continue
+                if earlier := parts.pop(stream, None):
+                    line = line[0], json.dumps(record | {"log": "".join(part for _, part in earlier) + text})
+        yield line
+    yield from (line for unfinished in parts.values() for line, _ in unfinished)
+
+
 def split_logger_prefix(line: str) -> tuple[Record, str]:
-    """Return a line's leading container name and timestamp as fields, and the rest of the line."""
+    """Return a line's leading container or log stream, timestamp and Loki labels as fields, and the rest of it."""
     container, rest = split_container_prefix(line)
     lead = LOGGER_PREFIX.match(rest)
     assert lead is not None
-    return {CONTAINER: container, TIMESTAMP: lead["time"]}, rest[lead.end() :]
+    fields, rest = {CONTAINER: container, TIMESTAMP: lead["time"]}, rest[lead.end() :]
+    if lead["time"] and (labels := _LOKI_LABELS.match(rest)):
+        pairs = (pair for pair in _PAIR.findall(labels[1]) if pair[1] not in ("stdout", "stderr"))
+        return fields | {f"labels.{name}": value for name, value, _ in pairs}, rest[labels.end() :]
+    if lead["time"] and (stream := _LOG_STREAM.match(rest)):  # from `aws logs tail`
+        return fields | {CONTAINER: stream[1]}, rest[stream.end() :]
+    return fields, rest
 
 
 def parse_json_line(line: str, words: Vocabulary) -> Record | Skipped | None:
-    """Parse a line as a JSON object or a printed Python dict. Return None if it does not start with a brace."""
+    """Parse a line as a JSON object or a printed Python dict. Other text may precede only an event."""
     if not line.startswith("{"):
-        return None
+        event = _parse_embedded(line, words, is_envelope=True) if _JSON_IN_TEXT.match(line) else None
+        return event if event and _find_kind(event, words) and line.rstrip().endswith("}") else None
     if line.startswith("{'") and "\\" not in line:
         line = _PYTHON_WORD.sub(_python_token_to_json, line)
     try:
@@ -92,7 +119,7 @@ def parse_json_line(line: str, words: Vocabulary) -> Record | Skipped | None:
         return Skipped("not JSON that can be read: too deeply nested, or too long a number")
 
 
-def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record:
+def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record | Skipped:
     """Return the record with the fields of JSON objects in its strings.
 
     An event inside an envelope replaces the string, and its fields take precedence. A payload gives "outer.inner".
@@ -101,28 +128,42 @@ def unwrap_record(record: Record, words: Vocabulary, depth: int = 2) -> Record:
         is_envelope = normalise_name(name) in ENVELOPE_FIELDS
         inner = _parse_embedded(record[name], words, is_envelope) if isinstance(record.get(name), str) else None
         if inner is None:
+            if is_envelope and _is_cut_json(record.get(name)) and not _find_kind(record, words):
+                return Skipped(f"the JSON in `{name[:50]}` is cut short")
             continue
-        if _has_verb(record, words) or not (_has_verb(inner, words) or is_envelope):
+        if _find_kind(record, words) or not (_find_kind(inner, words) or is_envelope):
             record = record | {f"{name[:200]}.{part}": value for part, value in inner.items()}
         else:
             outer = {n: v for n, v in record.items() if n not in (name, "eventId") and v not in ("stdout", "stderr")}
-            record = outer | (unwrap_record(inner, words, depth - 1) if depth else inner) | {ENVELOPE: True}
+            event = unwrap_record(inner, words, depth - 1) if depth else inner
+            if isinstance(event, Skipped):
+                return event
+            record = outer | event | {ENVELOPE: True}
     return record
 
 
+def _is_cut_json(value: object) -> bool:
+    return isinstance(value, str) and value.startswith('{"') and value.count("{") > value.count("}")
+
+
 def _parse_embedded(text: str, words: Vocabulary, is_envelope: bool) -> Record | None:
-    """Parse a string that is a JSON object. In an envelope, it may follow a prefix, or be an event in logfmt."""
+    """Parse a string that is a JSON object. In an envelope, it may follow a prefix, or be an event in logfmt.
+
+    After a verb, as in `received {"event": "sent"}`, an object with another verb is a payload and not the event.
+    """
     if (prefix := _JSON_IN_TEXT.match(text)) and (is_envelope or not prefix[0]):
         with suppress(ValueError, RecursionError):
-            return flatten_record(json.loads(text[prefix.end() :]))
+            found = flatten_record(json.loads(text[prefix.end() :]))
+            verb = words.find_verb(prefix[0])
+            return None if verb and _find_kind(found, words) not in (None, words.kind(verb)) else found
     pairs = parse_key_values(text, words) if is_envelope else None
-    return pairs if pairs and _has_verb(pairs, words) else None
+    return pairs if pairs and _find_kind(pairs, words) else None
 
 
-def _has_verb(record: Record, words: Vocabulary) -> bool:
-    """Return whether a field says that the record is a send, a receipt or a delivery."""
+def _find_kind(record: Record, words: Vocabulary) -> int | None:
+    """Return the kind (send, receipt or delivery) that a field of the record names; None if none does."""
     kinds = (value for name, value in record.items() if normalise_name(name.rpartition(".")[2]) in FIELD_NAMES["kind"])
-    return any(isinstance(value, str) and words.kind(value) for value in kinds)
+    return next((kind for value in kinds if isinstance(value, str) and (kind := words.kind(value))), None)
 
 
 def _python_token_to_json(word: re.Match[str]) -> str:

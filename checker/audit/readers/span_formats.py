@@ -120,6 +120,18 @@ def _parse_otlp(resources: Any) -> Iterator[Span]:
                 )  # fmt: skip
 
 
+def parse_log_records(request: Any) -> Iterator[Record]:
+    """Yield OTLP's log records with their attributes and those of their resource. Raises one of `PARSE_ERRORS`."""
+    for resource in request.get("resourceLogs") or ():
+        shared = _parse_attributes(resource.get("resource") or {})
+        for record in (record for scope in resource.get("scopeLogs") or () for record in scope.get("logRecords") or ()):
+            body = record.get("body") or {}
+            fields = _parse_attributes({"attributes": body.get("kvlistValue", {}).get("values")})
+            time = int(record.get("timeUnixNano") or 0) or record.get("observedTimeUnixNano")
+            own = {"time": time, "trace": record.get("traceId"), "body": body.get("stringValue")}
+            yield shared | own | _parse_attributes(record) | fields
+
+
 def _merge(own: Record, resource: Record) -> Mapping[str, Any]:
     """Join the attributes of a span and of its resource, without copying a large resource for every span."""
     return resource | own if len(resource) < 50 else ChainMap(own, resource)

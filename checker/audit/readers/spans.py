@@ -29,7 +29,8 @@ ATTRIBUTES = {
     "namespace": ("service.namespace", "k8s.namespace.name"),
     "instance": (
         "service.instance.id", "k8s.pod.name", "k8s.pod.uid", "host.name", "hostname", "host.id", "container.id",
-        "container.name", "faas.instance", "ip", "process.pid", "client-uuid",
+        "container.name", "faas.instance", "aws.ecs.task.id", "aws.ecs.task.arn", "aws.ecs.container.arn", "ip",
+        "process.pid", "client-uuid",
     ),
     "message": ("messaging.message.id", "messaging.message_id"),
     "channel": (
@@ -122,7 +123,8 @@ def _find_operation(span: Span) -> str:
     """Return create, send, receive, process or settle; an empty string for a span that is not about messages."""
     for name in ("messaging.operation.type", "messaging.operation", "messaging.operation.name"):
         if operation := OPERATIONS.get(str(span.attributes.get(name)).lower()):
-            return operation
+            is_mislabelled = span.kind == PRODUCER and operation == "receive"  # by Python's confluent-kafka
+            return "send" if is_mislabelled else operation
     words = span.name.lower().split() or [""]
     named = OPERATIONS.get(words[0]) or OPERATIONS.get(words[-1]) or ""
     if span.kind == CONSUMER:
@@ -420,7 +422,8 @@ class SpanEvents:
         """Add the sends and deliveries. The messages of one span form a batch, which has no order."""
         numbers: dict[_Message, Record] = {}
         batches = {span: number for number, span in enumerate(self.spans)}
-        for whole in dict.fromkeys(self.messages.values()):
+        repeated = self._find_repeated_sends()
+        for whole in dict.fromkeys(message for message in self.messages.values() if message not in repeated):
             parts = list(whole.parts.values())
             for message in parts if len(parts) > 1 and not whole.handlers else [whole, *parts * (len(parts) > 1)]:
                 if message.send and not message.original and (message.handlers or not message.send.failed):
@@ -454,6 +457,20 @@ class SpanEvents:
             elif copy in handled and copy not in arrived and span.end <= message.handlers[-1].start:
                 arrived.add(copy)
                 self._add_row(span, span.end, RECEIVE, -1, **columns)
+
+    def _find_repeated_sends(self) -> set[_Message]:
+        """Return the unhandled twins of handled messages, where a framework and its client both trace one send."""
+        repeated: set[_Message] = set()
+        for span, inner in self.messages.items():
+            parent = self.parent.get(span)
+            if not parent or self.process[parent] != self.process[span] or not parent.start <= span.start <= parent.end:
+                continue
+            if (outer := self.messages.get(parent)) and self.operation[span] == self.operation[parent] == "send":
+                is_handled = [bool(message.handlers or message.parts) for message in (outer, inner)]
+                is_same = all(len({*pair} - {None}) < 2 for pair in ((outer.topic, inner.topic), (outer.id, inner.id)))
+                if is_same and is_handled[0] != is_handled[1]:
+                    repeated.add(inner if is_handled[0] else outer)
+        return repeated
 
     def _is_converted(self, span: Span) -> bool:
         """Return whether a Zipkin span comes from OpenTelemetry. In Zipkin's own, a consumer span is no handler."""

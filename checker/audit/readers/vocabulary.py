@@ -32,7 +32,7 @@ VERBS = {form: kind for kind, verbs in _VERBS.items() for form in _inflect(verbs
 ACKNOWLEDGEMENTS = _inflect("ack nack acknowledge acknowledgement acknowledgment")
 LOCAL_WORDS = _inflect("other local internal buffer hold held wait")
 NEGATIONS = _inflect("not no cannot fail failure error drop retry timeout skip reject attempt duplicate delay defer")
-FAILURES = _inflect("fail failure error exception nack")
+FAILURES = _inflect("fail failure error exception nack retry retried")
 
 
 @dataclass(frozen=True)
