@@ -88,7 +88,7 @@ class ConfigFile:
         code = blank_comments(text)
         readable = READABLE.match(code)
         if readable and (end := readable.end()) < len(code):
-            cause = "a string that is malformed" if code[end] == '"' else f"the character {code[end]!a}"
+            cause = "a malformed string" if code[end] == '"' else f"the character {code[end]!a}"
             return self.line_of(end), cause
         starts = [start for start, end in _find_comments(text) if end == len(text)]
         return (self.line_of(starts[0]), "a comment that is never closed") if starts else None

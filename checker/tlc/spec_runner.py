@@ -183,7 +183,7 @@ class _Session:
         """Refuse a configuration of which TLC would read only the beginning, and warn of settings without effect."""
         if unreadable := self.config.find_unreadable():
             line, cause = unreadable
-            raise ConfigurationError(f"{self.config_file}:{line}: TLC would ignore everything from {cause} on")
+            raise ConfigurationError(f"{self.config_file}:{line}: {cause}; TLC would ignore everything after it")
         words = self.config.names("CONSTANT")
         for name, operator, value in zip(words, words[1:], words[2:], strict=False):
             is_setting = operator == "=" and NAME.fullmatch(name) and name != value

@@ -87,7 +87,7 @@ CASES = {
     "missing module": (COUNTER + "INSTANCE Other", ENDS, "", 150, "M.tla:8: the module Other is missing"),
     "bad expression": (COUNTER, ENDS, "--invariant y>0", 150, "--invariant y>0: Unknown operator"),
     "undefined": (COUNTER, ENDS + "INVARIANT Other", "", 151, "M.cfg:3: "),
-    "cut off": (COUNTER, ENDS + "INVARIANT\n\xa0Small", "", 151, "M.cfg:4: TLC would ignore everything"),
+    "cut off": (COUNTER, ENDS + "INVARIANT\n\xa0Small", "", 151, "M.cfg:4: the character"),
     "definition as value": (COUNTER + "Three == 3", ENDS, "--constant N=Three --invariant Small", 12, "Small is false"),
     "local definition": (COUNTER + "I == LET K == 9 IN x < K", ENDS, "--constant K=1 --invariant I", 150, "K=1: "),
     "misspelt constant": (COUNTER, ENDS + "CONSTANT Smal = 1", "", 0, "sets Smal"),
