@@ -25,10 +25,14 @@ from pickle import PicklingError
 from types import BuiltinFunctionType, CellType, FunctionType, MemberDescriptorType, ModuleType, NoneType
 from typing import Any, TypeVar
 
+from .bytecode import is_assigned_once
+
 Value = TypeVar("Value")
 
 MAX_CACHED = 1 << 10
 """The cache of canonical forms is emptied when it has this many entries."""
+
+MAX_CACHED_SNAPSHOTS = 1 << 13
 
 ATOMIC_TYPES = frozenset({int, str, bytes, NoneType})
 """The types whose values are their own canonical form."""
@@ -124,6 +128,15 @@ def freeze(value: Any, _mutables: list[Any] | None = None) -> Hashable:
             _form_cache.clear()
         _form_cache[address] = form, value
     return form  # type: ignore[no-any-return]
+
+
+def freeze_snapshot(value: Any) -> Hashable:
+    """Like `freeze`, for a state or packet that no model can reach. It never changes, so its form is cached."""
+    if (cached := _snapshot_forms.get(id(value))) is None:
+        if len(_snapshot_forms) >= MAX_CACHED_SNAPSHOTS:
+            _snapshot_forms.clear()
+        cached = _snapshot_forms[id(value)] = freeze(value), value
+    return cached[0]
 
 
 def _freeze_with_aliases(value: Any, numbers: dict[int, tuple[int, Any]]) -> Hashable:
@@ -285,7 +298,7 @@ def _derive_shape(value_type: type) -> Shape:
         return Shape(value_type, _reduce, _rebuild, is_mutable, may_change=True)
     contents, arguments = _BUILTIN_CONVERTERS[base]
     is_container = base.__hash__ is None
-    is_mutable = is_container or (base is object and not _is_frozen_dataclass(value_type))
+    is_mutable = is_container or (base is object and not _is_frozen(value_type))
 
     def create(parts: Sequence[Any]) -> Any:
         if not is_container:
@@ -323,10 +336,14 @@ def _derive_shape(value_type: type) -> Shape:
     return Shape(value_type, split, build, is_mutable, may_change=True)
 
 
-def _is_frozen_dataclass(cls: type) -> bool:
-    """Return whether a class is a frozen dataclass whose instances compare by content."""
-    is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-    return is_frozen and cls.__eq__ is not vars(object)["__eq__"]
+def _is_frozen(cls: type) -> bool:
+    """Return whether a class compares by content, and is a frozen dataclass or is hashable and used like one."""
+    if cls.__eq__ is vars(object)["__eq__"]:
+        return False
+    if getattr(getattr(cls, "__dataclass_params__", None), "frozen", False):
+        return True
+    is_hashable = cls.__hash__ not in (None, vars(object)["__hash__"])
+    return is_hashable and cls.__module__.partition(".")[0] not in sys.stdlib_module_names and is_assigned_once(cls)
 
 
 def _slot_values(value: Any, slots: dict[str, Any]) -> dict[str, Any]:
@@ -445,5 +462,6 @@ _FALSE, _TRUE = (shape_of(bool), 0), (shape_of(bool), 1)
 
 _form_cache: dict[int, tuple[Hashable, Any]] = {}
 """The forms of recent deeply immutable values, by address. An entry holds its value, so the address stays taken."""
+_snapshot_forms: dict[int, tuple[Hashable, Any]] = {}
 _changeable_count = 0
 """Counts the frozen objects that `may_change`. A value is deeply immutable if freezing it leaves the count as it is."""

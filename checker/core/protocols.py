@@ -5,13 +5,16 @@ A *hook* is one of the methods `optional`, `recover` and `peer_crashed`, which a
 
 from __future__ import annotations
 
+import dis
 import inspect
 from collections.abc import Iterable, Iterator
+from itertools import pairwise
 from types import CodeType
 from typing import Any, NamedTuple
 
 from precede.models import Message, Model, Packet, Signal, Step
-from .identity import Shape, deduplicate, freeze, thaw
+from .bytecode import reachable_code
+from .identity import Shape, deduplicate, freeze_snapshot, thaw
 from .incarnations import tag_of
 
 HOOKS = {"optional": ("state",), "recover": ("state",), "peer_crashed": ("state", "process")}
@@ -53,7 +56,7 @@ def is_crash_notice(packet: Packet | Signal) -> bool:
 
 def messages_in(control: Any) -> tuple[Message, ...]:
     """Return the distinct messages inside a packet's control information."""
-    found, stack = [], [freeze(control)]
+    found, stack = [], [freeze_snapshot(control)]
     while stack:
         form = stack.pop()
         if isinstance(form, Message):
@@ -92,31 +95,49 @@ def _explain_helper(model: Model, name: str, defined: list[str]) -> str | None:
         inspect.signature(getattr(model, name)).bind(*HOOKS[name])
     except (TypeError, ValueError):
         return f"its parameters differ from `def {name}(self, {', '.join(HOOKS[name])})`"
-    members = (member for cls in type(model).__mro__ for key, member in vars(cls).items() if key != name)
-    if any(name in code.co_names for code in _reachable_code(members, getattr(type(model), name))):
+    if _uses_method(type(model), name):
         return f"the model uses that name itself; if precede should call it too, list it: hooks = {tuple(defined)!r}"
     return None
 
 
-def _reachable_code(members: Iterable[Any], excluded: Any) -> Iterator[CodeType]:
-    """Yield the code of methods and properties, of their nested functions, and of the functions of their own modules
-    that they name."""
-    stack, seen = list(members), {id(excluded)}
-    while stack:
-        member = stack.pop()
-        if id(member) in seen:
+def _uses_method(cls: type, name: str) -> bool:
+    """Return whether the rest of a model may use its method `name`: as an attribute, from a table, or by `getattr`."""
+    method = getattr(cls, name)
+    members = [member for base in cls.__mro__ for key, member in vars(base).items() if key != name]
+    if any(part is method for member in members for part in _flatten(member)):
+        return True
+    codes = list(reachable_code(members, method))
+    constants = [*members, *(code.co_consts for code in codes)]
+    is_spelled = any(type(part) is str and part == name for constant in constants for part in _flatten(constant))
+    if is_spelled and any("getattr" in code.co_names for code in codes):
+        return True
+    return any(name in code.co_names and _may_load_from_model(cls, code, name) for code in codes)
+
+
+def _flatten(value: Any, levels: int = 3) -> Iterator[Any]:
+    """Yield a value and, if it is a built-in container, its items."""
+    yield value
+    if levels and type(value) in (tuple, list, frozenset, set, dict):
+        for part in value.items() if type(value) is dict else value:
+            yield from _flatten(part, levels - 1)
+
+
+def _may_load_from_model(cls: type, code: CodeType, name: str) -> bool:
+    """Return whether `code` may take the attribute `name` from the model, unlike `state.recover()` in its methods."""
+    bases = {base.__name__ for base in cls.__mro__}
+    in_model = not bases.isdisjoint(code.co_qualname.split("."))
+    for before, instruction in pairwise(i for i in dis.get_instructions(code) if i.opname != "EXTENDED_ARG"):
+        if instruction.argval != name or instruction.opname not in ("LOAD_ATTR", "LOAD_METHOD", "LOAD_SUPER_ATTR"):
             continue
-        seen.add(id(member))
-        if not inspect.isfunction(member):
-            if isinstance(member, property) or inspect.ismethoddescriptor(member):
-                stack += filter(None, (getattr(member, part, None) for part in ("fget", "func", "__wrapped__")))
-            continue
-        stack += [member.__wrapped__] if hasattr(member, "__wrapped__") else []
-        codes = [member.__code__]
-        for code in codes:
-            yield code
-            codes += [constant for constant in code.co_consts if isinstance(constant, CodeType)]
-            named = map(member.__globals__.get, code.co_names)
-            stack += [
-                value for value in named if callable(value) and getattr(value, "__module__", "") == member.__module__
-            ]
+        owner = before.argval[-1] if isinstance(before.argval, tuple) and before.argval else before.argval
+        if instruction.opname == "LOAD_SUPER_ATTR":
+            return True
+        if before.opname == "LOAD_GLOBAL":
+            is_model = owner in bases
+        elif "LOAD_FAST" in before.opname or before.opname == "LOAD_DEREF":
+            is_model = owner in ("self", *code.co_varnames[:1], *code.co_freevars) if in_model else owner != "self"
+        else:
+            is_model = True
+        if is_model:
+            return True
+    return False

@@ -29,6 +29,7 @@ from precede.checker.core.loading import LoadedModel, load_model
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.model_calls.snapshots import PureModel
 from precede.checker.core.model_calls.values import copy_value
+from precede.checker.core.trace import values
 from precede.checker.core.trace.values import diff_values, encode, find_ambiguous_classes, format_record
 from precede.checker.output.viewer.blockers import Blocker, find_blockers
 from precede.checker.support.errors import ModelError
@@ -275,7 +276,7 @@ def test_traces_show_the_names_of_classes_and_fields() -> None:
     before, after = ({"me": 1, "clock": Counter({2: n, 1: 1}), "last": Slotted([n], (0,))} for n in (0, 1))
     classes = find_ambiguous_classes([before, after])
     old, new = encode(before, classes=classes), encode(after, classes=classes)
-    assert format_record(old) == "me = 1, clock = {2: 0, 1: 1}, last.class = Slotted, last.b = (0), last.a = (0)"
+    assert format_record(old) == "me = 1, clock = {2: 0, 1: 1}, last.class = Slotted, last.b = [0], last.a = (0)"
     assert diff_values(old, new) == [("clock[2]", "0 -> 1"), ("last.b[1]", "0 -> 1")]
 
 
@@ -307,3 +308,44 @@ def test_a_counterexample_replays_and_becomes_a_page(name: str, tmp_path: Path) 
     assert run(["check", model, "--sends", "2", "--property", "CausalOrder", "--trace", trace]) == 12
     assert run(["trace", "replay", trace, "--model", model]) == 0
     assert run(["trace", "html", trace, "--model", model, "-o", str(tmp_path / "run.html")]) == 0
+
+
+CELLS = """
+from precede.models import Model, Packet, Step
+
+class Cell:
+    def __init__(self, n): self.n = n
+    def __eq__(self, other): return self.n == other.n
+    def __hash__(self): return self.n
+
+class Cells(Model):
+    def start(self, me, processes): return (Cell(0),) * 2
+    def send(self, state, m): return Step(state, [Packet(m.sender, d, m, None) for d in m.dests])
+    def receive(self, state, packet):
+        %s
+        return [Step(new, delivered=[packet.message]) for new in (state, (Cell(state[0].n), Cell(state[1].n)))]
+"""
+
+
+@pytest.mark.parametrize(("change", "states"), [("pass", 5), ("state[0].n += 1", 7)])
+def test_sharing_a_hashable_object_counts_only_if_it_can_change(change: str, states: int, tmp_path: Path) -> None:
+    (tmp_path / "cells.py").write_text(CELLS % change)
+    assert check(f"{tmp_path / 'cells.py'}:Cells", processes=2, sends=1, engine="states").distinct_states == states
+
+
+def test_overlapping_arrays_are_refused() -> None:
+    class Views(Model):
+        def start(self, me: int, processes: int) -> Any:
+            matrix = np.zeros((2, 2))
+            return [matrix[0], matrix[1] if me == 1 else matrix]
+
+    assert len(PureModel(Views()).call("start", 1, 2)) == 2
+    with pytest.raises(ModelError, match="one NumPy array is a view of another"):
+        PureModel(Views()).call("start", 2, 2)
+
+
+def test_traces_tell_lists_from_tuples() -> None:
+    states = [{"clock": [[0, n], [0, 0]], "queue": deque([(1, 2)] * n)} for n in (0, 1)]
+    before, after = (values.encode(state, classes=values.find_ambiguous_classes(states)) for state in states)
+    assert values.format_record(after) == "clock = [[0,1], [0,0]], queue = deque[(1,2)]"
+    assert values.diff_values(before, after) == [("clock[1][2]", "0 -> 1"), ("queue", "+ (1,2)")]

@@ -288,3 +288,62 @@ def test_a_changed_interface_leaves_the_digests_of_stored_results_unchanged():
     stored = json.loads((Path(__file__).parents[1] / "released" / "90b4871" / "trace.json").read_text())
     readings = [id + letter for id, letter in stored["readings"].items()]
     assert model_digest(load_model(stored["model"], readings).model) == stored["digest"]
+
+
+class NewestFirst(Model):
+    """Sends its whole log, and delivers the new part in the wrong order, as the keys of a dict."""
+
+    direct, load = False, "broadcast"
+
+    def start(self, me, processes):
+        return []
+
+    def send(self, log, message):
+        return Step([*log, message], [Signal(message.sender, d, [*log, message]) for d in message.dests])
+
+    def signal(self, log, signal):
+        new = [message for message in signal.control if message not in log]
+        return Step(log + new, delivered=dict.fromkeys(reversed(new)).keys())
+
+    def receive(self, log, packet):
+        return None
+
+
+def test_the_keys_of_a_dict_are_delivered_in_their_order():
+    assert check(NewestFirst, processes=2, sends=2, property="CausalOrder").verdict == "violated"
+
+
+class Tools:
+    optional = True
+
+    @staticmethod
+    def tidy(model, state):
+        return model.optional(state)
+
+
+def unchanged(self, state):
+    return state
+
+
+@pytest.mark.parametrize(
+    ("members", "is_hook"),
+    [
+        ({"tidy": lambda self, state: [getattr(self, name)(state) for name in ("optional", "other")]}, False),
+        ({"tidy": lambda self, state: Tools.tidy(self, state)}, False),
+        ({"HANDLERS": {"timeout": unchanged}}, False),
+        ({"tidy": lambda self, state: Step(state, name="optional")}, True),
+    ],
+)
+def test_a_helper_may_be_used_indirectly(members, is_hook):
+    assert bool(find_hooks(type("Old", (BestEffort,), {"optional": unchanged, **members})())[0]) == is_hook
+
+
+def test_an_attribute_of_another_object_does_not_make_a_hook_a_helper():
+    class New(BestEffort):
+        def recover(self, node):
+            return node
+
+        def receive(self, node, packet):
+            node.recover()
+
+    assert find_hooks(New()) == ({"recover"}, {})

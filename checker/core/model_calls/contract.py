@@ -6,7 +6,6 @@ A *direct* model, one without buffers, relays or signals (control messages), mus
 
 from __future__ import annotations
 
-from collections.abc import Set
 from typing import Any
 
 from precede.checker.support.errors import ModelError
@@ -59,7 +58,7 @@ class ContractChecker:
 
     def _with_atomic_delivery(self, method: str, step: Step) -> Step:
         """Return the step with a set of delivered messages converted to a tuple that is marked as atomic."""
-        if not isinstance(step.delivered, Set):
+        if not isinstance(step.delivered, set | frozenset):
             return step
         for message in step.delivered:
             if not is_well_formed(message):

@@ -8,7 +8,7 @@ are copied separately, so they share nothing. Immutable values are never copied.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Hashable, Iterable, Iterator, Set, ValuesView
+from collections.abc import Hashable, Iterable, Iterator, KeysView, ValuesView
 from itertools import islice
 from typing import Any
 
@@ -94,7 +94,7 @@ class PureModel:
             return step
         state, packets, delivered = step[:3]
         if type(packets) is not tuple or type(delivered) is not tuple:
-            delivered = frozenset(delivered) if isinstance(delivered, Set) else _as_tuple(delivered)
+            delivered = frozenset(delivered) if isinstance(delivered, set | frozenset) else _as_tuple(delivered)
             step = Step(state, packets := _as_tuple(packets), delivered, *step[3:])
         if not inspects or (not self.is_mutable and is_plain(step)):
             return step
@@ -105,8 +105,8 @@ class PureModel:
     def _snapshot(self, method: str, value: Any, name: str) -> Any:
         try:
             copy = copy_value(value, self._is_variable)
-        except CannotCopy:
-            defect = find_defect(value, name) or f"{name} cannot be copied"
+        except CannotCopy as error:
+            defect = str(error) or find_defect(value, name) or f"{name} cannot be copied"
             raise ModelError(f"{type(self.model).__name__}.{method} returns a {name} in which {defect}") from None
         if copy is not value:
             self.is_mutable = True
@@ -156,4 +156,4 @@ def copy_each(values: Iterable[Any]) -> tuple[Any, ...]:
 
 
 def _as_tuple(items: Any) -> Any:
-    return tuple(items) if isinstance(items, list | deque | Iterator | ValuesView) else items
+    return tuple(items) if isinstance(items, list | deque | Iterator | KeysView | ValuesView) else items

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Set
 from dataclasses import fields, is_dataclass
@@ -50,7 +51,7 @@ def _holds_only_items(cls: type) -> bool:
 
 
 class CannotCopy(Exception):
-    """A value holds a cycle or an object such as a lock, or is nested too deeply. `find_defect` says which."""
+    """A value holds a cycle or an object such as a lock, or is nested too deeply. Without a text, ask `find_defect`."""
 
 
 def copy_value(value: Any, is_kept: Callable[[int], bool] = pinned.__contains__) -> Any:
@@ -87,11 +88,21 @@ def _copy(value: Any, copies: dict[int, tuple[Any, Any]], is_kept: Callable[[int
             shape, parts = None, [*set.__iter__(value)]
         elif is_opaque(parts := shape.split(value)) and not _hashes_by_content(value):
             raise CannotCopy
+        elif hasattr(kind, "__array_interface__"):
+            _require_own_memory(value, copies)
     new = [part if type(part) in SCALAR_TYPES else _copy(part, copies, is_kept, levels - 1) for part in parts]
     if not (shape.is_mutable if shape else isinstance(value, set)) and all(map(is_, new, parts)):
         return value
     copies[address] = (copy := shape.build(new) if shape else kind(new)), value
     return copy
+
+
+def _require_own_memory(array: Any, copies: dict[int, tuple[Any, Any]]) -> None:
+    """Raise CannotCopy if a NumPy array overlaps one that is copied already: their copies would not overlap."""
+    if numpy := sys.modules.get("numpy"):
+        arrays = (other for _, other in copies.values() if isinstance(other, numpy.ndarray))
+        if isinstance(array, numpy.ndarray) and any(numpy.shares_memory(array, other) for other in arrays):
+            raise CannotCopy("one NumPy array is a view of another: keep an index, or a .copy()")
 
 
 def _hashes_by_content(value: Any) -> bool:

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from precede.checker.support.errors import ModelError
 from precede.models import Message, Packet, Signal, State, Step
 from ..causal_past import MessageId, Past, Sent
-from ..identity import freeze
+from ..identity import freeze_snapshot
 from ..incarnations import can_refer_to
 from ..protocols import AtomicDelivery, messages_in
 
@@ -57,7 +57,7 @@ class Transit(NamedTuple):
     @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for packets with identical contents only."""
-        return freeze(self.packet), self.sent
+        return freeze_snapshot(self.packet), self.sent
 
 
 class _Batch(Transit):
@@ -98,7 +98,7 @@ class LocalState(NamedTuple):
     @property
     def key(self) -> tuple[object, ...]:
         """A hashable value that is equal for identical process states only; `stored` and `last` do not count."""
-        return freeze(self.state), *self[1:6], freeze(self.survivor)
+        return freeze_snapshot(self.state), *self[1:6], freeze_snapshot(self.survivor)
 
     def after_crash(self, survivor: State = None) -> LocalState:
         """Return the process after a crash. Without a `survivor` it loses its state and all undelivered messages."""

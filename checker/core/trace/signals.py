@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import is_dataclass
 
 from .data import Trace, TracePacket
-from .values import CLASS, Value, class_name, encode, printable
+from .values import CLASS, Value, class_name, encode, printable, unwrap_list
 
 KIND_FIELDS = ("kind", "type", "tag", "op")
 MAX_KIND_LENGTH = 24
@@ -27,12 +27,13 @@ BUILT_IN_KINDS = {
 
 def stated_kind(control: Value) -> str | None:
     """Return the kind that a signal's content states: in a field such as `kind`, as its class, or as a first string."""
+    control = unwrap_list(control)
     if isinstance(control, dict):
         pairs = control["map"] if list(control) == ["map"] and isinstance(control["map"], list) else control.items()
         fields = {str(pair[0]).lower(): pair[1] for pair in pairs if isinstance(pair, list | tuple) and len(pair) == 2}
         control = next((fields[name] for name in (*KIND_FIELDS, CLASS) if isinstance(fields.get(name), str)), None)
     kind = control[0] if isinstance(control, list) and control else control
-    if kind in ("set", "list", "dict", "deque"):  # the class of a container says nothing
+    if kind in ("set", "dict"):  # the class of a container says nothing
         return None
     return printable(kind) if isinstance(kind, str) and 0 < len(kind) <= MAX_KIND_LENGTH else None
 

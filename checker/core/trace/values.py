@@ -3,8 +3,8 @@
 Integers, strings, Booleans and None stay as they are. A named tuple, dataclass or plain object becomes an object with
 its field names, and so does an outermost dict of names. A tuple, list or deque becomes a list, a set {"set": [...]}
 (sorted), a mapping {"map": [[key, value], ...]} (a dict in its own order), and an enum member its name. An integer
-beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Mutable objects, and classes that would
-look alike in one trace, become {"class": name, ...fields} or {"class": name, "value": ...}.
+beyond 2^53 becomes {"int": "0x..."}, so that any JSON reader keeps it exact. Mutable objects, lists, deques, and
+classes that would look alike in one trace, become {"class": name, ...fields} or {"class": name, "value": ...}.
 """
 
 from __future__ import annotations
@@ -95,8 +95,8 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
     """Return the names that `encode` needs to tell apart the classes in these states and control information.
 
     Classes are ambiguous if they have the same field names, or if two of their values are shown by the same text.
-    Precede's own classes and Python's mutable containers are never named, nor is the first of `_PLAIN` among those that
-    look alike. The classes of other mutable objects are always named.
+    Precede's own classes, dicts and sets are never named, nor is the first of `_PLAIN` among those that look alike.
+    Lists, deques and the classes of other mutable objects are always named.
     """
     alike: defaultdict[object, set[type]] = defaultdict(set)
     ambiguous: set[type] = set()
@@ -105,7 +105,7 @@ def find_ambiguous_classes(values: Iterable[object]) -> frozenset[str]:
         inner: list[object] = []
         for value in {id(value): value for value in level}.values():
             encoded, named = encode(value, depth), named_fields(value)
-            if named and shape_of(type(value)).is_mutable:
+            if type(value) in (list, deque) or (named and shape_of(type(value)).is_mutable):
                 ambiguous.add(type(value))
             elif named:
                 alike[tuple(named)].add(type(value))
@@ -134,6 +134,20 @@ def _has_class(value: Value) -> bool:
     return isinstance(value, dict) and next(iter(value), None) == CLASS and isinstance(value[CLASS], str)
 
 
+def unwrap_list(value: Value) -> Value:
+    """Return the items of an encoded list or deque, as a tuple is encoded; any other value as it is."""
+    is_list = _has_class(value) and value[CLASS] in ("list", "deque") and isinstance(value.get("value"), list)
+    return value["value"] if is_list and len(value) == 2 else value
+
+
+def _format_sequence(value: Value, format: Callable[[Value], str]) -> str | None:
+    """Format a tuple as (1,2), a list as [1,2] and a deque as deque[1,2]; return None for any other value."""
+    if not isinstance(items := unwrap_list(value), list):
+        return None
+    text = _join_values(items, format)
+    return f"({text})" if items is value else f"{value[CLASS].removeprefix('list')}[{text}]"
+
+
 def encode_program_json(value: Any, depth: int = 0) -> Value:
     """Encode a program's JSON. The outermost object is a record; inner ones are mappings, which show their keys."""
     if depth == MAX_DEPTH // 2:
@@ -150,8 +164,8 @@ def encode_program_json(value: Any, depth: int = 0) -> Value:
 
 def format_value(value: Value) -> str:
     """Format an encoded value on one line, in the papers' notation: (1,2,{3,4}). The result is safe to print."""
-    if isinstance(value, list):
-        return f"({_join_values(value)})"
+    if text := _format_sequence(value, format_value):
+        return text
     if _has_class(value):
         name, *parts = value.values()
         return f"{printable(name)}({_join_values(parts)})"
@@ -180,8 +194,8 @@ def format_named(value: Value) -> str:
         if kind and [name for name, _ in named] == ["value"]:
             return f"{kind}({format_named(value['value'])})"
         return f"{kind}({', '.join(f'{printable(name)}={format_named(part)}' for name, part in named)})"
-    if isinstance(value, list):
-        return f"({_join_values(value, format_named)})"
+    if text := _format_sequence(value, format_named):
+        return text
     if is_set(value):
         return f"{{{_join_values(value['set'], format_named)}}}"
     if _is_map(value):
@@ -232,11 +246,13 @@ def _diff_parts(old: dict[str, Value], new: dict[str, Value], prefix: str = "") 
 def _diff_field(name: str, old: Value, new: Value) -> list[tuple[str, str]]:
     if is_same_value(old, new):
         return []
-    if isinstance(old, list) and isinstance(new, list):
-        if len(old) == len(new):
-            pairs = enumerate(zip(old, new, strict=True), 1)
-            return [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b)]
-        if (changes := _diff_queue(old, new)) is not None:
+    before, after = unwrap_list(old), unwrap_list(new)
+    if isinstance(before, list) and isinstance(after, list):
+        if len(before) == len(after):
+            pairs = enumerate(zip(before, after, strict=True), 1)
+            if found := [change for i, (a, b) in pairs for change in _diff_field(f"{name}[{i}]", a, b)]:
+                return found
+        elif (changes := _diff_queue(before, after)) is not None:
             return [(name, changes)]
     elif is_set(old) and is_set(new):
         return [(name, _format_changes(_without(old["set"], new["set"]), _without(new["set"], old["set"])))]
@@ -287,7 +303,9 @@ def _is_opaque(value: dict[str, Value]) -> bool:
 
 
 def _is_record(value: Value) -> bool:
-    return isinstance(value, dict) and bool(value) and not (is_set(value) or _is_map(value) or _is_opaque(value))
+    if not isinstance(unwrap_list(value), dict):
+        return False
+    return bool(value) and not (is_set(value) or _is_map(value) or _is_opaque(value))
 
 
 def _is_message(record: dict[str, Value]) -> bool:

@@ -16,7 +16,7 @@ from precede.checker.core.tla_specs import SPEC_MODULES, require_expressible
 from precede.checker.core.trace.data import Trace, TracePacket
 from precede.checker.core.trace.replay import load_trace_model
 from precede.checker.core.trace.values import Value as Encoded
-from precede.checker.core.trace.values import printable
+from precede.checker.core.trace.values import printable, unwrap_list
 from precede.checker.support.errors import PrecedeError, UsageError
 from precede.checker.tlc.configuration import require_specification
 from precede.checker.tlc.trace_encoding import FlatRun, ValueWriter
@@ -113,8 +113,8 @@ def _to_tla_value(encoded: Encoded) -> Value:
     """Convert an encoded model value to a TLA+ value."""
     if encoded is None:
         return "none"
-    if isinstance(encoded, list):
-        return tuple(map(_to_tla_value, encoded))
+    if isinstance(items := unwrap_list(encoded), list):
+        return tuple(map(_to_tla_value, items))
     if isinstance(encoded, str):
         return _to_ascii(encoded)
     if isinstance(encoded, float):

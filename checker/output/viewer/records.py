@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from precede.checker.core.causal_past import MessageId
-from precede.checker.core.identity import freeze
+from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.programs.recording import record_program
 from precede.checker.core.result import Counterexample, InternalEvent, ReceiveEvent, SendEvent
 from precede.checker.core.semantics import Run, StepTaken, Transit
@@ -125,7 +125,7 @@ class Recorder:
         if key not in self._moves:
             step = record_step(self.calls.model, taken, self.classes)
             for transit, recorded in zip(taken.transmitted, step.packets, strict=True):
-                self._packets[freeze(transit.packet), transit.message] = self.pool.add_packet(recorded)
+                self._packets[freeze_snapshot(transit.packet), transit.message] = self.pool.add_packet(recorded)
             sent = next((t.sent for t in taken.transmitted if t.message == step.id), None) if step.is_send else None
             is_semantic = self.calls.model.semantic
             after = [format_message_id(m) for m in sorted(sent.must_precede())] if sent and is_semantic else None
@@ -142,10 +142,10 @@ class Recorder:
         return self.pool.add_pending(waits, run.held())
 
     def _packet_index(self, transit: Transit) -> int:
-        return self._packets[freeze(transit.packet), transit.message]
+        return self._packets[freeze_snapshot(transit.packet), transit.message]
 
     def _record_wait(self, state: State, transit: Transit) -> int:
-        key = freeze(state), self._packet_index(transit)
+        key = freeze_snapshot(state), self._packet_index(transit)
         if key not in self._waits:
             refusals = [one for one in self.calls.ran_in_receive(state, transit.packet) if one.waited]
             explain = len(self._waits) < MAX_EXPLAINED_WAITS

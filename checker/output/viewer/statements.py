@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from precede.checker.analyses.step_removal import find_labelled_steps
-from precede.checker.core.identity import freeze
+from precede.checker.core.identity import freeze_snapshot
 from precede.checker.core.model_calls import ModelCalls
 from precede.checker.core.protocols import is_crash_notice
 from precede.models import Message, Model, Packet, Signal, State
@@ -100,7 +100,7 @@ class TracedCalls(ModelCalls):
     def _call(self, method: str, validate: Callable[..., Any], *arguments: Any) -> Any:
         if self.program:  # an external program has its own cache
             return super()._call(method, validate, *arguments)
-        key = method, *map(freeze, arguments)
+        key = method, *map(freeze_snapshot, arguments)
         if key not in self._results:
             self._results[key] = super()._call(method, validate, *arguments)
             self._marks_by_call[key] = bytes(self._marks)
@@ -108,7 +108,7 @@ class TracedCalls(ModelCalls):
 
     def _executed(self, method: str, *arguments: Any) -> tuple[ExecutedLabel, ...]:
         """Return the statements that a call ran, grouped by label, in the paper's order."""
-        marks = self._marks_by_call.get((method, *map(freeze, arguments)), b"")
+        marks = self._marks_by_call.get((method, *map(freeze_snapshot, arguments)), b"")
         if marks not in self._labels_by_marks:
             self._labels_by_marks[marks] = self._decode_marks(marks)
         return self._labels_by_marks[marks]

@@ -11,6 +11,7 @@ export const notation = { index: (i) => String(i + 1), entry: show };
 export function show(value) {
   if (value === null) return "–";
   if (Array.isArray(value)) return `(${joined(value)})`;
+  if (isList(value)) return `${value.class === "list" ? "" : value.class}[${joined(value.value)}]`;
   if (typeof value !== "object") return String(value);
   const kind = kindOf(value);
   if (kind === "set") return `{${joined(value.set)}}`;
@@ -30,13 +31,15 @@ export function same(a, b) {
 // A state or control information as an element. `marks` may hold `before`, the value before the step; `other`, the value
 // in the other run; and `lit`, the paths of parts that make a packet wait (blockers.py).
 export function render(value, marks = {}) {
-  if (isRecord(value)) return record(value, marks);
-  if (isMatrix(value)) return table("matrix", value[0], value.map((row, i) => [html("th", { scope: "row" }, notation.index(i)), cells(row, within(marks, i))]));
-  if (Array.isArray(value) && value.length > 1 && value.every(isScalar)) return table("vector", value, [cells(value, marks)]);
+  const list = Array.isArray(unwrap(value)) ? unwrap(value) : null;
+  const rows = list?.map(unwrap);
+  if (!list && isRecord(value)) return record(value, marks);
+  if (isMatrix(rows)) return table("matrix", rows[0], rows.map((row, i) => [html("th", { scope: "row" }, notation.index(i)), cells(row, within(marks, i))]));
+  if (list?.length > 1 && list.every(isScalar)) return table("vector", list, [cells(list, marks)]);
   if (kindOf(value) === "set") return entries(value.set, marks, "set", notation.entry);
   if (kindOf(value) === "map") return entries(value.map, marks, "map", ([key, item]) => `${show(key)}: ${show(item)}`);
-  if (Array.isArray(value) && value.length && (show(value).length > MOST_ON_A_LINE || value.every((item) => kindOf(item) === "set"))) {
-    return html("ol", { class: "rows" }, value.map((item, i) => html("li", {}, render(item, within(marks, i)))));
+  if (list?.length && (show(value).length > MOST_ON_A_LINE || list.every((item) => kindOf(item) === "set"))) {
+    return html("ol", { class: "rows" }, list.map((item, i) => html("li", {}, render(item, within(marks, i)))));
   }
   return marked("span", value, marks, "leaf");
 }
@@ -58,7 +61,7 @@ export function partAt(value, path) {
 }
 
 function within({ before, other, lit = [] }, key) {
-  const part = (value) => (value === undefined ? undefined : value !== null && Object.hasOwn(value, key) ? value[key] : ABSENT);
+  const part = (value) => (value === undefined ? undefined : value !== null && Object.hasOwn(unwrap(value), key) ? unwrap(value)[key] : ABSENT);
   return { before: part(before), other: part(other), lit: lit.filter((path) => path[0] === key).map((path) => path.slice(1)) };
 }
 
@@ -101,6 +104,15 @@ function kindOf(value) {
     if ((names[0] === "int" || names[0] === "text") && typeof content === "string") return "text";
   }
   return names.length ? "record" : "other";
+}
+
+function isList(value) {
+  return (value?.class === "list" || value?.class === "deque") && Array.isArray(value.value);
+}
+
+// The items of a Python list or deque, as those of a tuple are stored; any other value as it is.
+function unwrap(value) {
+  return isList(value) ? value.value : value;
 }
 
 function isRecord(value) {
