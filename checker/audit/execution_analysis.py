@@ -32,7 +32,7 @@ from .tables import BROKEN, DELIVER, OTHER, RECEIVE, SEND, UNCLEAR, events_from_
 
 PROBLEM_CODES = {
     "time-order": "lines and times disagree on the order of events; give --order time or --order lines",
-    "broken-line": "lines that look like events could not be read; mend them, or give --field or --parser",
+    "broken-line": "lines that look like events could not be read; mend or remove them, or give --field or --parser",
     "unmatched-span": "consumer spans have no send span; the producers' spans are missing (are they sampled, or in "
     "another file?), or the consumers have neither a link, a parent nor the message id",
     "dropped-links": "consumer spans have dropped links, so deliveries are missing; raise OTEL_SPAN_LINK_COUNT_LIMIT",

@@ -185,7 +185,8 @@ def _read_all_events(spark: SparkSession, logs: Sequence[Log], options: ReadOpti
     parts = [_read_splits(spark, splits)] if splits else []
     distributed = {split.log.number for split in splits}
     if here := [table for log in logs if log.number not in distributed for table in read_log_or_skip(log, options)]:
-        parts.append(spark.createDataFrame(pa.concat_tables(here)).select(*EVENTS.names))
+        events = pa.concat_tables(here).combine_chunks()  # Spark drops everything after an empty chunk
+        parts.append(spark.createDataFrame(events).select(*EVENTS.names))
     if not parts:
         raise no_logs_error(options)
     return parts[0].unionByName(parts[1]) if len(parts) > 1 else parts[0]

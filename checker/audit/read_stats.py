@@ -153,6 +153,10 @@ def _advise_on_missing_fields(layout: FieldLayout) -> str:
         where = "the lines" if prose == LINE else f"`{shorten(prose)}`"
         groups = "(?<host>...), (?<kind>...) and (?<message>...); add groups for any channel, partition, time and key"
         return f"events seem to be in the text of {where} (`{shorten(texts[prose])}`); give --parser with {groups}"
+    lists = (name for name, value in layout.examples.items() if isinstance(value, list))
+    if pages := next((name for name in lists if layout.words.find_verb(to_string(layout.examples[name]))), None):
+        advice = "save each JSON document as a file, and audit them with --together NAME and without --follow"
+        return f"events seem to be in the list `{shorten(pages)}`; {advice}"
     if len(unused) < len(layout.missing):
         return f"data is missing: each event must say {needs}; the log has only {_list_names(layout.examples)}"
     options = " ".join(f"--field {meaning}=NAME" for meaning in layout.missing)

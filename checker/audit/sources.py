@@ -231,7 +231,8 @@ def _skip_if_unreadable(path: Path, is_inside: bool, options: ReadOptions) -> It
         options.left_out.add(path)
         message = str(problem).replace(str(path), options.name(path))
         is_log = LOG_SUFFIXES.intersection(path.suffixes) and path.stem.lower() not in ("readme", "license", "notes")
-        (options.doubts if is_log else options.notes).append(f"left out: {message}")
+        is_lost = is_log and not message.endswith(spans.NO_SPANS)
+        (options.doubts if is_lost else options.notes).append(f"left out: {message}")
 
 
 def read_log(log: Log, reading: ReadOptions, progress: Callable[[str], None] = lambda text: None) -> pa.Table:

@@ -93,6 +93,7 @@ HEALTHY = "".join(docker(json.dumps({"service": who, **json.loads(line)})) for w
     [
         (HEALTHY + docker('{"service": "audit", "id": "m2", "event": "cons'), "could not be read"),
         (HEALTHY + docker("finished m2") * 4 + docker("GET /"), "half of the lines"),
+        (f"{loki(events('m1', 'm2'))}\n" * 2, "save each JSON document as a file"),
         ("[shop] a.B : Sent a record topic=t, offset=1\n[mail] a.C : Got a record topic=t, offset=1", "give --parser"),
     ],
 )

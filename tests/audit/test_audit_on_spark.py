@@ -140,3 +140,12 @@ def test_a_corrupt_part_file_is_refused(logs, tmp_path):
     next(out.glob("parts/*")).write_bytes(b"PAR1")
     with pytest.raises(EnvironmentProblem, match="cannot be read"):
         run_audit(logs[2:], out)
+
+
+@pytest.mark.sweep
+def test_spark_gets_every_log_that_the_driver_reads(tmp_path):
+    for name, order in (("a.csv", "12"), ("b.csv", "21")):
+        deliveries = "".join(f"q,deliver,m{number}\n" for number in order)
+        (tmp_path / name).write_text(f"process,kind,message\np,send,m1\np,send,m2\n{deliveries}")
+    result, documents = run_audit([tmp_path], master="local[1]")
+    assert result.exit_code == 12 and documents == run_audit([tmp_path])[1]

@@ -200,3 +200,9 @@ def test_spans_with_any_values_never_crash_the_audit(capsys, tmp_path, rounds):
         log = write_log(tmp_path, "".join(json.dumps(damage(value)) + "\n" for value in values))
         code = run(["audit", str(log), *["--key", KEY] * (KEY in text)])
         assert code in (0, 2, 3, 12, 153), (capsys.readouterr().err[-800:], log.read_text())
+
+
+def test_a_file_of_metrics_beside_the_spans_costs_only_itself(tmp_path):
+    write_log(tmp_path, '{"resourceMetrics": []}\n', "metrics.json")
+    write_log(tmp_path, A + span("c", "CONSUMER", "1", 5, links="a"), "traces.json")
+    assert precede.audit(tmp_path).holds

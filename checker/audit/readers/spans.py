@@ -61,6 +61,7 @@ OPERATIONS = {
     **dict.fromkeys(("settle", "ack", "nack", "commit", "complete", "abandon", "modack", "control"), "settle"),
 }
 MAX_ANCESTORS = 50
+NO_SPANS = "no spans, only metrics or logs"
 
 
 class SpanFile(NamedTuple):
@@ -80,7 +81,7 @@ def read_span_file(path: Path, file: int) -> SpanFile:
         else:
             found.spans.extend(parsed)
     if not found.spans:
-        where = f":{found.broken[0][1]}: {found.broken[0][2]}" if found.broken else ": no spans, only metrics or logs"
+        where = f":{found.broken[0][1]}: {found.broken[0][2]}" if found.broken else f": {NO_SPANS}"
         raise EnvironmentProblem(f"{path}{where}")
     found.spans.sort(key=lambda span: span.start)
     for number, span in enumerate(found.spans, 1):
