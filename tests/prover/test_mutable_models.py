@@ -20,6 +20,7 @@ NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
     for path in sorted(Path(__file__).parents[1].glob("cases/natural/*.py"))
 }
+SETS = "G = defaultdict(set)\nG[j].add(j)\n"
 EXACT = [
     "K = L = list(V)\nK[i - 1] = 9\nreturn L",
     "L = list(V)\nsame(L)[i - 1] = 9\nreturn L, bump(L, j), L",
@@ -42,8 +43,19 @@ EXACT = [
     "q = deque(Q)\nq.append((i, t))\nreturn q.popleft(), q",
     "r = dict(me=i, row=list(V))\ns = {**r, 'me': j}\nr['row'][0] = t\nreturn r, s, copy.deepcopy(s)",
     "T = {}\nfor d in D: T[d] = list(V)\nfor d in T: T[d][i - 1] = t\nreturn T",
+    "H = {k: V[k - 1] for k in D}\nH.update((k, max(H.get(k, 0), x)) for k, x in enumerate(W, 1))\nreturn H",
+    "H = {}\nH.update((k, len(H)) for k in (i, j))\nreturn H",
+    "A = [t]\nsum([[k] for k in D if k > 2], A).append(i)\nreturn A",
+    "K = sorted([[k] for k in D])\nfor r in K: r[0] = -r[0]\nreturn K",
+    SETS + "if i not in G[i]: G[i].add(i)\nreturn i in G[j], j in G[i]",
 ]
 REFUSED = {
+    "L = []\nL += (x for x in (t, t) if x not in L)\nreturn L": "reads the collection that it changes",
+    "L = []\ng = filter(lambda x: not L, (t, t))\nL.extend(g)\nreturn L": "reads the collection that it changes",
+    "L = []\nfor x in (k for k in D if not L):\n if x not in L: L.append(x)\nreturn L": "an iterator is used twice",
+    "a, b = Box(list(V)), Box(list(V))\nb.first += 1\nreturn a == b": "by __eq__",
+    SETS + "len(G[i])\nH = G.copy()\nG[i].add(i)\nreturn i in H[i]": "a shallow copy",
+    SETS + "len(G[i])\ny = G.get(i, set())\nG[i].add(i)\nreturn i in y": "another name may refer",
     "T, L = {}, list(V)\nfor d in D: T[d] = L\nT.get(i, [0] * n)[0] = 1\nreturn T": "another name may refer",
     "T, L = {}, list(V)\nfor d in D: T[d] = L\nL[0] = 1\nreturn T": "another name may refer",
     "L = copy.deepcopy([[0] * n] * n)\nL[0][0] = 1\nreturn L": "another name may refer",
@@ -98,6 +110,22 @@ def test_an_object_that_an_earlier_step_has_stored_twice_must_not_change(shares,
     translate(load(MODEL.format_map(HARMLESS | {"control": "(s['a'], s['b'])"} | changes)).M())
     with pytest.raises(Unsupported, match=r"line \d+: .* another name may refer to it; give each place a copy"):
         translate(load(MODEL.format_map(HARMLESS | shares | changes)).M())
+
+
+@pytest.mark.parametrize("loop", ["return [E[i] for k in E]", "for k, x in E.items(): y = E[i]"])
+def test_reading_must_add_no_key_to_a_defaultdict_that_is_iterated(loop):
+    outcomes = compare_function(mutating_source(f"E = defaultdict(int)\nE[j] = 1\n{loop}"), Random(1), inputs=8)
+    assert outcomes.keys() == {"equal", "error predicted"}
+
+
+@pytest.mark.parametrize(("receive", "reason"), [
+    ("return Step(s, [], {p.message})", "atomically"),
+    ("return None\n    def recover(self, s):", "recovers from crashes"),
+    ("return None\n    def peer_crashed(self, s, p):", "told of crashes"),
+])  # fmt: skip
+def test_crashes_and_atomic_delivery_are_refused(receive, reason):
+    with pytest.raises(Unsupported, match=reason):
+        translate(load(MODEL.format_map(HARMLESS | {"receive": receive})).M())
 
 
 def test_a_global_must_not_change_through_the_state():

@@ -169,6 +169,8 @@ def step_sequences(packets: Value, delivered: Value) -> tuple[Value, Value]:
     """Return the packets and the messages of a Step as tuples. Raises Unsupported unless they are tuples or lists."""
     if not sym.is_a(packets, tuple, list) or not sym.is_a(delivered, tuple, list):
         what = f"the step has {sym.describe(packets)} as its packets, and {sym.describe(delivered)} as its messages"
+        if sym.is_a(delivered, *sym.SETS):
+            raise Unsupported("the step delivers a set of messages atomically", "use `precede check`, or a list")
         raise Unsupported(what, "write Step(state, list of packets, list of messages)")
     return replace(packets, kind=tuple), replace(delivered, kind=tuple)
 
@@ -184,11 +186,13 @@ def require_supported_model(model: Model) -> None:
     with locate_errors(source_location(model.receive)):
         for kind in (Message, Packet, Signal):  # the methods get these without calling their classes
             is_record(kind)
-    has_internal = overrides(model, "internal")
+    has_internal, hooks = overrides(model, "internal"), find_hooks(model)[0]
     for applies, name, what in (
         (model.semantic and not model.direct, "receive", "the model has a semantic order and is not direct"),
         (overrides(model, "joint"), "joint", "all processes take a step together"),
-        ("optional" in find_hooks(model)[0], "optional", "the model has optional steps"),
+        ("optional" in hooks, "optional", "the model has optional steps"),
+        ("recover" in hooks, "recover", "the model recovers from crashes"),
+        ("peer_crashed" in hooks, "peer_crashed", "the model is told of crashes"),
         (has_internal and model.direct and not model.semantic, "internal", "a direct model has internal steps"),
     ):
         if applies:

@@ -20,6 +20,7 @@ from ..smt import terms as smt
 from ..smt.terms import Term
 from . import values as sym
 from .classes import CACHED_FUNCTION, COMPARISONS, is_descriptor, is_dict_record, is_plain_enum, user_method
+from .heap import find_sites
 from .item_order import flatten
 from .library import APPENDING_METHODS, EMPTY_TUPLE, MISSING, MUTATING_METHODS, make_keyed_record
 from .mutation import Mutation
@@ -84,8 +85,22 @@ class Expressions(Mutation):
             return found
 
     def _evaluate_reference(self, node: ast.expr) -> Value:
+        first_read = len(self.heap.reads)
         require_eager(found := self._evaluate(node))
-        return self.resolve(self.track(found))
+        found = self.resolve(self.track(found))
+        if isinstance(inner := found.value if isinstance(found, sym.Maybe) else found, OneShotIterator):
+            inner.reads = inner.reads.union(self.heap.reads[first_read:])
+        self._note_read(inner)
+        return found
+
+    def _note_read(self, value: Value) -> None:
+        """Record the objects that using the value may read. A field of a record counts when it is selected."""
+        if isinstance(value, OneShotIterator):
+            self.heap.reads += value.reads
+        elif isinstance(value, BoundMethod):
+            self._note_read(value.receiver)
+        elif sym.is_sequence(value) or isinstance(value, SymCollection):
+            self.heap.reads += {ancestor for site in find_sites(value) for ancestor in site.ancestors}
 
     def evaluate_target(self, node: ast.expr) -> Value:
         """Evaluate an object that may be changed next. A defaultdict gets the key, and the result may be Unreadable."""
@@ -158,7 +173,8 @@ class Expressions(Mutation):
         """Return the formula "this expression is true"."""
         with self.at_node(node):
             if not isinstance(node, ast.BoolOp):
-                return sym.to_bool(self.resolve(self._evaluate(node)))
+                self._note_read(found := self.resolve(self._evaluate(node)))
+                return sym.to_bool(found)
             is_and = isinstance(node.op, ast.And)
             so_far = smt.constant(is_and)
             for part in node.values:
@@ -333,8 +349,9 @@ class Expressions(Mutation):
                 self.assign(loops[level].target, item)
                 return passing(level, loops[level].ifs)
 
-            before = dict(self.scope.variables)
-            found = flatten(self.map_items(self.iterate(iterable), iterate))
+            before, items = dict(self.scope.variables), self.iterate(iterable)
+            with self.iterating(iterable):
+                found = flatten(self.map_items(items, iterate))
             self.scope.variables = before
             return found
 

@@ -110,6 +110,11 @@ def find_sites(*values: Value) -> list[Site]:
     return list(dict.fromkeys(branch.item.site for value in values for _, branch in find_objects(value)))
 
 
+def find_ancestors(value: Value) -> frozenset[Site]:
+    """Return the ancestors of the objects that the value itself may be."""
+    return frozenset(ancestor for one in sym.origins_of(value) if one.site for ancestor in one.site.ancestors)
+
+
 @dataclass
 class Sharing:
     """What is known of the objects at each place of some values: their `ancestors`, and whether they are `shared`."""
@@ -172,6 +177,8 @@ class Heap:
         self.barrier, self.barrier_reason = 0, ""
         """Sites with a smaller serial number must not be changed now."""
         self.yielded: set[Site] = set()
+        self.reads: list[Site] = []
+        """The ancestors of the objects to which expressions have evaluated, in their order."""
         self._names = Counter[str]()
 
     def track(
@@ -235,7 +242,10 @@ class Heap:
                 )
             except Unsupported as error:
                 return Unreadable(error, origins)
-        return map_parts(value, lambda part, *_: self.resolve(part, memory))
+        found = map_parts(value, lambda part, *_: self.resolve(part, memory))
+        if found is not value and isinstance(found, SymCollection) and found.ascending:  # sorted by earlier contents
+            return sym.with_origins(replace(found, ascending=False), found.origins)
+        return found
 
     def _has_changed(self, site: Site, memory: Variables) -> bool:
         return any(memory.get(slot, x) is not x or slot in self.write_only for slot, x in site.initial.items())

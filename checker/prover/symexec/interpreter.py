@@ -49,6 +49,7 @@ class _Source:
     """What a `for` loop iterates over. Python reads it while the loop runs, so changes of `watched` slots matter."""
 
     node: ast.expr
+    iterable: Value
     watched: set[str]
     is_lazy: bool
     select: Callable[[Value], Value] = lambda items: items
@@ -74,6 +75,10 @@ class Interpreter(Statements):
         if not isinstance(node, ast.For) or node.orelse:
             return super().execute(node)
         items, source = self._evaluate_source(node)
+        with self.iterating(source.iterable):
+            return self._execute_for(node, items, source)
+
+    def _execute_for(self, node: ast.For, items: Value, source: _Source) -> Flow:
         if sym.is_padded(items) and not any(isinstance(n, ast.Break) for n in scopes.walk_scope(node.body)):
             return self._execute_padded(node, items, source)
         is_queue = isinstance(items, SymCollection) and items.ordered and self.choices and not self.depth
@@ -128,7 +133,7 @@ class Interpreter(Statements):
         else:
             watched = self.heap.reachable_slots(values, self.memory)
             watched += [slot for slot, site in self.heap.sites.items() if site.serial >= first_site]
-        return self.iterate(iterable), _Source(node.iter, set(watched), is_lazy)
+        return self.iterate(iterable), _Source(node.iter, iterable, set(watched), is_lazy)
 
     def _disturbs(self, node: ast.For, source: _Source, written: set[str]) -> bool:
         """Return whether the loop, which changes these slots, may change its own items."""
@@ -158,7 +163,10 @@ class Interpreter(Statements):
             return reached, exits
         with self.assuming(reached), self.in_statement():
             is_stale = self._disturbs(node, source, {one.slot for one in self.heap.writes[start:]})
-            ends, more = self._summarise_loop(node, self._evaluate_again(source) if is_stale else rest(items), source)
+            others = self.resolve(rest(items))
+            if is_stale and not is_valid(smt.implies(self.path, sym.equal(others, self._evaluate_again(source)))):
+                raise Unsupported(CHANGES_SOURCE, SOURCE_ADVICE)
+            ends, more = self._summarise_loop(node, others, source)
         return smt.and_(reached, ends), exits + guard_exits(reached, more)
 
     def order_error(self, name: str, advice: str = ORDER_ADVICE) -> Unsupported:

@@ -75,7 +75,8 @@ class Aggregates(Operators):
         items = self.map_items(self.iterate(iterable), self.unwrap)
         if sym.is_a(start, tuple, list):
             parts = self.map_items(items, partial(self.binary, ast.Add, SymTuple(start.kind, ())))
-            return self.concatenate(start.kind, (start, flatten(parts)))
+            found = self.concatenate(start.kind, (start, flatten(parts)))
+            return sym.merge(sym.to_bool(items), found, start) if start.kind is list else found  # the same object
         if not _is_integer(start):
             raise Unsupported(f"a sum starts with {sym.describe(start)}", "start with a number, () or []")
         sums = (smt.sum_(b.bound, smt.ite(b.test, sym.to_int(b.item), smt.ZERO)) for b in sym.branches(items))
@@ -353,6 +354,8 @@ class Library(Aggregates):
     def _copy(self, value: Value, /) -> Value:
         value = self.unwrap(value)
         require_data(value, "copied")
+        if is_defaultdict(value) and sym.is_mutable(default_value(value.default)):  # reading may have added to it
+            raise Unsupported("a shallow copy of a defaultdict shares its values", "use copy.deepcopy")
         return sym.with_origins(value, ())
 
     def deep_copy(self, value: Value, /) -> Value:
@@ -596,7 +599,7 @@ class Library(Aggregates):
         if name == "count" and len(args) == 1 and value.kind in (range, *sym.SEQUENCES):
             return self._len(SymCollection(tuple, sym.filter_branches(value, lambda item: sym.equal(item, args[0]))))
         if name == "copy" and not args:
-            return sym.with_origins(value, ())
+            return self._copy(value)
         if name == "total" and not args and is_counter(value):
             return self._sum(self.call_method(value, "values", [], {}))
         if name == "get" and len(args) in (1, 2) and is_defaultdict(value) and args[1:] == [value.default.value]:

@@ -16,15 +16,19 @@ from ..smt import terms as smt
 from ..smt.terms import Term
 from . import values as sym
 from .classes import field_names, is_dict_record
-from .heap import LOST, Sharing, Site, Variables, Write, find_sites, forget_origins, merge_slot
+from .heap import LOST, Sharing, Site, Variables, Write, find_ancestors, find_sites, forget_origins, merge_slot
 from .library import APPENDING_METHODS, MUTATING_METHODS, Library
 from .operators import Slice, default_value, is_counter, is_defaultdict
 from .preconditions import require_data, require_eager
-from .scopes import Scope, StarArgument
+from .scopes import OneShotIterator, Scope, StarArgument
 from .values import Origin, SymCollection, SymTuple, Unreadable, Unsupported, Value
 
 SET_ITEM, RENEWED = "__setitem__", "renewed"
 """The `how` of a Write by an assignment to an item, and of one by `renew`."""
+
+
+class ReadsTarget(Unsupported):
+    """A method such as `extend` gets an iterator that reads the collection."""
 
 
 class Mutation(Library):
@@ -107,7 +111,7 @@ class Mutation(Library):
 
     def _spend_iterators(self, site: Site) -> None:
         for iterator in self.iterators:  # it would read the new contents
-            iterator.spent |= site.serial < iterator.sites_before
+            iterator.spent |= any(x.serial < iterator.sites_before for x in site.ancestors)
 
     def _write(self, target: Value, part: int, value: Value, how: str) -> None:
         require_eager(sym.tuple_of(value))
@@ -156,7 +160,7 @@ class Mutation(Library):
 
     def change_by_operator(self, target: Value, op: type[ast.operator], operand: Value) -> None:
         """Execute `target op= operand` for a list, a deque, a set or a dict."""
-        operand = self.unwrap(operand)
+        _require_independent(target, operand := self.unwrap(operand))
         if isinstance(target, Unreadable):
             target = self._write_only_contents(target)
             if (op, target.kind) not in ((ast.Add, list), (ast.Add, deque), (ast.BitOr, set)):
@@ -190,6 +194,8 @@ class Mutation(Library):
             value = self._write_only_contents(value)
         if isinstance(value, Unreadable):
             raise value.error
+        if name in MUTATING_METHODS:
+            _require_independent(value, *args)
         if name == "sort" and sym.is_a(value, list) and not args and keywords.keys() <= {"key", "reverse"}:
             self.set_contents(value, self.call(sorted, [value], keywords))
             return None
@@ -213,7 +219,7 @@ class Mutation(Library):
                 self.set_item(value, key, item)
             return None
         is_keyed = name in ("pop", "setdefault") and sym.is_a(value, dict)
-        contents = self.with_all_keys(value) if is_keyed else value
+        contents = self.with_all_keys(value, is_kept=True) if is_keyed else value
         self.set_contents(value, after := self.mutate(contents, name, args), name)
         if name == "setdefault":
             return self.item(replace(after), args[0])
@@ -239,7 +245,7 @@ class Mutation(Library):
         """Return the value as an object that cannot be changed, and that becomes unreadable when `owner` changes."""
         sites = [one.site for one in sym.origins_of(owner) if one.site]
         name = f"a view of {sites[0].name}" if sites else "a view"
-        sharing = Sharing({name: frozenset().union(*(site.ancestors for site in sites))}, frozenset({name}))
+        sharing = Sharing({name: find_ancestors(owner)}, frozenset({name}))
         site = self.heap.create_site(value, self.memory, name, self.loop_variables, sharing)
         site.is_view = True
         return sym.with_origins(value, (Origin(smt.TRUE, site, self.loop_variables),))
@@ -253,7 +259,15 @@ class Mutation(Library):
         return self.track(forget_origins(value), Sharing().widen({name: value}, self.path, overlaps=False), name)
 
 
+def _require_independent(target: Value, *operands: Value) -> None:
+    """Raise Unsupported if an operand is an iterator that reads the target: Python changes that after each item."""
+    for operand in (x.value if isinstance(x, sym.Maybe) else x for x in operands):
+        if isinstance(operand, OneShotIterator) and not operand.reads.isdisjoint(find_ancestors(target)):
+            raise ReadsTarget("an iterator reads the collection that it changes", "write a `for` loop, or use a list")
+
+
 def _add_counts(counter: Any, pairs: Any) -> None:
     """Reimplement `Counter.update`, as code that the interpreter can execute."""
     for key, count in pairs:
+        assert not isinstance(count, bool)  # an empty Counter would keep it as it is
         counter[key] += count

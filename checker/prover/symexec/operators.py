@@ -20,7 +20,7 @@ from ..smt.solver import is_valid
 from ..smt.terms import Term
 from . import values as sym
 from .classes import field_names, is_dict_record
-from .heap import Heap, as_constant
+from .heap import Heap, Site, as_constant, find_ancestors
 from .item_order import HeadChoices, begins_with_variables, last_item, leaves
 from .preconditions import require_data, require_eager, require_hashable, require_one_type
 from .scopes import OneShotIterator
@@ -75,6 +75,8 @@ class Operators:
         self.depth = 0  # the number of enclosing loops that are executed for an arbitrary item
         self.loop_variables: tuple[Term, ...] = ()  # their variables
         self.heap = Heap()
+        self._all_keys: dict[Site, SymCollection] = {}  # the last result of `with_all_keys` for each defaultdict
+        self._iterated: dict[Site, SymCollection] = {}  # those of them that an enclosing loop goes through
         self.choices: HeadChoices | None = None
         """The queue heads taken so far. None if the model has no buffers, relays or signals, and so no queues."""
 
@@ -99,6 +101,16 @@ class Operators:
         finally:
             heap.barrier, heap.barrier_reason = before
 
+    @contextmanager
+    def iterating(self, iterable: Value) -> Iterator[None]:
+        """Execute the body of a loop. If it goes through a defaultdict or a view of one, reading must add no key."""
+        before = self._iterated
+        self._iterated = before | {x: self._all_keys[x] for x in find_ancestors(iterable) & self._all_keys.keys()}
+        try:
+            yield
+        finally:
+            self._iterated = before
+
     def track(self, value: Value) -> Value:
         """Return the value with an identity for each new object in it."""
         raise NotImplementedError
@@ -122,10 +134,11 @@ class Operators:
         self.iterators.append(OneShotIterator(items, self.depth, self.heap.count))
         return self.iterators[-1]
 
-    def with_all_keys(self, value: Value) -> Value:
+    def with_all_keys(self, value: Value, is_kept: bool = False) -> Value:
         """Return a dict as a collection with all its keys; any other value as it is.
 
         Reading a defaultdict adds a key, and is not modelled as a change. So any key may be there with the default.
+        `is_kept` says that the result replaces the defaultdict's contents.
         """
         if isinstance(value, SymTuple) and is_dict_record(value.kind):
             pairs = map(sym.tuple_of, field_names(value.kind), value.items)
@@ -138,8 +151,11 @@ class Operators:
         assert isinstance(shape, Entries)
         (extra,) = arbitrary_value(shape, f"{UNKNOWN_KEYS} {next(_serial)}", self.loop_variables).branches
         test = smt.and_(extra.test, smt.not_(sym.contains(value, extra.item)))
-        entry = Branch(extra.bound, test, sym.tuple_of(extra.item, as_constant(default_value(value.default))))
-        return sym.with_default(deduplicate(SymCollection(dict, (*value.branches, entry)), self.require), value.default)
+        default = as_constant(default_value(value.default)) if is_kept else self.missing_item(value)
+        entries = SymCollection(dict, (*value.branches, Branch(extra.bound, test, sym.tuple_of(extra.item, default))))
+        found = sym.with_default(deduplicate(entries, self.require), value.default)
+        self._all_keys |= dict.fromkeys(find_ancestors(value), found)
+        return found
 
     def members(self, value: Value) -> Value:
         """Return the result of iterating, as a SymTuple or a SymCollection. An item of a set may occur twice."""
@@ -298,6 +314,11 @@ class Operators:
             wider = replace(keys, branches=(*keys.branches, Branch((), smt.TRUE, key)))
             if infer_shape(keys) != infer_shape(wider):
                 self.require(smt.FALSE, "a defaultdict is read only with the type of keys that are assigned in it")
+            for site in find_ancestors(mapping) & self._iterated.keys():
+                self.require(sym.contains(self._iterated[site], key), "reading adds no key to the dict of the loop")
+            is_mutable = sym.is_mutable(default_value(mapping.default))
+            if is_mutable and mapping.branches and is_valid(smt.implies(self.path, sym.contains(mapping, key))):
+                return sym.merge_cases(self.lookup(mapping, key))
         return sym.merge_cases([*self.lookup(mapping, key), (smt.TRUE, self.missing_item(mapping))])
 
     def missing_item(self, mapping: SymCollection) -> Value:

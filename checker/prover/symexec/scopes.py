@@ -13,7 +13,7 @@ from ..smt import terms as smt
 from ..smt.terms import Term
 from . import values as sym
 from .classes import field_names, is_plain_enum, is_record
-from .heap import as_constant, find_sites
+from .heap import Site, as_constant, find_sites
 from .sources import Definition as Definition
 from .sources import find_definition as find_definition
 from .values import EnumWord, SymCollection, SymTuple, Transient, Unsupported, Value
@@ -101,6 +101,8 @@ class OneShotIterator(Transient):
     depth: int
     sites_before: int
     spent: bool = False
+    reads: frozenset[Site] = frozenset()
+    """The ancestors of the objects that Python may read while it yields the items."""
     noun = "an iterator"
 
 

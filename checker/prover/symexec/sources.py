@@ -170,10 +170,11 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             ast.Name(x) as target, items,
             [ast.If(ast.Compare(ast.Name(y), [ast.NotIn()], [owner]), [ast.Expr() as added], [])], [],
         ) if x == y and _is_place(owner, x) and ast.unparse(added) == f"{ast.unparse(owner)}.append({x})":  # fmt: skip
-            yield _assignment(name, _call(list, items))
+            yield _assignment(name, items)  # used twice, which refuses an iterator: it might read the list
             yield ast.For(target, ast.Name(name, ast.Load()), [ast.Pass()], [])
             extend = ast.Attribute(owner, "extend", ast.Load())
-            yield ast.Expr(ast.Call(extend, [_call(_find_missing, owner, ast.Name(name, ast.Load()))], []))
+            missing = _call(_find_missing, owner, _call(list, ast.Name(name, ast.Load())))
+            yield ast.Expr(ast.Call(extend, [missing], []))
         case ast.While(
             ast.Compare(ast.Name(k) as start, [ast.Lt() | ast.LtE() as op], [stop]),
             [*body, ast.AugAssign(ast.Name(counted) as target, ast.Add(), ast.Constant(int(1)))], [],
@@ -184,6 +185,20 @@ def _rewrite_statement(node: ast.AST) -> Iterator[ast.stmt]:
             yield _assignment(limit := f"the limit of {name}", stop)
             is_same = ast.Assert(ast.Compare(stop, [ast.Eq()], [ast.Name(limit, ast.Load())]))  # a call may change it
             yield ast.For(target, ast.Name(name, ast.Load()), [*body, ast.copy_location(is_same, node)], [])
+
+
+def rewrite_as_loop(node: ast.expr) -> ast.FunctionDef | None:
+    """Return a function that does `A.update(x for ...)` or `A.extend(x for ...)` item by item; None for other code."""
+    match node:
+        case ast.Call(ast.Attribute(owner, "update" | "extend") as method, [ast.GeneratorExp(item, [loop])], []):
+            if all(_is_place(owner, x.id) for x in ast.walk(loop.target) if isinstance(x, ast.Name)):
+                body: ast.stmt = ast.Expr(ast.Call(method, [ast.List([item], ast.Load())], []))
+                for test in reversed(loop.ifs):
+                    body = ast.If(test, [body], [])
+                empty = ast.arguments([], [], None, [], [], None, [])
+                found = ast.FunctionDef("", empty, [ast.For(loop.target, loop.iter, [body], [])], [], None, None)
+                return ast.fix_missing_locations(ast.copy_location(found, node))
+    return None
 
 
 def _is_place(node: ast.expr, without: str) -> bool:

@@ -23,8 +23,10 @@ from .classes import user_method
 from .expressions import Expressions
 from .heap import Sharing, Variables, as_constant, find_sites
 from .library import EMPTY_TUPLE
+from .mutation import ReadsTarget
 from .preconditions import components
 from .scopes import YIELDED, BoundMethod, Closure, Definition, Exit, Scope, StarArgument
+from .sources import rewrite_as_loop
 from .values import Unsupported, Value
 
 Flow = tuple[Term, list[Exit]]
@@ -176,12 +178,23 @@ class Statements(Expressions):
                 self.heap.yielded.update(find_sites(more))
                 self.scope.variables[YIELDED] = self.concatenate(tuple, (self.look_up_name(YIELDED), more))
             case ast.Expr(source):
-                self.evaluate(source)
+                self._execute_expression(source)
             case _:
                 first = ast.unparse(node).splitlines()[0][:60]
                 what = f"the statement `{first}` is not understood"
                 raise Unsupported(what, "use assignments, `if`, `for` and `return`")
         return FALLS_THROUGH
+
+    def _execute_expression(self, node: ast.expr) -> None:
+        """Evaluate an expression for its effect. `A.update(x for ...)` is executed as a loop if the items read A."""
+        writes, obligations = len(self.heap.writes), len(self.obligations)
+        try:
+            self.evaluate(node)
+        except ReadsTarget:
+            if len(self.heap.writes) > writes or not (loop := rewrite_as_loop(node)):
+                raise
+            del self.obligations[obligations:]
+            self.call(Closure(loop, self.scope, {}), [], {})
 
     def _condition(self, node: ast.expr) -> Term:
         self.scope.test_path = self.path

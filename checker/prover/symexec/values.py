@@ -12,7 +12,7 @@ import re
 from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from copy import copy
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field, fields, replace
 from enum import Enum
 from itertools import combinations
 from typing import Any, NamedTuple
@@ -477,7 +477,7 @@ def equal(a: Value, b: Value) -> Term:
         return smt.eq(a, b) if a.sort == b.sort else smt.eq(to_int(a), to_int(b))
     if isinstance(a, str | SymString) and isinstance(b, str | SymString):
         return strings_equal(a, b)
-    if any(isinstance(x, SymTuple) and not _compares_fields(x.kind) for x in (a, b)):
+    if any(isinstance(x, SymTuple) and not _compares_fields(x) for x in (a, b)):
         raise Unsupported(
             f"{describe(a)} is compared with {describe(b)} by identity or by __eq__", "compare their fields"
         )
@@ -503,13 +503,15 @@ def equal(a: Value, b: Value) -> Term:
     raise Unsupported(f"{describe(a)} is compared with {describe(b)}", "compare values of one type")
 
 
-def _compares_fields(kind: Any) -> bool:
-    """Return whether two records of this class are equal exactly if their fields are."""
+def _compares_fields(record: SymTuple) -> bool:
+    """Return whether two records of this class are equal exactly if all their attributes are."""
+    kind = record.kind
     if issubclass(kind, tuple | list | KeyedRecord) or kind.__module__.startswith("precede.checker."):
         return True
     is_generated = getattr(getattr(kind.__eq__, "__code__", None), "co_qualname", "").startswith("__create_fn__")
     owner = next(base for base in kind.__mro__ if "__eq__" in vars(base))
-    return is_generated and vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())
+    is_own = vars(owner).get("__dataclass_fields__") is getattr(kind, "__dataclass_fields__", ())
+    return is_generated and is_own and len(fields(kind)) == len(record.items)
 
 
 def merge(test: Term, a: Value, b: Value) -> Value:
