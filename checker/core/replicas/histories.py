@@ -27,6 +27,8 @@ MAX_INPUTS_PER_START = 400_000
 MAX_PENDING = 600
 """The number of unanswered inputs up to which an instance gets more."""
 MAX_SPURIOUS_FAILURES = 3
+RECHECK_SAMPLE_SIZE = 100
+SHARED_STATE_ADVICE = "replicas must share nothing, such as a global variable, an attribute of the class or a file"
 UNANSWERED = Reply(b"")
 
 
@@ -134,6 +136,26 @@ class Replicas:
         except BaseException:
             self.close()  # pending replies would be mistaken for replies to later inputs
             raise
+
+    def recheck_isolation(self) -> None:
+        """Repeat a sample of the histories of the last replica in a process that has never run another replica.
+
+        In the search one process plays all replicas, so a global variable could carry what the updates do not.
+        """
+        histories = [self.roots[-1]]
+        for history in histories:  # the list grows
+            histories += (child for child in (history.children or {}).values() if child.reply is not UNANSWERED)
+        sample = histories[:: -(1 + len(histories) // RECHECK_SAMPLE_SIZE)]
+        child = self._start_child()
+        try:
+            for history in (prefix for end in sample for prefix in end.prefixes()):
+                if not is_same_json(history.reply.line, line := child.request(history.line)):
+                    what = NondeterministicReply(history.reply.line, line).what
+                    raise ProtocolViolation(f"{what}, in a process of its own", SHARED_STATE_ADVICE)
+        except ProtocolViolation as violation:
+            raise self._build_error(violation, history) from None
+        finally:
+            child.close()
 
     def _start_child(self) -> ChildProcess:
         return ChildProcess(self.source.program.words, self.source.program.answer_limit, self.remarks)

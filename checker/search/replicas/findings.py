@@ -34,6 +34,8 @@ class Findings:
         self.operations: set[str] = set()
         """The operations that were possible in some run."""
         self.has_changed_view = False
+        self.unsent: set[str] = set()
+        """The operations that changed a view in some run, and sent no update, where no snapshot or batch could."""
 
     def add(self, name: str, steps: int, replicas: tuple[int, ...], build_moves: Callable[[], Sequence[Move]]) -> None:
         """Keep a violation of `steps` steps, if it is the shortest of its property."""

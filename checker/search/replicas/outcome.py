@@ -90,6 +90,8 @@ def check_replicas(
     stopped = monitor.reason
     if stopped is None and findings.limit == max(map(findings.length, runs), default=None):
         stopped = Stopped("a replica has failed" if NO_FAILURE in runs else "every property is violated")
+    if stopped is None and not runs:
+        replicas.recheck_isolation()
     unsure = sorted(remark.removeprefix(INCOMPLETE) for remark in replicas.remarks if remark.startswith(INCOMPLETE))
     if stopped is None and unsure:
         stopped = Stopped(unsure[0].partition(";")[0])
@@ -117,6 +119,11 @@ def _judge(name: str, trace: Trace | None, findings: Findings, stopped: str | No
         vacuous = "no operation was ever possible"
     elif not findings.has_changed_view and name != NO_FAILURE:
         vacuous = "no operation ever changed a view, so there was nothing to check"
+    elif findings.unsent and name == CONVERGENCE:
+        vacuous = (
+            f"{join_with_and(sorted(findings.unsent))} changed a view but sent nothing, so no views were compared "
+            'after it: return the update, or list the operation that sends it in "snapshots" or "batches"'
+        )
     elif not findings.comparisons and name == CONVERGENCE:
         vacuous = "no two replicas ever had the same updates, so no views were compared"
     return replace(verdict, verdict="incomplete", note=vacuous, empty=True) if vacuous and stopped is None else verdict

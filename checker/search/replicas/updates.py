@@ -305,6 +305,8 @@ class UpdateSearch:
         elif name in interface.batches:
             carries, past = known.own, known.own_past
         elif sends or changes_view:
+            if not sends and not {*interface.snapshots, *interface.batches} & {*bounds.operations}:
+                self._findings.unsent.add(name)
             carries, past = bit, known.past | bit
             known = known._replace(own=known.own | bit, own_past=past)
         else:

@@ -154,10 +154,29 @@ def test_a_maelstrom_node_without_control_never_holds():
     assert result.exit_code == 3 and "threads and timers could not be controlled" in result
 
 
-def test_real_timers_rule_out_holds():
-    command = node(on_receive("import threading; threading.Timer(60, list).start()")).replace(" -S", "")
+@pytest.mark.parametrize(
+    "change",
+    [
+        on_receive("import threading; threading.Timer(60, list).start()"),
+        ("import sys\n", "import sys, select; select.select([0], [], [], 1e-3)\n"),
+        pytest.param(("import sys\n", "import sys, threading; threading.Event().wait(1e-3)\n"), marks=sweep),
+    ],
+)
+def test_real_timers_rule_out_holds(change):
+    command = node(change).replace(" -S", "")
     result = check(program=command, processes=2, sends=1)
     assert result.exit_code == 3 and "sets real timers" in result
+
+
+def test_an_interval_ticks_many_times_in_a_jump_of_the_clock():
+    Path("ticks.js").write_text("""let ticks, timer;
+    require("readline").createInterface({ input: process.stdin }).on("line", (line) => {
+      const { type, message, to = [], body } = JSON.parse(line);
+      if (type === "init") [ticks, timer] = [0, (clearInterval(timer), setInterval(() => ticks++, 1000))];
+      const packets = type === "send" ? to.map((to) => ({ to, body: message })) : [];
+      console.log(JSON.stringify({ packets, delivered: body && ticks < 20 ? [body] : [] }));
+    });""")
+    assert violations(check(program=command_of("ticks.js"), processes=2, sends=1)) == {"Delivery": 2}
 
 
 def test_an_uncontrolled_program_is_warned_about_and_may_use_the_time_in_its_inputs():

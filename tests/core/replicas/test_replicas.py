@@ -5,6 +5,7 @@ import random
 import shutil
 import subprocess
 import sys
+from collections import OrderedDict
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from precede import check, read_trace
 from precede.checker.cli import run as run_precede
 from precede.checker.core.programs.protocol import ProtocolViolation
 from precede.checker.core.replicas.protocol import parse_interface, parse_reply
+from precede.checker.core.replicas.scripts import assemble_script
+from precede.checker.core.replicas.wrappers.runner import pack
 from precede.checker.support.errors import PrecedeError
 
 needs_node = pytest.mark.skipif(not shutil.which("node"), reason="Node is not installed")
@@ -134,9 +137,77 @@ class Leaky(toys.Log):
         return len(self.seen)
 
 
+CONTENTS = {}
+
+
+class SendsOnlyKeys:
+    """It converges only because its instances share `CONTENTS`."""
+
+    operations = ("put",)
+
+    def __init__(self):
+        self.keys = set()
+
+    def put(self, value):
+        CONTENTS[value] = value.upper()
+        self.keys.add(value)
+        return value
+
+    async def receive(self, key):
+        self.keys.add(key)
+
+    def view(self):
+        return {key: CONTENTS.get(key) for key in self.keys}
+
+
+class ClearsLocally(SendsOnlyKeys):
+    operations = ("put", "clear")
+
+    def clear(self):
+        self.keys.clear()
+
+    def view(self):
+        return self.keys
+
+
+def test_views_are_equal_only_if_their_values_are():
+    def show(view):
+        return json.dumps(pack(view, False), sort_keys=True)
+
+    assert show(1.0) == show(1) != show(True)
+    assert show(OrderedDict(a=1, b=1)) != show(OrderedDict(b=1, a=1))
+    assert show({1: "a", "1": "c"}) != show({1: "b", "1": "c"})
+    assert show(reversed("ab")) == '["b", "a"]'
+
+
+@needs_node
+def test_javascript_keeps_the_types_of_updates_and_the_contents_of_views():
+    test = """
+    const { deepStrictEqual, notDeepStrictEqual, throws } = require("assert");
+    const update = [new Map([[1, new Set([2n])]]), new Date(5), -Infinity, { $set: 1 }, new ArrayBuffer(2)];
+    deepStrictEqual(unpack(JSON.parse(JSON.stringify(pack(update, true)))), update);
+    for (const view of [(x) => new Set([x]).keys(), (x) => new Map([[{ x }, 0]]), (x) => new Map([[1, x], ["1", 0]])])
+      notDeepStrictEqual(pack(view(1)), pack(view(2)));
+    throws(() => pack({ text: new (class { #hidden })() }), /no visible fields/);
+    """
+    subprocess.run(["node", "-e", assemble_script("runner.js") + test], check=True)
+
+
+def test_the_first_version_of_a_trace_of_replicas_opens(run):
+    sample = str(Path(__file__).parents[2] / "released" / "replica-trace.json")
+    assert read_trace(sample).compared == (1, 2)
+    for words in (["show"], ["html", "-o", "t.html"], ["export", "-o", "bug.py"]):
+        assert run("trace", words[0], sample, *words[1:])[0] == 0
+
+
 @pytest.mark.parametrize(
     ("replica", "options", "reason"),
-    [(Blind, {"sends": 1}, "changed a view"), (Chatty, {}, "fall silent"), (toys.Log, {"max_states": 2}, "limit")],
+    [
+        (Blind, {"sends": 1}, "changed a view"),
+        (Chatty, {}, "fall silent"),
+        (toys.Log, {"max_states": 2}, "limit"),
+        (ClearsLocally, {"sends": 2}, "clear changed a view but sent nothing"),
+    ],
 )
 def test_nothing_holds_that_was_not_checked(replica, options, reason):
     result = check(replica=replica, **options)
@@ -153,6 +224,7 @@ def test_nothing_holds_that_was_not_checked(replica, options, reason):
         ({"replica": toys.Log, "crash": 1}, 2, "--crash cannot be used with a replica"),
         ({"replica": toys.Log(1)}, 2, "not an instance"),
         ({"replica": Leaky}, 75, "answered differently"),
+        ({"replica": SendsOnlyKeys, "sends": 1}, 75, "must share nothing"),
         ({"model": "rst", "channel": "causal"}, 2, "is for replicas"),
         ({"model": "rst", "reload": 1}, 2, "is for replicas"),
     ],

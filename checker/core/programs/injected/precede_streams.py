@@ -8,6 +8,7 @@ from __future__ import annotations
 import _thread
 import io
 import os
+import select
 import sys
 import time
 from _collections import deque
@@ -137,12 +138,34 @@ def _watch_threads(threading) -> None:
         real_start(self)
 
     def wait(self, timeout: float | None = None) -> bool:
-        if timeout and _thread.get_ident() != _main_thread:
+        if timeout and (_thread.get_ident() != _main_thread or not _unanswered):
             virtual.remarks.add(REAL_TIMERS)
         return real_wait(self, timeout)
 
     real_start = virtual.patch(threading.Thread, "start", start)
     real_wait = virtual.patch(threading.Condition, "wait", wait)
+
+
+def _watch_select() -> None:
+    def wait(reading, writing, exceptional, timeout: float | None = None):
+        if timeout and any(_is_input(file) for file in reading):
+            virtual.remarks.add(REAL_TIMERS)
+        return real(reading, writing, exceptional, timeout)
+
+    real = virtual.patch(select, "select", virtual.Function(wait))
+
+
+def _watch_selectors(selectors) -> None:
+    def wait(self, timeout: float | None = None):
+        if timeout and virtual.caller() != "asyncio" and 0 in self.get_map():  # `_end_step` sees the timers of asyncio
+            virtual.remarks.add(REAL_TIMERS)
+        return real(self, timeout)
+
+    real = virtual.patch(selectors.DefaultSelector, "select", wait)
+
+
+def _is_input(file) -> bool:
+    return (file if isinstance(file, int) else file.fileno()) == 0
 
 
 def install() -> None:
@@ -154,4 +177,6 @@ def install() -> None:
     virtual.patch(os, "write", lambda file, data: _write_output(data) if file == 1 else _write(file, data))
     virtual.patch(time, "sleep", virtual.Function(_pass_time))
     virtual.after_import("threading", _watch_threads)
+    virtual.after_import("selectors", _watch_selectors)
+    _watch_select()
     virtual.after_import("signal", lambda signal: virtual.report_alarms(signal, REAL_TIMERS))

@@ -6,7 +6,7 @@ const virtual = require("./virtual.cjs");
 const { real, remarks, timers } = virtual;
 
 const STEP = 10; // how many milliseconds an input without a "time" takes
-const MAX_FIRINGS = 100; // before one input
+const MAX_FIRINGS = 100; // before one input: this many timers fire on time, and as many late
 const STAMP = /(?:,"seed":(\d+))?(?:,"jump":true)?,"time":(\d+)}$/;
 const NEWLINE = 10;
 
@@ -16,7 +16,7 @@ const { readSync } = fs;
 const reported = new Set();
 let lines = [], position = 0, incoming = "", outgoing = Buffer.alloc(0); // inputs are held in Latin-1, byte by byte
 let lasting; // the timers that are older than the first `init`, and so outlive each run
-let isAnswerDue = false, isFeeding = false, hasEnded = false, realInput, alarm;
+let isAnswerDue = false, isFeeding = false, hasEnded = false, realInput, alarm, inputTime;
 
 function receive(bytes) {
   const parts = (incoming + bytes.toString("latin1")).split("\n");
@@ -36,21 +36,30 @@ function reset(line, seed, time) {
   for (const timer of lasting) if (timer.repeats) timer.refresh();
 }
 
-// Sets the clock for the next input. Returns the input without its seed and time, and the timers that are now due.
+// Sets `inputTime` for the next input, and returns the input without its seed and time.
 function beginStep() {
   const stamped = lines[position++];
   const at = stamped.length - 60, [stamp, seed, time] = STAMP.exec(at > 0 ? stamped.slice(at) : stamped) ?? [];
   const line = stamp ? stamped.slice(0, -stamp.length) + "}" : stamped;
   virtual.reads = 0;
   remarks.delete("clock");
-  if (line.startsWith('{"type":"init"')) reset(line, seed, time);
-  else virtual.now = Math.max(virtual.now + 0.001, time ?? virtual.now + STEP);
+  const isInit = line.startsWith('{"type":"init"');
+  if (isInit) reset(line, seed, time);
+  inputTime = isInit ? virtual.now : Math.max(virtual.now + 0.001, time ?? virtual.now + STEP);
   if (timers.size) remarks.add("clock");
   isAnswerDue = true;
   return Buffer.from(line + "\n", "latin1");
 }
 
-const dueTimer = () => (timers.size && virtual.nextTimer().deadline <= virtual.now ? virtual.nextTimer() : undefined);
+// Moves the clock to `inputTime`, and yields the timers that are due on the way, so that an interval ticks many times.
+function* dueTimers() {
+  for (let count = 0; count < 2 * MAX_FIRINGS && timers.size && virtual.nextTimer().deadline <= inputTime; count++) {
+    if (count === MAX_FIRINGS) virtual.now = Math.max(virtual.now, inputTime);
+    yield virtual.nextTimer();
+  }
+  virtual.now = Math.max(virtual.now, inputTime);
+}
+
 const nextTurn = () => new Promise(real.setImmediate);
 
 async function feed() {
@@ -58,8 +67,8 @@ async function feed() {
   isFeeding = true;
   while (!isAnswerDue && position < lines.length) {
     const line = beginStep();
-    for (let count = 0; count < MAX_FIRINGS && dueTimer(); count++) {
-      dueTimer().fire();
+    for (const timer of dueTimers()) {
+      timer.fire();
       await nextTurn();
     }
     input.push(line);
@@ -106,7 +115,7 @@ function readInput(buffer, offset, length) {
   }
   if (!unread.length) {
     unread = beginStep();
-    for (let count = 0; count < MAX_FIRINGS && dueTimer(); count++) dueTimer().fire();
+    for (const timer of dueTimers()) timer.fire();
   }
   const count = unread.copy(buffer, offset ?? 0, 0, Math.min(length ?? Infinity, unread.length));
   unread = unread.subarray(count);

@@ -23,23 +23,46 @@ async function library(...names) {
   throw new Error(`${names[0]} is not installed in this folder: npm install ${names[0]}`);
 }
 
-// Turn a value into JSON data, with bytes as {"$bytes": base64}.
-function pack(value) {
+// Turn a value into JSON data, with bytes as {"$bytes": base64}. If `exact`, `unpack` restores its maps, sets and dates.
+function pack(value, exact = false) {
+  const inner = (item) => pack(item, exact);
+  if (value instanceof ArrayBuffer && !exact) value = new Uint8Array(value);
   if (value instanceof Uint8Array) return { $bytes: Buffer.from(value).toString("base64") };
-  if (typeof value === "bigint") return String(value);
-  if (typeof value === "number" && !Number.isFinite(value)) return String(value);
+  const isSpecial = typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
+  if (isSpecial) return exact ? { [typeof value === "bigint" ? "$bigint" : "$number"]: String(value) } : String(value);
   if (value === null || typeof value !== "object") return value ?? null;
-  if (Array.isArray(value)) return value.map(pack);
-  if (value instanceof Set) return [...value].map((item) => JSON.stringify(pack(item))).sort().map((item) => JSON.parse(item));
-  if (typeof value.toJSON === "function") return pack(value.toJSON());
-  return Object.fromEntries((value instanceof Map ? [...value] : Object.entries(value)).map(([key, item]) => [key, pack(item)]));
+  if (Array.isArray(value)) return value.map(inner);
+  if (exact && value instanceof Date) return { $date: value.getTime() };
+  if (exact && value instanceof ArrayBuffer) return { $buffer: inner(new Uint8Array(value)) };
+  if (exact && (value instanceof Map || value instanceof Set)) return { [value instanceof Map ? "$map" : "$set"]: [...value].map(inner) };
+  if (value instanceof Set) return [...value].map((item) => JSON.stringify(inner(item))).sort().map((item) => JSON.parse(item));
+  if (typeof value.toJSON === "function") return inner(value.toJSON());
+  if (value instanceof Map) {
+    const fields = Object.fromEntries([...value].map(([key, item]) => [typeof key === "object" ? JSON.stringify(inner(key)) : key, inner(item)]));
+    return Object.keys(fields).length === value.size ? fields : inner(new Set(value)); // with both of the keys 1 and "1"
+  }
+  if (typeof value[Symbol.iterator] === "function") return [...value].map(inner);
+  const entries = Object.entries(value), kind = Object.getPrototypeOf(value)?.constructor?.name ?? "Object";
+  if (!entries.length && kind !== "Object") throw new TypeError(`a ${kind} has no visible fields: return its contents`);
+  const fields = entries.map(([key, item]) => [key, inner(item)]);
+  return exact && entries.some(([key]) => key[0] === "$") ? { $object: fields } : Object.fromEntries(fields);
 }
 
 function unpack(value) {
   if (value === null || typeof value !== "object") return value;
   if (Array.isArray(value)) return value.map(unpack);
-  if ("$bytes" in value) return new Uint8Array(Buffer.from(value.$bytes, "base64"));
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, unpack(item)]));
+  const entries = Object.entries(value).map(([key, item]) => [key, unpack(item)]);
+  const [tag, item] = entries[0] ?? [];
+  switch (tag) {
+    case "$bytes": return new Uint8Array(Buffer.from(item, "base64"));
+    case "$buffer": return item.buffer;
+    case "$bigint": return BigInt(item);
+    case "$number": return Number(item);
+    case "$date": return new Date(item);
+    case "$map": return new Map(item);
+    case "$set": return new Set(item);
+    default: return Object.fromEntries(tag === "$object" ? item : entries);
+  }
 }
 
 async function serve(Replica) {
@@ -69,13 +92,13 @@ async function serve(Replica) {
     } else if (input.type === "operation") {
       const update = await replica[input.name](input.value);
       if (update === false) reply.skip = true;
-      else if (!has("sync")) reply.update = pack(update);
+      else if (!has("sync")) reply.update = pack(update, true);
     } else if (input.type === "receive") await replica.receive(unpack(input.body), input.from);
     else await replica.reload();
     if (has("sync") && input.type !== "init" && !reply.skip) {
       reply.packets = [];
       for (const to of peers) {
-        const body = pack(await replica.sync(to));
+        const body = pack(await replica.sync(to), true);
         if (body !== null) reply.packets.push({ to, body });
       }
     }

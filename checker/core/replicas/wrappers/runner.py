@@ -10,19 +10,26 @@ import pickle
 import random
 import sys
 import traceback
-from collections.abc import Mapping, Set
+from collections import OrderedDict
+from collections.abc import Iterator, Mapping, Set
 
 
 def pack(value, exact):
     """Turn a value into JSON data. If `exact`, `unpack` restores its tuples, sets, keys and objects."""
+    if not exact and isinstance(value, float) and value.is_integer():
+        return int(value)
     if value is None or isinstance(value, (str, int)) or (isinstance(value, float) and value - value == 0):
         return value
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {"$bytes": base64.b64encode(value).decode()}
-    if type(value) is list or (not exact and isinstance(value, (list, tuple))):
+    if type(value) is list or (not exact and isinstance(value, (list, tuple, Iterator))):
         return [pack(item, exact) for item in value]
     if isinstance(value, Mapping) and not exact:
-        return {key if isinstance(key, str) else repr(key): pack(item, exact) for key, item in value.items()}
+        if isinstance(value, OrderedDict):  # its order is part of its value
+            return pack(list(value.items()), exact)
+        fields = {key if isinstance(key, str) else repr(key): pack(item, exact) for key, item in value.items()}
+        is_complete = len(fields) == len(value)  # not with both of the keys 1 and "1"
+        return fields if is_complete else sorted(pack(list(value.items()), exact), key=json.dumps)
     if type(value) is dict and all(type(key) is str and key[:1] != "$" for key in value):
         return {key: pack(item, exact) for key, item in value.items()}
     if isinstance(value, Set) and not exact:
@@ -64,7 +71,9 @@ def get_fields(value):
     """Return the attributes of an object, by name."""
     if dataclasses.is_dataclass(value):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
-    return vars(value)
+    slots = [name for name, member in inspect.getmembers(type(value)) if inspect.ismemberdescriptor(member)]
+    fields = {name: getattr(value, name) for name in slots if hasattr(value, name)}
+    return {**fields, **getattr(value, "__dict__", {})} if slots else vars(value)
 
 
 def unpack(value):
@@ -94,14 +103,18 @@ class Server:
     """Answers the inputs of the protocol with an instance of a replica class."""
 
     def __init__(self, replica_class):
-        self.replica_class, self.arities = replica_class, {}
+        self.replica_class, self.arities, self.loop = replica_class, {}, None
 
     def call(self, name, function, *arguments):
-        """Call a function with as many of the arguments as it takes."""
+        """Call a function with as many of the arguments as it takes, and await its result if it is async."""
         if name not in self.arities:
             kinds = [parameter.kind.name for parameter in inspect.signature(function).parameters.values()]
             self.arities[name] = None if "VAR_POSITIONAL" in kinds else sum("POSITIONAL" in kind for kind in kinds)
-        return function(*arguments[: self.arities[name]])
+        result = function(*arguments[: self.arities[name]])
+        if inspect.iscoroutine(result):
+            self.loop = self.loop or __import__("asyncio").new_event_loop()
+            return self.loop.run_until_complete(result)
+        return result
 
     def start(self, me, processes):
         """Make a new replica, and return what it offers."""
@@ -133,13 +146,13 @@ class Server:
         elif kind == "receive":
             self.call("receive", replica.receive, unpack(event["body"]), event["from"])
         elif kind == "reload":
-            replica.reload()
+            self.call("reload", replica.reload)
         if syncs and kind != "init" and "skip" not in reply:
-            bodies = [(peer, pack(replica.sync(peer), True)) for peer in self.peers]
+            bodies = [(peer, pack(self.call("sync", replica.sync, peer), True)) for peer in self.peers]
             reply["packets"] = [{"to": peer, "body": body} for peer, body in bodies if body is not None]
         if syncs and callable(getattr(replica, "state", None)):
-            reply["state"] = pack(replica.state(), False)
-        reply["view"] = pack(replica.view(), False)
+            reply["state"] = pack(self.call("state", replica.state), False)
+        reply["view"] = pack(self.call("view", replica.view), False)
         return reply
 
 
