@@ -12,9 +12,12 @@ import provable_mutable
 from cpython_comparison import compare_function, load
 from mutating_programs import mutating_source, random_body
 from precede import prove
+from precede.checker.core.bounds import Bounds
+from precede.checker.core.loading import load_model
 from precede.checker.prover.symexec.algorithm import translate_direct
 from precede.checker.prover.symexec.buffer_loops import translate_with_loops
 from precede.checker.prover.symexec.values import Unsupported
+from precede.checker.prover.tla_codegen.modules import generate_module
 
 NATURAL = {
     path.stem: (f"{path}:M", "unicast" if "wait" in path.stem else "broadcast")
@@ -126,6 +129,13 @@ def test_reading_must_add_no_key_to_a_defaultdict_that_is_iterated(loop):
 def test_crashes_and_atomic_delivery_are_refused(receive, reason):
     with pytest.raises(Unsupported, match=reason):
         translate(load(MODEL.format_map(HARMLESS | {"receive": receive})).M())
+
+
+def test_tla_refuses_a_defaultdict_that_is_only_local():
+    changes = {"send": "e = defaultdict(int); e[s['me']] = 1", "control": "dict(e)"}
+    model = load("from collections import defaultdict\n" + MODEL.format_map(HARMLESS | changes)).M
+    with pytest.raises(Unsupported, match="keys that reading adds"):
+        generate_module(load_model(model), "M", Bounds())
 
 
 def test_a_global_must_not_change_through_the_state():

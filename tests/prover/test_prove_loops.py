@@ -98,7 +98,7 @@ def test_every_loop_style_is_proved(model):
     ("Walrus", "Node(clock, buffer)", "Node(state.clock, buffer)", "carried between iterations"),
     ("Progress", "sorted(buffer)", "buffer", "changes what it iterates over"),
     ("Progress", "if deliverable", "if progress or deliverable", "progress depends on the order"),
-    ("Progress", "progress = False", "progress = False; buffer.discard(packet)", "in this loop and around it"),
+    ("Progress", "progress = False", "progress = False; buffer.discard(packet)", "changes outside the inner loop"),
     ("Leftovers", "if deliverable", "if not rest and deliverable", "in this loop and around it"),
     ("Difference", "out.append", "assert p in pending; out.append", "in this loop and around it"),
     ("Positions", "if deliverable", "if i < 99 and deliverable", "by their positions"),

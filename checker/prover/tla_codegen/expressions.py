@@ -24,7 +24,7 @@ from ..smt.terms import BOOL, DEST, INT, MEMBER, PROCESS, Binder, Term
 from ..symexec import shapes
 from ..symexec.algorithm import NUMBER, STATE
 from ..symexec.item_order import HeadChoice
-from ..symexec.operators import is_defaultdict
+from ..symexec.operators import UNKNOWN_KEYS, is_defaultdict
 from ..symexec.shapes import (
     Cell,
     Entries,
@@ -52,7 +52,7 @@ from ..symexec.values import (
 )
 
 WIDTH = 72
-DEFAULTDICT_ADVICE = "use a Counter, or a dict with .get(key, default)"
+DEFAULTDICT_ERROR = "TLA+ cannot follow the keys that reading adds to a defaultdict", "use a Counter, or dict.get"
 
 
 def quote(text: str | None) -> str:
@@ -250,7 +250,7 @@ class DefinitionWriter:
         if not isinstance(value, SymCollection):
             raise Unsupported("a value has no fixed type")
         if is_defaultdict(value):
-            raise Unsupported("TLA+ cannot follow the keys that reading adds to a defaultdict", DEFAULTDICT_ADVICE)
+            raise Unsupported(*DEFAULTDICT_ERROR)
         if value.ascending:  # TLC chooses numbers, and tuples of them, in Python's order
             if not all(_sorts_as_in_python(branch.item) for branch in value.branches):
                 raise Unsupported("TLC sorts records and sets in another order than Python", "keep them in a frozenset")
@@ -401,6 +401,8 @@ class DefinitionWriter:
             return f"{args[1]} \\in {args[0]}"
         if term.data == DEST:
             return f"{args[2]} \\in {self.dests}" if term.args[1] is NUMBER else f"GoesTo({', '.join(args)})"
+        if term.data.name.startswith(UNKNOWN_KEYS):
+            raise Unsupported(*DEFAULTDICT_ERROR)
         path = next(path for path in self.roots if f"{term.data.name}.".startswith(f"{path}."))
         return format_access(term, iter(args), path, *self.roots[path])
 
